@@ -27,6 +27,18 @@ export interface EventType {
 /** By noun and id: what the backup wants of the things that take part in a restore. It comes from outside. */
 export type RestoreGoals = ReadonlyMap<string, ReadonlyMap<string, unknown>>;
 
+/** Which things take part in a restore, and which of those it leaves as they are, because no backup holds them or its plan keeps them. */
+export interface RestoreReach {
+  readonly isChosen: (noun: string, id: string) => boolean;
+  readonly isKept: (noun: string, id: string) => boolean;
+}
+
+/** What no restore changes of a thing. `goal` is the backup's state with that part as it is now. Each reason ends with a command. */
+export interface KeptPart {
+  readonly goal: unknown;
+  readonly reasons: readonly string[];
+}
+
 /** How a noun's things go into a backup and come back. What is wanted of a thing is restored; what was seen of it is not. */
 export interface BackupCodec<R = unknown> {
   /** Where its files are, e.g. "settings". */
@@ -61,6 +73,10 @@ export interface BackupCodec<R = unknown> {
     isChosen: (noun: string, id: string) => boolean,
     goals: RestoreGoals,
   ) => string | null;
+  /** Why a plan leaves the thing alone for the sake of things that stay, or null. It is asked after all other things are planned. */
+  readonly explainNeeded?: (world: World, id: string, wanted: unknown, reach: RestoreReach) => string | null;
+  /** Asked of a thing that both the cluster and the backup have. `wanted` comes from outside. */
+  readonly findKeptPart?: (world: World, thing: { readonly id: string; readonly row: R }, wanted: unknown) => KeptPart;
   /** Whether a plan treats the thing as one that the backup lacks, for the sake of other things. */
   readonly countsAsLacking?: (world: World, id: string, goals: RestoreGoals) => boolean;
   /** Why things of this noun need the node to keep its pool, class and labels, and not to get the `restored` ones. Null if they do not. */

@@ -29,7 +29,9 @@ export const Changes = ({ plan: { things, kept, truncated }, command }: { readon
     <Table
       label="Changes"
       rows={things}
-      empty={<Empty>Nothing: the cluster is as this backup has it.</Empty>}
+      empty={
+        <Empty>{kept.length === 0 ? "Nothing: the cluster is as this backup has it." : "Nothing, although these differ:"}</Empty>
+      }
       columns={{
         Thing: (thing) => `${thing.noun} ${thing.id}`,
         Outcome: ({ kind }) => <Status of={outcomes[kind][1]} tone={outcomes[kind][0]} />,

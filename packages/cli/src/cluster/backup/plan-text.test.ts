@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { painter } from "../../base/terminal/shell.ts";
-import { renderPlan, withStopsKept, type ShownPlan, type ShownThing } from "./plan-text.ts";
+import { renderPlan, type ShownPlan, type ShownThing } from "./plan-text.ts";
 
 const plain = painter(false);
 const plan = (change: Partial<ShownPlan>): ShownPlan => ({
@@ -26,17 +26,6 @@ describe("a plan", () => {
         "",
       ].join("\n"),
     );
-  });
-
-  it.for([
-    [{ field: "stopped", from: true }, "total 2 → 3\n"],
-    [{ field: "stopped", to: true }, "stopped (none) → true\n"],
-    [{ field: "stoppedSlots", from: ["0"] }, "total 2 → 3\n"],
-    [{ field: "stoppedSlots", from: ["0"], to: ["1"] }, '["0"] → ["0","1"]\n'],
-  ] as const)("of a restore promises to start nothing that is stopped: %j", ([stop, ending]) => {
-    const fields = [{ field: "total", from: 2, to: 3 }, stop];
-    const things: readonly ShownThing[] = [{ noun: "app-service", id: "web", kind: "changed", fields }];
-    expect(renderPlan(withStopsKept(plan({ changed: 1, things })), plain)).toContain(ending);
   });
 
   it("warns of entrances that close and of secrets that go back", () => {

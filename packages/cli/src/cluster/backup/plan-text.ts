@@ -101,27 +101,6 @@ function formatRevertedSecret({ name, removed, usedBy, heldBy }: RevertedSecret)
   return printable(parts.join("; "));
 }
 
-/**
- * A restore starts no service or instance that a person has stopped since the backup. The members list that difference all the same, because
- * the fields are part of a digest that different releases compare.
- */
-export function withStopsKept<Plan extends ShownPlan>(plan: Plan): Plan {
-  const things = plan.things.map((thing) =>
-    nounsWithStops.has(thing.noun) ? { ...thing, fields: thing.fields.flatMap(keepStop) } : thing,
-  );
-  return { ...plan, things };
-}
-
-const nounsWithStops = new Set<string>(["app-service", "workload"] satisfies NounName[]);
-
-function keepStop(change: ShownField): readonly ShownField[] {
-  const { field, from, to = [] } = change;
-  if (field === "stopped" && from === true) return [];
-  if (field !== "stoppedSlots" || !Array.isArray(from) || !Array.isArray(to)) return [change];
-  const slots = new Set<unknown>([from, to].flat());
-  return slots.size === from.length ? [] : [{ field, from, to: [...slots] }];
-}
-
 const moreLine = (count: number): string => (count <= 0 ? "" : `… and ${count} more (-o json shows up to 10,000)\n`);
 
 /** "1 created, 2 changed, 14 unchanged"; what is alike in two commits is not counted. */

@@ -21,7 +21,7 @@ import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
 import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
 import { listLooseEnds, renderLooseEnds } from "../../base/repository/not-restored.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
-import { isEmpty, renderPlan, withStopsKept } from "./plan-text.ts";
+import { isEmpty, renderPlan } from "./plan-text.ts";
 import { parseSource, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";
 
@@ -105,10 +105,10 @@ async function finish(call: Invocation, shell: Shell, { api }: Connection, { pla
     shell.out(`${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }), ...(down.length > 0 && { down }) })}\n`);
 }
 
-export async function fetchPlan(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
+export function fetchPlan(call: Invocation, connection: Connection, source: Source): Promise<RestorePlan> {
   const limit = call.output === "json" ? thingsMax : thingsShown;
   const body = { ...source, only: call.texts("only"), limit };
-  return withStopsKept(await clientOf(connection.api).backups.plan({ body, timeoutMs: call.duration("timeout") ?? waitMs }));
+  return clientOf(connection.api).backups.plan({ body, timeoutMs: call.duration("timeout") ?? waitMs });
 }
 
 /** The plan's digest goes along, so that only what a person has approved is done. With --yes nobody has read it. */

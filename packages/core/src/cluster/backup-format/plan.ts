@@ -4,7 +4,7 @@
  */
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isRecord, jsonEqual } from "../../kernel/json.ts";
-import type { BackupCodec, RestoreGoals } from "../../kernel/noun.ts";
+import type { BackupCodec, KeptPart, RestoreGoals } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { byText, sortSteps } from "../../kernel/sort-steps.ts";
 import { byName, type World } from "../../kernel/world.ts";
@@ -105,6 +105,7 @@ export function* planSteps(
     for (const need of listNeedsOfNode(world, row)) neededBy.set(need, id);
   }
   const things: PlannedThing[] = [];
+  const keptParts: KeptThing[] = [];
   let unchanged = 0;
   for (const { name, backup } of registry.nouns) {
     if (backup === undefined) continue;
@@ -116,14 +117,38 @@ export function* planSteps(
     }
     for (const id of yield* sortSteps([...ids], byText)) {
       if (++examined % stepThings === 0 || due()) yield;
-      const goal = backup.countsAsLacking?.(world, id, goals) === true ? undefined : ofNoun.get(id);
+      const backedUp = backup.countsAsLacking?.(world, id, goals) === true ? undefined : ofNoun.get(id);
+      const { goal, reasons } = findKeptPart(world, name, backup, id, backedUp);
+      keptParts.push(...reasons.map((why) => ({ noun: name, id, why })));
       const planned = planThing(world, name, backup, id, goal, { chosen, goals, backedUpAgents, neededBy });
-      if (planned === null) unchanged++;
+      if (planned === null) unchanged += Number(reasons.length === 0);
       else if ("why" in planned) kept.push(planned);
       else things.push(planned);
     }
   }
-  return { things, kept, unchanged };
+  const plan = yield* keepNeeded(registry, world, { things, kept, unchanged }, chosen, due);
+  return { ...plan, kept: [...plan.kept, ...keptParts] };
+}
+
+function findKeptPart(world: World, noun: string, backup: BackupCodec, id: string, wanted: unknown): KeptPart {
+  const stored = backup.findKeptPart && wanted !== undefined ? world.get(byName(noun), id) : undefined;
+  return (stored && backup.findKeptPart?.(world, stored, wanted)) ?? { goal: wanted, reasons: [] };
+}
+
+/** Takes those things out of the plan on which something relies that stays as it is. */
+function* keepNeeded(registry: Registry, world: World, plan: Plan, isChosen: Chosen, due: () => boolean): Generator<void, Plan> {
+  const keptIds = new Set(plan.kept.map(({ noun, id }) => `${noun}/${id}`));
+  const isKept = (noun: string, id: string) => registry.noun(noun)?.backup === undefined || keptIds.has(`${noun}/${id}`);
+  const things: PlannedThing[] = [];
+  const kept = [...plan.kept];
+  for (const [index, thing] of plan.things.entries()) {
+    if ((index + 1) % stepThings === 0 || due()) yield;
+    const { noun, id } = thing;
+    const why = registry.noun(noun)?.backup?.explainNeeded?.(world, id, thing.wanted, { isChosen, isKept }) ?? null;
+    if (why === null) things.push(thing);
+    else kept.push({ noun, id, why });
+  }
+  return { things, kept, unchanged: plan.unchanged };
 }
 
 /** Null if nothing has to change. `wanted` is undefined for a thing that the backup lacks. */

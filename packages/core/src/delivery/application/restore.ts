@@ -22,7 +22,8 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { BackupCodec } from "../../kernel/noun.ts";
+import { isRecord } from "../../kernel/json.ts";
+import type { BackupCodec, KeptPart } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
@@ -33,9 +34,11 @@ import { listPreflightKeys, listRouteOptions } from "../routing/features.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
 import { Desired, ServiceOrderBegun, ServiceRemovalOrdered, ServiceRestored, ServiceSlotsStopped } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
-import { endsUpStopped, services, type ServiceRow } from "./state.ts";
+import { endsUpStopped, services, type Service, type ServiceRow } from "./state.ts";
 import { StoppedSlots } from "../../workloads/workload/events.ts";
-import { sortSlots } from "../../workloads/workload/restore.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
+import { routings } from "../routing/state.ts";
+import { keepStoppedSlots, sortSlots, startsNothingText } from "../../workloads/workload/restore.ts";
 import { allowRefusal } from "../routing/change.ts";
 
 /** What a backup stores of a service. `removing` is stored too, because a new cluster must not bring such a service back. */
@@ -89,7 +92,22 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
     stagedAllowRefusal(before, after, changed) ??
     mountsRefusal(before, after, changed),
   restore: restoreWithStops,
+  findKeptPart,
 };
+
+/** A person has stopped the service, or closed it to visitors, for a reason that the backup cannot know, such as the repair of its data. */
+function findKeptPart(world: World, { id, row }: Pick<Service, "id" | "row">, wanted: unknown): KeptPart {
+  if (!isRecord(wanted) || wanted["removing"] === true || !Schema.is(Stops)(wanted)) return { goal: wanted, reasons: [] };
+  const name = fullNameOf(world, id);
+  const staysStopped = endsUpStopped(row) && wanted.stopped !== true;
+  const { goal, reasons } = keepStoppedSlots(name, row, { ...wanted, ...(staysStopped && { stopped: true }) });
+  const ofStop = staysStopped ? [`it is stopped, and ${startsNothingText}: aether app start ${name}`] : [];
+  const ofMaintenance =
+    world.get(routings, id)?.row.maintenance === undefined
+      ? []
+      : [`it is in maintenance, which no restore ends: aether ingress maintenance off ${name}`];
+  return { goal, reasons: [...ofStop, ...reasons, ...ofMaintenance] };
+}
 
 /** The cluster may have got a load balancer since the service was staged. */
 function stagedAllowRefusal(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {

@@ -3,6 +3,7 @@ import type { SecretGrant } from "../../kernel/domain.ts";
 import { secretBackup } from "./backup.ts";
 import { secretController, secretRules } from "./decide.ts";
 import { secretEvents } from "./events.ts";
+import { explainKeptUser } from "./kept-users.ts";
 import { secretRoutes } from "./routes.ts";
 import { evolveSecret, secrets } from "./state.ts";
 
@@ -15,5 +16,5 @@ export const secretNoun = (grants: readonly SecretGrant[]): Noun =>
     evolve: evolveSecret,
     controller: secretController,
     routes: [secretRoutes],
-    backup: secretBackup,
+    backup: { ...secretBackup, explainNeeded: (...asked) => explainKeptUser(grants, ...asked) },
   });

@@ -9,9 +9,10 @@ import type { World } from "../../kernel/world.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { BackupCodec, RestoreGoals } from "../../kernel/noun.ts";
+import type { BackupCodec, KeptPart, RestoreGoals } from "../../kernel/noun.ts";
 import { listDataOwnerNames } from "../names/application-names.ts";
 import { formerFullNamesMax } from "../names/former-full-names.ts";
+import { fullNameOf } from "../names/names.ts";
 import { keepsPresentName } from "../names/restored-names.ts";
 import { specFeatureLevel } from "../spec/feature-level.ts";
 import { specFaults } from "../spec/rules.ts";
@@ -37,6 +38,8 @@ const Desired = Schema.Struct({
   formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), formerFullNamesMax)),
 });
 export type Desired = typeof Desired.Type;
+
+type WithStoppedSlots = Pick<Desired, "stoppedSlots">;
 
 export const workloadBackup: BackupCodec<WorkloadRow> = {
   folder: "workloads",
@@ -72,6 +75,11 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
         ],
     );
   },
+  // A release's stopped instances are listed with its service.
+  findKeptPart: (world, { id, row }, wanted) =>
+    row.stoppedSlots !== undefined && row.spec.service === undefined && Schema.is(Desired)(wanted)
+      ? keepStoppedSlots(fullNameOf(world, id), row, wanted)
+      : { goal: wanted, reasons: [] },
   countsAsLacking: wouldLeaveItsApplication,
   check: (before, after, changed) => strayJobRefusal(before, after, changed) ?? jobMountsRefusal(before, after, changed),
 };
@@ -126,6 +134,17 @@ function strayJobRefusal(before: World, after: World, changed: ReadonlySet<strin
 /** A restore stops the instances that the backup has as stopped, and starts none that a person has stopped since. */
 function restoreStops(id: string, row: WorkloadRow | undefined, { stoppedSlots = [] }: Desired): readonly DomainEvent[] {
   return setStoppedSlots(id, row, [...(row?.stoppedSlots ?? []), ...stoppedSlots]);
+}
+
+export const startsNothingText = "a restore starts nothing that a person has stopped";
+
+/** For a plan: the instances of the workload or service `name` that were stopped after the backup. */
+export function keepStoppedSlots(name: string, { stoppedSlots = [] }: WithStoppedSlots, wanted: WithStoppedSlots): KeptPart {
+  const since = stoppedSlots.filter((slot) => wanted.stoppedSlots?.includes(slot) !== true);
+  return {
+    goal: since.length === 0 ? wanted : { ...wanted, stoppedSlots: sortSlots([...since, ...(wanted.stoppedSlots ?? [])]) },
+    reasons: since.map((slot) => `${name}.${slot} is stopped, and ${startsNothingText}: aether workload start ${name}.${slot}`),
+  };
 }
 
 /** A job that stays in its application keeps its own record. One that changes it loses that record, as at every handover. */

@@ -176,6 +176,23 @@ describe("an application", () => {
     ]);
   });
 
+  it("is listed as kept by the plan of a restore, as are a stopped instance and a maintenance", async () => {
+    const site = await servingSite(shop());
+    const older = backupOf(site);
+    await site.order("StopService", "db");
+    await site.order("StopWorkloadInstance", "web.1");
+    await site.order("ScaleService", "web", { total: 3, floor: 3, cause: "a test" });
+    site.reportAgent("edge", { level: 8 });
+    await site.order("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
+    const { things, kept } = planRestore(registry, site.world, older, isOurs);
+    expect(kept.map(({ why }) => why.replace(/,.*:/, ":"))).toEqual([
+      "it is stopped: aether app start shop/db",
+      "shop/web.1 is stopped: aether workload start shop/web.1",
+      "it is in maintenance: aether ingress maintenance off shop/web",
+    ]);
+    expect(things.flatMap(({ fields }) => fields.map(({ field }) => field))).toEqual(["floor", "total"]);
+  });
+
   it("keeps a restored release queued, and the end of the restore names it instead of waiting", async () => {
     const site = new Site();
     await site.deploy(shop(1));

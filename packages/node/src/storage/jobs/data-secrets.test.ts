@@ -75,8 +75,8 @@ class Shop extends Site {
   }
 
   /** A restore of the cluster's secrets to a backup that has none. */
-  planWithoutSecrets(...only: string[]) {
-    const { things, kept } = planRestore(registry, this.world, [], chosenBy(registry, only));
+  planWithoutSecrets() {
+    const { things, kept } = planRestore(registry, this.world, [], () => true);
     return { removed: things.map(({ id }) => id), why: kept.find(({ id }) => id === path)?.why };
   }
 
@@ -252,7 +252,9 @@ describe("the restore of the cluster", () => {
   it("keeps a secret unless it is named", async () => {
     const shop = await deployed();
     expect(shop.planWithoutSecrets().why).toContain("it belongs to the data in db.0.data");
-    expect(shop.planWithoutSecrets("secret/shop/db").removed).toEqual([path]);
+    const backup = [{ noun: "secret", id: path, wanted: { sealed: seal(shop.key, path, Buffer.from("former")) } }];
+    const { things } = planRestore(registry, shop.world, backup, chosenBy(registry, ["secret/shop/db"]));
+    expect(things).toMatchObject([{ id: path, kind: "changed" }]);
   });
 
   it("keeps the secrets of a removed application for as long as its volumes", async () => {
