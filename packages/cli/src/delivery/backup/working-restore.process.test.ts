@@ -119,7 +119,7 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
   it("of the cluster to a time before the application keeps the volume with its password, and needs consent for it", async () => {
     const refused = await operator.run("backup", "restore", withoutShop, "--yes");
     expect(refused).toMatchObject({ code: 4, stderr: expect.stringMatching(/--confirm-volume \S*db.0.data/) });
-    const printed = await aether(`backup restore ${withoutShop} --yes --confirm-volume db.0.data`);
+    const printed = await aether(`backup restore ${withoutShop} --yes --confirm-volume shop/db.0.data --confirm-volume stage/db.0.data`);
     expect(printed).toMatch(/volume \S*db.0.data is left unused/);
     expect(printed).toContain("= secret shop/db stays as it is");
     await expect.poll(() => aether("secret list -o json"), patiently).not.toContain("workload ");
