@@ -269,6 +269,7 @@ export const featureTable = {
 
   // Release 0.9.0
   oneBackupPolicy: { level: 9, title: "backup policies that are merged key by key" },
+  wholeSetLabels: { level: 9, agents: true, title: "parts of an application's backup that name all volumes of nodes" },
 
   volumeTimelines: { level: 9, agents: true, title: "restores as steps of a volume's timeline" },
 

@@ -12,7 +12,6 @@ import {
   listBackups,
   requestJob,
   requireSuccess,
-  warnOfHook,
   withBackups,
   type Session,
   pollPatiently,
@@ -72,7 +71,6 @@ export async function followSet({ api, call, shell, name }: Target, what: string
     const { jobs } = await clientOf(api).applicationBackups.jobs(first);
     return jobs.every(({ endedAt }) => endedAt !== null) ? { ready: jobs } : { waiting: progressText(jobs) };
   }).finally(() => progress.end());
-  for (const job of ended) warnOfHook(shell, job);
   return ended;
 }
 

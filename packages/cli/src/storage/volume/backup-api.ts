@@ -17,7 +17,6 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
 import { activityText } from "./backup-text.ts";
-import { printable } from "../../base/terminal/printable.ts";
 
 export interface Session {
   readonly api: Api;
@@ -138,7 +137,6 @@ export async function followJob(
     say: (text: string) => progress.say(text),
   };
   const job = await pollJob(api, id, waiting, isReady).finally(() => progress.end());
-  warnOfHook(shell, job);
   return job;
 }
 
@@ -166,11 +164,6 @@ export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Pro
       throw error;
     }
   });
-}
-
-export function warnOfHook(shell: Shell, { volume, state, task, outcome: { hookWarning } }: JobShown): void {
-  if (state === "succeeded" && hookWarning !== undefined)
-    shell.err(`warning: the ${task.kind} of ${volume} may be incomplete: ${printable(hookWarning)}\n`);
 }
 
 /** Throws unless the job has succeeded. A job that failed may still have made its backup or snapshot, and the hint then says so. */

@@ -15,8 +15,9 @@ export const consistencyText: Readonly<Record<Consistency, string>> = {
 
 export const backupText = (backup: Backup): string => `${backup.id} of ${momentText(backup.at)} (${holdsText(backup)})`;
 
-export function holdsText({ consistency, madeFor, isOwnerUnknown, isAfterRestore, isLeftBehind }: Backup): string {
+export function holdsText({ consistency, madeFor, isOwnerUnknown, isAfterRestore, isLeftBehind, isIncomplete }: Backup): string {
   const moment = consistencyText[consistency];
+  if (isIncomplete === true) return `${moment}, its dump has failed`;
   if (isLeftBehind === true) return `${moment}, left behind by a restore`;
   if (isAfterRestore === true) return `${moment}, after a restore`;
   if (isOwnerUnknown === true) return `${moment}, owner not recorded`;

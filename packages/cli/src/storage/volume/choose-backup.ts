@@ -50,7 +50,8 @@ export async function chooseBackup(session: Session, id: string): Promise<Backup
   if (named !== undefined) return choice(named, known);
   if (known !== undefined) return newestChoice(known, catalog.foreign);
   const { backups, foreign, others = [] } = await listBackups(session, id, from);
-  const found = pick(backups);
+  // Only the catalog knows which are incomplete.
+  const found = pick(backups?.map((backup) => catalog.backups.find((each) => each.id === backup.id) ?? backup));
   if (found !== undefined) return newestChoice(found, foreign);
   const hint =
     others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: aether volume show ${id}`;
@@ -70,7 +71,7 @@ export function pickBackup(
   listCommand: string,
 ): Backup | undefined {
   if (named !== undefined) return backups.findLast(({ id }) => named.startsWith(id));
-  if (until !== Infinity) return backups.findLast(({ at }) => at <= until);
+  if (until !== Infinity) return backups.findLast(({ at, isIncomplete }) => at <= until && isIncomplete !== true);
   const newest = findNewest(backups);
   if (newest !== undefined || backups.length === 0) return newest;
   throw new Failure(exit.rejected, explainNoNewest(owner), `name one with --backup; see: ${listCommand}`, "conflict");

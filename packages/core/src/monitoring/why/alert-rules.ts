@@ -109,6 +109,7 @@ export const causes: Readonly<Record<string, Rule<string>>> = {
   "volume-waits": ofVolume(absentNode),
   "volume-degraded": ofVolume(lackingCopy),
   "volume-backup-failing": ofVolume(failedJob),
+  "volume-backup-overdue": ofVolume((volume, inquiry) => absentNode(volume, inquiry) ?? failedJob(volume, inquiry)),
   "drill-failed": failedDrill,
   "git-source-failing": ofSource,
   "git-source-waiting": ofSource,

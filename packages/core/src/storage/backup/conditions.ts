@@ -2,7 +2,7 @@ import type { Condition } from "../../kernel/condition.ts";
 import { volumeJobs } from "../job/state.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { catalogs } from "./state.ts";
-import { findHookWarning } from "./newest-backup.ts";
+import { findFailure } from "./newest-backup.ts";
 
 const watched = {
   backup: "backup",
@@ -26,17 +26,12 @@ export const volumeBackupFailing: Condition = {
     const [, what] =
       Object.entries(watched).find(([kind]) => {
         const last = ended.find(({ row }) => row.task.kind === kind)?.row;
+        if (last === undefined || findFailure(last) === undefined) return false;
         // Without a schedule no later drill would end the alert.
-        if (kind === "drill") return last?.state === "failed" && world.get(catalogs, id)?.row.next.drill != null;
+        if (kind === "drill") return world.get(catalogs, id)?.row.next.drill != null;
         // Whoever asks for a snapshot sees it fail, and may never ask again.
-        return last?.state === "failed" && (kind !== "snapshot" || last.dueAt !== null);
+        return kind !== "snapshot" || last.dueAt !== null;
       }) ?? [];
-    if (what === undefined && findHookWarning(world, id) !== undefined)
-      return {
-        summary: `the last backup of volume ${id} may be incomplete, because of an error in its hook`,
-        next: { when: "to see why", command: `aether volume show ${id}` },
-        needsPerson: true,
-      };
     if (what === undefined) return null;
     return {
       summary: `the last ${what} of volume ${id} has failed`,

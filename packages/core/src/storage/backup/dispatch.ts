@@ -57,7 +57,7 @@ import { diskTermsOf } from "./vm-jobs.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
 import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
-import { areInStep, listInStep, withHooksOnce } from "./sets/jobs.ts";
+import { areInStep, listInStep, setLabelTerms, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
 import { isRetentionPaused, ownerTerms, replacedClusterTerms } from "./owner.ts";
 import { timelineTerms } from "./timeline.ts";
@@ -235,6 +235,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...noted,
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row, node),
+    ...setLabelTerms(world, job, node),
     ...ownerTerms(world, job.row, node),
     ...replacedClusterTerms(world, node),
     ...(lead !== undefined && { lead }),

@@ -54,8 +54,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
-  const { hookWarning: _hookWarning, ...withoutWarning } = fromNode;
-  const known = supports(world, "hookWarnings") ? fromNode : withoutWarning;
+  const known = withFailedDump(world, fromNode);
   const unmarked = supports(world, "volumeTimelines") ? known : withoutTimeline(known);
   const reported = supports(world, "backupTools") ? unmarked : withoutExcluded(unmarked);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
@@ -65,6 +64,12 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
   if (reported.backups === undefined) return outcome;
   // All readers take the last backup of a list for the newest, and the dates in a repository can be wrong.
   return { ...outcome, backups: inOrderOfAge(reported.backups, catalogOf(world, job.volume).backups, now) };
+}
+
+/** An agent of 0.8.0 goes on after a failed dump, and only warns. Its job fails all the same. */
+function withFailedDump(world: World, { hookWarning, ...outcome }: Outcome): Outcome {
+  if (hookWarning === undefined) return outcome;
+  return { fault: hookWarning, ...outcome, ...(supports(world, "hookWarnings") && { hookWarning }) };
 }
 
 /** The repository may hold backups of a newer cluster, and members below level 7 do not know these fields. */

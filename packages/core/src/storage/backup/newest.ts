@@ -3,8 +3,9 @@ import type { Backup } from "../job/shapes.ts";
 import type { SetShown } from "./sets/shapes.ts";
 
 /** `backups` are oldest first. */
-export const findNewest = <Listed extends Pick<Backup, "isLeftBehind">>(backups: readonly Listed[]): Listed | undefined =>
-  backups.findLast(({ isLeftBehind }) => isLeftBehind !== true);
+export const findNewest = <Listed extends Pick<Backup, "isLeftBehind" | "isIncomplete">>(
+  backups: readonly Listed[],
+): Listed | undefined => backups.findLast(({ isLeftBehind, isIncomplete }) => isLeftBehind !== true && isIncomplete !== true);
 
 /**
  * The newest of these sets, which are oldest first. There is none if a restore has replaced only some volumes of that set: the set would
@@ -16,4 +17,5 @@ export function findNewestSet<Shown extends Pick<SetShown, "volumes" | "replaced
 }
 
 /** Why `name` has backups, and no newest one. */
-export const explainNoNewest = (name: string): string => `each backup of ${name} would undo a restore that was made since`;
+export const explainNoNewest = (name: string): string =>
+  `each backup of ${name} would undo a restore that was made since, or lacks its dump`;

@@ -7,6 +7,7 @@ import { volumeBackupBlocked } from "./blocked.ts";
 import { volumeBackupFailing } from "./conditions.ts";
 import { volumeJobRules } from "./decide.ts";
 import { volumeBackupEvents } from "./events.ts";
+import { volumeBackupOverdue } from "./overdue.ts";
 import { volumeBackupRoutes } from "./routes.ts";
 import { snapshotSetRules } from "./sets/snapshots.ts";
 import { catalogs, evolveCatalog } from "./state.ts";
@@ -28,5 +29,5 @@ export const volumeCatalog = defineNoun({
   commands: [],
   evolve: evolveCatalog,
   routes: [volumeBackupRoutes, backupSetRoutes],
-  conditions: [volumeUnavailable, volumeBackupFailing, volumeBackupBlocked],
+  conditions: [volumeUnavailable, volumeBackupFailing, volumeBackupBlocked, volumeBackupOverdue],
 });

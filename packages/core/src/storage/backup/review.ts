@@ -53,6 +53,7 @@ import { isDrillVolume, planScheduledDrill } from "./drills.ts";
 import { requestBackupAfterRestore } from "./after-restore.ts";
 import { listDecisiveRestores } from "./timeline.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
+import { marksIncompleteBackup } from "./newest-backup.ts";
 import { snapshotToDrop } from "./low-pools.ts";
 import { findExpired } from "./replaced-data.ts";
 import { recordFailedParts } from "./sets/missed.ts";
@@ -317,6 +318,7 @@ function forgetOldJobs({ world, volume, jobs }: Review): Events {
   const recentJobs = [
     ...endedJobs.slice(-endedJobsKept),
     ...newestByKind.values(),
+    ...endedJobs.filter(({ row }) => marksIncompleteBackup(world, row)),
     ...endedJobs.filter(({ id, row }) => isHolding(row) || row.isTorn === true || restores.some((each) => each.id === id)),
   ];
   const keptJobs = recentJobs.filter(({ row }) => isOfWorkload(world, volume, row.requested.index));

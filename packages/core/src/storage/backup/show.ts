@@ -14,7 +14,7 @@ import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { isRetentionPaused } from "./owner.ts";
-import { findHookWarning } from "./newest-backup.ts";
+import { findFailure } from "./newest-backup.ts";
 import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
 
@@ -57,9 +57,9 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     const last = withoutStandIns(jobs).findLast(
       ({ row }) => row.task.kind === kind && (row.state === "succeeded" || row.state === "failed"),
     );
-    return last?.row.state === "failed" ? `its last ${kind} job failed: ${last.row.outcome.fault}` : [];
+    const failure = last && findFailure(last.row);
+    return failure === undefined ? [] : `its last ${kind} job failed: ${failure}`;
   });
-  const hookWarning = findHookWarning(world, volume);
   const restoredAt = findRestoreAfterBackup(world, volume)?.row.requested.at;
   const stored = world.get(volumes, volume);
   const isStuck = !isResponding(world, stored?.row.node ?? "");
@@ -77,7 +77,6 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     ...(restoredAt !== undefined && { restoredAt }),
     problems: [
       ...failures,
-      ...(hookWarning === undefined ? [] : [`its last backup may be incomplete, so no old ones are removed: ${hookWarning}`]),
       ...explainMissingSecrets(jobs),
       ...explainPausedRetention(world, volume),
       ...(location === repository ? explainMisdated(world, volume) : []),

@@ -19,6 +19,7 @@ import type { Terms } from "../job/events.ts";
 import type { Backup, JobTask } from "../job/shapes.ts";
 import { isOpen, isPartial, replacedBy, replacesData, volumeJobs, volumesOfJob, type VolumeJob } from "../job/state.ts";
 import { specOfVolume } from "../volume/replicas.ts";
+import { listIncompleteBackups } from "./newest-backup.ts";
 import { findNewest } from "./newest.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 import { findEndOfService } from "./set-aside.ts";
@@ -29,8 +30,14 @@ const decisiveRestoresMax = 12;
 
 /** The catalog's backups, oldest first. Those after the newest have `isLeftBehind`. */
 export function listBackups(world: World, volume: string): readonly Backup[] {
-  const { backups } = catalogOf(world, volume);
   const restores = listRestores(world, volume);
+  const incomplete = listIncompleteBackups(world, volume);
+  // A person who has restored such a backup by its id wants its data.
+  const isUnwanted = (backup: Backup): boolean =>
+    incomplete.has(backup.id) && !restores.some(({ row: { task } }) => isFrom(task, backup) && !isPartial(task));
+  const backups = catalogOf(world, volume).backups.map((backup): Backup =>
+    isUnwanted(backup) ? { ...backup, isIncomplete: true } : backup,
+  );
   // A new cluster has no job, and knows only what its nodes have read in the repository.
   if (!restores.some((job) => isAfter(job, backups.at(-1)))) return backups;
   const newest = findNewestAt(world, volume, restores, Infinity);

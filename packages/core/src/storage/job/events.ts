@@ -2,10 +2,18 @@
 import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { hex, Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { backupsListedMax, excludedMax, snapshotsMax, carriedSecretsMax, deadHostsMax, ownerListMax } from "./limits.ts";
+import {
+  backupsListedMax,
+  excludedMax,
+  snapshotsMax,
+  carriedSecretsMax,
+  deadHostsMax,
+  ownerListMax,
+  setVolumesMax,
+} from "./limits.ts";
 import {
   BackupId,
   DeadHost,
@@ -67,6 +75,8 @@ export const Terms = Schema.Struct({
   exclude: Schema.optionalKey(listOf(text(255), excludedMax)),
   /** Of an upkeep: the sets whose backups stay, whatever the retention rules say of this volume alone. Feature level 7. */
   keptSets: Schema.optionalKey(listOf(SetId, backupsListedMax)),
+  /** Of a set's backup: the digests of all volumes of nodes that the set has a job for. Feature level 9. */
+  setNodeVolumes: Schema.optionalKey(listOf(hex(8, 8), setVolumesMax)),
   /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. Feature level 7. */
   definition: Schema.optionalKey(WorkloadSpec),
   owner: Schema.optionalKey(Owner),

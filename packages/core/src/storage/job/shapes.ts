@@ -170,6 +170,8 @@ export const Backup = Schema.Struct({
   isAfterRestore: optional(Schema.Literal(true)),
   /** A restore has gone back from it, so it is not "the newest" although no later backup exists. Feature level 9. */
   isLeftBehind: optional(Schema.Literal(true)),
+  /** Its dump has failed, so a restore takes it only by its id. Only in answers, and never stored. */
+  isIncomplete: optional(Schema.Literal(true)),
 });
 export type Backup = typeof Backup.Type;
 
@@ -254,7 +256,7 @@ export const Outcome = Schema.Struct({
   kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
   /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. Feature level 7. */
   excluded: optional(Schema.Struct({ kept: listOf(BackupPath, excludedMax), missing: listOf(BackupPath, excludedMax) })),
-  /** The `before` hook has ended with 0, but may not have done its work. Feature level 8. */
+  /** From an agent of 0.8.0: a command in a pipe of the `before` hook has failed, and the job went on. Feature level 8. */
   hookWarning: optional(Fault),
   /** Of a backup: the secrets that the node could not read. Feature level 8. */
   missingSecrets: optional(listOf(SecretPath, carriedSecretsMax)),

@@ -34,7 +34,7 @@ export interface VolumeRecovery {
 
 export interface Survivors {
   /** Oldest first. */
-  readonly backups: readonly Pick<Backup, "id" | "at" | "set" | "isLeftBehind">[];
+  readonly backups: readonly Pick<Backup, "id" | "at" | "set" | "isLeftBehind" | "isIncomplete">[];
   readonly restorePlan?: RestorePlan | undefined;
   readonly answeringNodes: readonly string[];
   /** Its workload has `[peers]`, and a ready instance on another node. */
@@ -87,7 +87,9 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   if (last !== undefined)
     return {
       kind: "none",
-      why: "each of its backups would undo a restore that was made since; name one, and repeat that restore",
+      why: backups.every(({ isIncomplete }) => isIncomplete === true)
+        ? "each of its backups lacks its dump; name one"
+        : "each of its backups would undo a restore that was made since; name one, and repeat that restore",
       command: `aether volume restore ${id} --backup ${last.id}`,
     };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };

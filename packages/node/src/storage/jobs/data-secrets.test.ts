@@ -18,7 +18,6 @@ import { seal, unseal, deriveSealingKey } from "../../workloads/secrets/seal.ts"
 import { answerer } from "../../workloads/secrets/serve.ts";
 import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
 import { ask, made, report, shown } from "./testing/job-market.ts";
-import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 
 const blueprint = (instances = 1) => `
 [backup]
@@ -208,22 +207,6 @@ it("a backup that lacks a secret is a problem of its volume", async () => {
   const shop = await deployed();
   await report(shop, await ask(shop, { kind: "backup" }), { outcome: { ...made, missingSecrets: [path] } });
   expect(showCatalog(shop.world, "db.0.data").problems).toEqual([expect.stringContaining("lacks the secret shop/db")]);
-});
-
-it("a backup whose dump has failed raises an alert and removes no old backup, until one is good", async () => {
-  const shop = await deployed();
-  const backUp = async (outcome: object) => {
-    const job = await ask(shop, { kind: "backup" });
-    await report(shop, job, { outcome: { ...made, ...outcome } });
-    return {
-      state: shown(shop, job).state,
-      problems: showCatalog(shop.world, "db.0.data").problems.length,
-      alerts: volumeBackupFailing.check({}, "db.0.data", shop.world, shop.clock.now()) !== null,
-      prunes: [...shop.world.all(volumeJobs)].some(({ row }) => "upkeep" in row.task),
-    };
-  };
-  expect(await backUp({ hookWarning: "code 127" })).toEqual({ state: "succeeded", problems: 1, alerts: true, prunes: false });
-  expect(await backUp({})).toEqual({ state: "succeeded", problems: 0, alerts: false, prunes: true });
 });
 
 it("a key that only a service without volumes names belongs to all data of the application", async () => {

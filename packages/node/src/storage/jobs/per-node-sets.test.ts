@@ -7,6 +7,9 @@ import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { VolumeJobForgotten } from "@aether/core/internal/storage/job/events";
 import { volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { describe, expect, it } from "vitest";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { listMissedSets } from "../../agent/storage/backup/ownership.ts";
+import { setTags, storedIn } from "../../agent/storage/backup/restic-output.ts";
 import { blueprint, Shop } from "./testing/shop.ts";
 import { listKeptSets } from "@aether/core/internal/storage/backup/sets/retention";
 import { ask, refusal, report } from "./testing/job-market.ts";
@@ -194,6 +197,24 @@ describe("a backup of many nodes", () => {
     const site = await backedUpPool();
     for (const { volume } of site.sets().volumes)
       expect(catalogOf(site.world, volume).backups[0]?.set?.nodeVolumes).toHaveLength(8);
+  });
+
+  it("tells a new cluster of each failed upload by any one part that is left", async () => {
+    const site = await backedUpPool();
+    site.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(site.world), level: 9 })]);
+    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 9 });
+    await site.order("BackUpApplication", "shop");
+    await site.prepare();
+    const jobs = site.open("backup");
+    const { set, order } = jobs.find(({ row }) => row.volume === "db.0.data")!.row;
+    const tags = setTags(set, undefined, order?.setNodeVolumes);
+    const repository = storedIn(
+      JSON.stringify([{ id: "a".repeat(64), time: "2026-12-25T10:00:00Z", hostname: "db.0.data", tags }]),
+    );
+    const unaware = listSpools(jobs).filter(
+      (volume) => listMissedSets({ volume, tenant: null, cluster: "new" }, repository, volume).length === 0,
+    );
+    expect([listSpools(jobs).length, unaware]).toEqual([21, []]);
   });
 
   it("stays whole when one node is replaced by another", async () => {

@@ -8,7 +8,8 @@ import { isApplicationVolume, workloadOfVolume } from "../../../workloads/placem
 import { isResponding } from "../../failover/volume-failover.ts";
 import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
-import { VolumeJobRequested } from "../../job/events.ts";
+import { VolumeJobRequested, type Terms } from "../../job/events.ts";
+import { digestOfVolume } from "../../job/volume-digest.ts";
 import { setVolumesMax } from "../../job/limits.ts";
 import type { JobTask, SetLabel } from "../../job/shapes.ts";
 import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob, replacesData } from "../../job/state.ts";
@@ -47,6 +48,15 @@ export function requestJob(
   const set = { ...label, instances: owner?.instances ?? 0, ...workload, ...(application !== undefined && { application }) };
   const tenant = specOfVolume(world, volume)?.tenant ?? null;
   return VolumeJobRequested.of(`${volume}.${label.id}`, { task, tenant, dueAt, set, ...absentField(world, volume, task) });
+}
+
+/** Any part that is left in the repository must tell a new cluster of every upload that has failed, however many have. */
+export function setLabelTerms(world: World, job: VolumeJob, node: string): Pick<Terms, "setNodeVolumes"> {
+  const { set, task } = job.row;
+  if (set?.nodeVolumes === undefined || task.kind !== "backup") return {};
+  if (!supports(world, "wholeSetLabels") || !agentSupports(world, node, "wholeSetLabels")) return {};
+  const ofNodes = jobsOfSet(world, job).filter(({ row }) => specOfVolume(world, row.volume)?.type === "daemon");
+  return { setNodeVolumes: ofNodes.map(({ row }) => digestOfVolume(row.volume)) };
 }
 
 /** Why no set of these volumes can be backed up now, or null. */

@@ -15,6 +15,7 @@ import type { Backup, SetLabel } from "../../job/shapes.ts";
 import { digestOfVolume } from "../../job/volume-digest.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
+import { listIncompleteBackups } from "../newest-backup.ts";
 import { catalogOf } from "../state.ts";
 import { declarationOf, resolveBackupPolicy } from "../target.ts";
 import { remembersJobOfSet } from "./missed.ts";
@@ -159,7 +160,8 @@ export function listKnownSets(world: World, membership: Membership): readonly Kn
   const absent = membership.absent.filter(({ volume }) => isRead(volume));
   const listBackups = (volume: string): readonly Backup[] => {
     const { backups, foreign = [] } = catalogOf(world, volume);
-    return isRead(volume) ? [...foreign, ...backups] : [];
+    const incomplete = listIncompleteBackups(world, volume);
+    return isRead(volume) ? [...foreign, ...backups.filter(({ id }) => !incomplete.has(id))] : [];
   };
   return assembleSets({ ...membership, absent }, listBackups, (volume, set) => remembersJobOfSet(world, volume, set));
 }

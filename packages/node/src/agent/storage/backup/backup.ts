@@ -176,7 +176,7 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
     `consistency=${consistency}`,
     ...ownerTags(job.order),
     ...afterRestoreTags(job.order),
-    ...setTags(set, fullName),
+    ...setTags(set, fullName, job.order.setNodeVolumes),
     ...(await packSecrets(job, restic)),
   ].flatMap((tag) => ["--tag", tag]);
   // Retention and restores go by the date, so it is the cluster's and not this node's.

@@ -18,19 +18,35 @@ describe.each(["/bin/sh", "bash"])("a hook in %s does what it did", (shell) => {
     ["if false | cat; then echo yes; fi", "none"],
     [String.raw`echo 'a|b' "c|\"d" e\|f 語😀 a#b | cat; false || echo g`, "none"],
     ["echo a | false", "none"],
-    ["cat <<END | cat\na | b\nEND", "unwatched"],
-    ["case a in a|b) echo yes;; esac", "unwatched"],
-    ["for a in b; do echo $a; done | cat", "unwatched"],
-    ['echo "$(echo "a|b")" | cat', "unwatched"],
-    ["(false) | cat", "unwatched"],
+    ["sh -c 'false | cat' && echo next", "1"],
+    ['env A=1 /bin/sh -c "nosuchdump $HOME | cat"; echo next', "127"],
+    ["sh -c 'echo a | cat'", "none"],
+    ["cat <<END | cat\na | b\nEND", "none"],
+    ["case a in a|b) echo yes;; esac", "none"],
+    ["for a in b; do echo $a; echo noise >&2; done | cat", "none"],
+    ['echo "$(echo "a|b")" | cat', "none"],
   ])("%j: %s", (script, expected) => {
-    const { command, hasUnwatchedPipe } = watchPipes([shell, "-c", script]);
-    const { status, stdout, stderr } = run(command);
+    const { status, stdout, stderr } = run(watchPipes([shell, "-c", script]));
     expect(run([shell, "-c", script])).toMatchObject({ status, stdout });
-    expect(hasUnwatchedPipe ? "unwatched" : (findPipeFailure(stderr) ?? "none")).toBe(expected);
+    expect(findPipeFailure(stderr) ?? "none").toBe(expected);
   });
 });
 
+describe.each(["/bin/sh", "bash"])("a hook in %s with more syntax fails with its silent dump", (shell) => {
+  it.each(["(exit 3) | cat", "{ exit 3; } | cat; echo next", "sh -c 'exit 3' <<END | cat\na\nEND\necho next"])("%j", (script) => {
+    expect(run(watchPipes([shell, "-c", script])).status).toBe(3);
+  });
+});
+
+it.each([[["sh", "-c", "su - postgres -c 'false | cat'"]], [["su", "postgres", "-c", "false | cat"]]])(
+  "the pipe of another user's shell is watched: %j",
+  (command) => {
+    const script = watchPipes(command).at(-1)!;
+    const asThisUser = script.replace("su - postgres", "sh");
+    expect(findPipeFailure(run(["sh", "-c", asThisUser]).stderr)).toBe("1");
+  },
+);
+
 it.each([[["psql", "-c", "select 1 | 2"]], [["bash", "-c", "set -o pipefail; a | b"]]])("%j stays as it is", (command) => {
-  expect(watchPipes(command).command).toEqual(command);
+  expect(watchPipes(command)).toEqual(command);
 });

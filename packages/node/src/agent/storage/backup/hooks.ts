@@ -12,14 +12,14 @@ import { findPipeFailure, watchPipes } from "./hook-pipes.ts";
 
 const loggedCharsMax = 4_096;
 
-/** `isPrepared`: the `before` hook has run without a warning. The `after` hook runs whatever happens, and its failure does not undo the work. */
+/** `isPrepared`: the `before` hook has run. The `after` hook runs whatever happens, and its failure does not undo the work. */
 export async function betweenHooks(job: Job, work: (isPrepared: boolean) => Promise<void>): Promise<void> {
   const { before, after } = job.order.policy;
   if (hookTask(job) === undefined) return work(false);
   if (after !== undefined) await job.oweHook(true);
   try {
     if (before !== undefined) await runHook(job, "before", before, job.signal);
-    await work(before !== undefined && job.outcome.hookWarning === undefined);
+    await work(before !== undefined);
   } finally {
     if (after !== undefined) await runAfterHook(job);
   }
@@ -45,8 +45,8 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   job.say({ step: `running the ${name} hook` });
   const filled = task ? fillCommand(task, command) : command;
   // Only the first hook makes what is backed up.
-  const watched = name === "before" ? watchPipes(filled) : { command: filled, hasUnwatchedPipe: false };
-  const execution = await job.exec(task?.id ?? "", { command: watched.command }).catch((error: unknown) => {
+  const watched = name === "before" ? watchPipes(filled) : filled;
+  const execution = await job.exec(task?.id ?? "", { command: watched }).catch((error: unknown) => {
     throw new Error(`the ${name} hook cannot run: ${reasonOf(error)}`);
   });
   let printed = "";
@@ -73,11 +73,8 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   const isSuspect = code !== 0 || complaints !== "";
   if (log !== undefined && printed !== "" && isSuspect) appendNote(log, `the ${name} hook printed: ${printed.trimEnd()}`);
   const where = `its output is in: aether logs ${task?.workload}.${task?.slot}`;
-  if (pipeCode !== undefined)
-    job.outcome.hookWarning = `a command in a pipe of the ${name} hook exited with code ${pipeCode}; ${where}`;
-  else if (watched.hasUnwatchedPipe && complaints !== "")
-    job.outcome.hookWarning = `the ${name} hook wrote to its standard error, and has a pipe that may hide a failure; ${where}`;
-  if (code === 0) return;
-  const why = late.aborted ? `took more than ${spanText(hookTimeoutMs)}; raise hook_timeout` : `exited with code ${code}`;
-  throw new Error(`the ${name} hook ${why}; ${where}`);
+  if (code === 0 && pipeCode === undefined) return;
+  if (late.aborted) throw new Error(`the ${name} hook took more than ${spanText(hookTimeoutMs)}; raise hook_timeout; ${where}`);
+  if (code !== 0) throw new Error(`the ${name} hook exited with code ${code}; ${where}`);
+  throw new Error(`a command in a pipe of the ${name} hook exited with code ${pipeCode}; ${where}`);
 }

@@ -403,11 +403,10 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     expect([await node.restore(backup), node.read()]).toEqual([{}, "first"]);
   });
 
-  it("the error of a command inside a hook's pipe is a warning, and is in the instance's log", async () => {
+  it("the error of a command inside a hook's pipe fails the backup, and is in the instance's log", async () => {
     const node = new Node();
     const outcome = await node.run({ kind: "backup" }, { policy: { ...node.policy, before: sh("nosuchdump | cat >dump") } });
-    expect(outcome).toMatchObject({ hookWarning: expect.stringContaining("code 127"), backup: { consistency: "none" } });
-    expect(outcome.fault).toBeUndefined();
+    expect(outcome).toEqual({ fault: expect.stringContaining("a command in a pipe of the before hook exited with code 127") });
     expect(node.read(join(node.folder, "log"))).toMatch(/the before hook printed: .*nosuchdump/);
   });
 

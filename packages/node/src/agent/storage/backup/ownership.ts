@@ -13,7 +13,7 @@ import { backupsListedMax, isAllDisks } from "@aether/core/internal/storage/job/
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { digestOfVolume } from "@aether/core/internal/storage/job/volume-digest";
 import { volumesOf } from "./machine-tags.ts";
-import { setLabelOf, type Stored } from "./restic-output.ts";
+import { nodeVolumesOf, setLabelOf, type Stored } from "./restic-output.ts";
 
 type Asker = Pick<JobOrder, "volume" | "tenant" | "cluster" | "fullName" | "owner" | "replacedClusters">;
 
@@ -63,8 +63,8 @@ export function listMissedSets(order: Asker, all: readonly Stored[], from: strin
   const ids = new Set([from, ...parts.flatMap((part) => volumesOf(part, order.tenant))]);
   const digests = new Set(Array.from(ids, digestOfVolume));
   const joined = new Set(parts.map(({ tags }) => tags.get("set")));
-  const labels = all.flatMap((stored) => setLabelOf(stored).set ?? []);
-  const missed = labels.filter(({ id, nodeVolumes = [] }) => !joined.has(id) && nodeVolumes.some((each) => digests.has(each)));
+  const naming = all.filter((stored) => nodeVolumesOf(stored)?.some((each) => digests.has(each)) === true);
+  const missed = naming.flatMap((stored) => setLabelOf(stored).set ?? []).filter(({ id }) => !joined.has(id));
   return [...new Set(missed.map(({ id }) => id))].slice(-backupsListedMax);
 }
 

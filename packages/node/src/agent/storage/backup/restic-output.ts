@@ -51,12 +51,13 @@ export function storedIn(text: string): readonly Stored[] {
 export const consistencyOf = ({ tags }: Stored): Consistency =>
   consistencies.find((each) => each === tags.get("consistency")) ?? "none";
 
-export function setTags(set: SetLabel | undefined, fullName?: string): readonly string[] {
+export function setTags(set: SetLabel | undefined, fullName?: string, allNodeVolumes?: readonly string[]): readonly string[] {
   if (set === undefined) return [];
   const application = set.application === undefined ? [] : [`set-application=${set.application}`];
   const volume = fullName === undefined ? [] : [`set-volume=${fullName}`];
   // restic splits tags at commas.
-  const nodeVolumes = set.nodeVolumes === undefined ? [] : [`set-node-volumes=${set.nodeVolumes.join(".")}`];
+  const digests = set.nodeVolumes && new Set([...set.nodeVolumes, ...(allNodeVolumes ?? [])]);
+  const nodeVolumes = digests === undefined ? [] : [`set-node-volumes=${[...digests].join(".")}`];
   return [
     `set=${set.id}`,
     `set-instances=${set.instances}`,
@@ -67,13 +68,15 @@ export function setTags(set: SetLabel | undefined, fullName?: string): readonly 
   ];
 }
 
-export function setLabelOf({ tags }: Stored): { readonly set?: SetLabel } {
+/** The digests of the volumes of nodes that the backup's set had a job for. A label has room for only the first few. */
+export const nodeVolumesOf = ({ tags }: Stored): readonly string[] | undefined =>
+  tags.get("set-node-volumes")?.match(/[0-9a-f]{8}/g) ?? undefined;
+
+export function setLabelOf(stored: Stored): { readonly set?: SetLabel } {
+  const { tags } = stored;
   const id = tags.get("set") ?? "";
   if (!/^[0-9a-f]{8}$/.test(id)) return {};
-  const nodeVolumes = tags
-    .get("set-node-volumes")
-    ?.match(/[0-9a-f]{8}/g)
-    ?.slice(0, labelVolumesMax);
+  const nodeVolumes = nodeVolumesOf(stored)?.slice(0, labelVolumesMax);
   const set = {
     id,
     instances: asCount(Number(tags.get("set-instances"))),

@@ -1,0 +1,62 @@
+/** A backup can stay away without any failure: its node is silent, a job hangs, or the leader keeps it waiting. So its age is watched too. */
+import type { Condition } from "../../kernel/condition.ts";
+import { minuteText } from "../../kernel/text/day-text.ts";
+import type { World } from "../../kernel/world.ts";
+import type { Schedule } from "../../workloads/spec/backup.ts";
+import { nextDueTime } from "../../workloads/spec/schedule.ts";
+import { volumeJobs } from "../job/state.ts";
+import type { Backup } from "../job/shapes.ts";
+import { listMisdated } from "./dates.ts";
+import { listIncompleteBackups } from "./newest-backup.ts";
+import { catalogOf } from "./state.ts";
+
+/** A backup has until the next one is due, but within these limits. */
+const graceMs = { min: 10 * 60_000, max: 6 * 3_600_000 };
+
+export const volumeBackupOverdue: Condition = {
+  name: "volume-backup-overdue",
+  about: "the newest good backup of a volume is older than its schedule allows, or its first one has not come",
+  severity: "warning",
+  forMs: 0,
+  effect: "redundancy",
+  dueTimes: (_row, id, world) => [findDeadline(world, id)].filter(Number.isFinite),
+  check(_row, id, world, now) {
+    if (now < findDeadline(world, id)) return null;
+    const newest = findLastGood(world, id);
+    return {
+      summary:
+        newest === undefined
+          ? `volume ${id} has no good backup, although one was due`
+          : `volume ${id} has had no good backup since ${minuteText(newest.at)}, although one was due`,
+      next: { when: "to back it up now, or see why that fails", command: `aether volume backup create ${id}` },
+      alternatives: [{ when: "to see what its jobs wait for", command: `aether volume job list ${id}` }],
+      needsPerson: true,
+    };
+  },
+};
+
+/** When the volume must have a newer backup. Never, if it has no schedule. */
+function findDeadline(world: World, volume: string): number {
+  const next = catalogOf(world, volume).next.backup;
+  if (next === null) return Infinity;
+  const newest = findLastGood(world, volume);
+  const dueAt = newest === undefined ? findFirstDueTime(world, volume, next.at) : dueAfter(next.schedule, newest.at);
+  if (dueAt === Infinity) return Infinity;
+  const intervalMs = dueAfter(next.schedule, dueAt) - dueAt;
+  return dueAt + Math.min(Math.max(intervalMs, graceMs.min), graceMs.max);
+}
+
+const dueAfter = (schedule: Schedule, time: number): number => nextDueTime(schedule, time) ?? Infinity;
+
+/** The earliest due time that is on record: that of a job, or the one that still waits for its job. */
+function findFirstDueTime(world: World, volume: string, nextAt: number): number {
+  const backupJobs = world.by(volumeJobs, "volume", volume).filter(({ row }) => row.task.kind === "backup");
+  return Math.min(nextAt, ...backupJobs.flatMap(({ row }) => row.dueAt ?? []));
+}
+
+/** A backup that is dated in the future would hide the lack of real ones. */
+function findLastGood(world: World, volume: string): Backup | undefined {
+  const incomplete = listIncompleteBackups(world, volume);
+  const misdated = listMisdated(world, volume);
+  return catalogOf(world, volume).backups.findLast((backup) => !incomplete.has(backup.id) && !misdated.includes(backup));
+}
