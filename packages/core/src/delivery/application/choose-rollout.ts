@@ -10,16 +10,18 @@ import type { ServiceRow } from "./state.ts";
 
 /**
  * Shifting traffic in steps needs a stable side beside the candidate. A first release has none, nor has one in place that follows another
- * in place, nor a stopped service. These get a rollout of one step.
+ * in place, nor a stopped service. These get a rollout of one step. One in place keeps its hold, in which its traffic is evaluated and the
+ * earlier release can return.
  */
 export function chooseRollout(world: World, declared: DeclaredService, row: ServiceRow | undefined): Rollout {
   const { content, settings } = declared;
   // An older leader would replace all instances before it came to the gate.
   const canHaveGate = supports(world, "carefulRollouts") && totalAfter(declared, row) > 1;
-  if (canHaveGate && stopsStatefulInstances(declared, row)) return carefulRollout(settings.rollout);
+  const { holdMs } = settings.rollout;
+  if (canHaveGate && stopsStatefulInstances(declared, row)) return { ...carefulRollout(settings.rollout), holdMs };
   const stable = row?.stable ?? null;
-  const hasNoStableSide = stable === null || row?.isStopped === true || (stable.inPlace && content.inPlace);
-  return hasNoStableSide ? fastRollout(settings.rollout) : settings.rollout;
+  if (stable === null || row?.isStopped === true) return fastRollout(settings.rollout);
+  return stable.inPlace && content.inPlace ? { ...fastRollout(settings.rollout), holdMs } : settings.rollout;
 }
 
 /** Warns of an update that cannot keep `min_available`, because that is all instances. */

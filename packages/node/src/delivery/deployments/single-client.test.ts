@@ -1,5 +1,5 @@
 /** A service with one visitor, whose requests the candidate fails. */
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { deploymentConditions } from "@aether/core/internal/delivery/deployment/conditions";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import type { Strategy } from "@aether/core/internal/delivery/release/rollout";
@@ -177,6 +177,34 @@ it.each([
   await site.pass(3 * 60_000);
   expect(statesOf(site)).toEqual(["rolled-back", "rolled-back"]);
   expect(site.deployment("web.2").reason).toMatch(/^nobody promoted it within 600 s.*one client/);
+});
+
+describe.each([
+  ["in place", "in_place = true"],
+  ["with volumes", 'volumes = [{ name = "data", path = "data", size = "1GiB" }]'],
+])("a release %s that has a hold", (_, keys) => {
+  async function deployAlone(fault: string, hasOneClient: boolean) {
+    const held = `${keys}\ndeployment = { hold = "1m" }`;
+    const site = await servingSite(serviceText(1, held));
+    site.hasOneClient = hasOneClient;
+    await site.deploy(serviceText(2, held, fault));
+    await site.pass(3 * 60_000);
+    return site;
+  }
+
+  it("is suspended if it fails its only visitor, and rolled back at the deadline", async () => {
+    const site = await deployAlone("0.5", true);
+    expect(site.deployment("web.2").isSuspended).toBe(true);
+    await site.pass(12 * 60_000);
+    expect(site.deployment("web.2").state).toBe("rolled-back");
+  });
+
+  it.each([
+    ["rolled-back", "0.5"],
+    ["completed", "0"],
+  ])("is %s if its share of errors for many visitors is %s", async (state, fault) => {
+    expect((await deployAlone(fault, false)).deployment("web.2").state).toBe(state);
+  });
 });
 
 it("a suspended release in place shows that it serves, and can be promoted", async () => {
