@@ -454,6 +454,7 @@ const entries = [
   ["GitCommitRefused", { noun: "git-source", times: [] }],
   ["GitCommitGated", { noun: "git-source", times: [] }],
   ["GitVolumesAtStake", { noun: "git-source", times: [] }],
+  ["GitFilesMerged", { noun: "git-source", times: [] }],
   ["GitCommitApproved", { noun: "git-source", times: [] }],
   ["GitCommitApplied", { noun: "git-source", times: [] }],
   ["GitCommitEvaluated", { noun: "git-source", times: [] }],

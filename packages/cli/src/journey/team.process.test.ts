@@ -174,6 +174,6 @@ describe.skipIf(chromiumPath === undefined)("a team", { timeout: 240_000 }, () =
     const file = write("compose.yaml", JSON.stringify({ name: "store", services: { db } }));
     const ended = await runAsAssistant(`proposal create ${file} --reason because`);
     expectExit(ended, exit.usage);
-    expect(ended.stderr).toContain("any value will do");
+    expect(ended.stderr).toContain("uses a variable that is not set");
   });
 });

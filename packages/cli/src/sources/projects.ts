@@ -1,19 +1,16 @@
 /** The Compose files of `aether apply`, `diff` and `validate`. They are read after the others, because what they become depends on the cluster. */
 import { dirname, resolve } from "node:path";
 import { declareComposeProject, repeatedObjects } from "@aether/core/internal/sources/file/read";
-import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
-import { readHeading } from "@aether/node/internal/delivery/compose/read/project";
-import { findSecretVariables } from "@aether/node/internal/delivery/compose/secret-variables";
 import { withKnownStage, type ComposeInput } from "@aether/node/internal/delivery/compose/to-blueprint";
-import { clientOf } from "../base/context/api.ts";
 import type { Connection } from "../base/context/connection.ts";
 import { ownTenant } from "../base/pki/person.ts";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit } from "../base/terminal/failure.ts";
 import type { Shell } from "../base/terminal/shell.ts";
+import { readSecretVariables } from "../delivery/compose/cluster-secrets.ts";
 import { readAsCommit, thisComputer } from "../delivery/compose/computer.ts";
 import { prepareProject, type ComposeBlueprint } from "../delivery/compose/deploy.ts";
-import { nameFiles, orRefuse, readInput } from "../delivery/compose/load.ts";
+import { nameFiles, readInput } from "../delivery/compose/load.ts";
 import { chosenName } from "../delivery/deploy/copies.ts";
 import { fileWarnings } from "../delivery/deploy/preview.ts";
 import { faultsFailure } from "../metal/fleet-file/files.ts";
@@ -58,12 +55,7 @@ async function readProjectInput(
   const computer = isCommit ? await readAsCommit(dirname(resolve(file))) : thisComputer(shell.env);
   const choices = { name: chosenName(call), stage: call.text("stage") };
   const named = nameFiles(call, computer, file);
-  const heading = orRefuse(() => readHeading(named, computer));
-  const { tenant } = heading;
-  const stored =
-    isCommit && connection !== undefined ? (await clientOf(connection.api).secrets.list({ query: { tenant } })).secrets : [];
-  const withoutTenant = (path: string): string => path.replace(inTenant("", tenant), "");
-  const names = { ofSops: ofSops.map(withoutTenant), ofCluster: stored.map(({ name }) => withoutTenant(name)) };
-  const input = readInput({ ...named, secretVariables: findSecretVariables(heading, names, choices.name) }, computer, choices);
+  const secretVariables = await readSecretVariables(named, computer, { connection, ofSops, application: choices.name });
+  const input = readInput({ ...named, secretVariables }, computer, choices);
   return { ...input, choices: withKnownStage(choices, input.project) };
 }

@@ -275,6 +275,8 @@ export const featureTable = {
 
   allSecretsWithData: { level: 9, title: "secrets that follow a Compose project again after a restore" },
 
+  mergedComposeFiles: { level: 9, title: "records of the Compose override files that a git source reads" },
+
   guardedVolumes: { level: 9, agents: true, title: "volumes that keep their mounts, paths and owners" },
 
   keptRootDisks: { level: 9, agents: true, title: "root disks of machines and files of containers that outlast a restart" },

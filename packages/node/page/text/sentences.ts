@@ -78,6 +78,7 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   GitCommitRefused: ({ commit }) => [`refused a commit${because(commit?.subject)}`, "bad"],
   GitCommitGated: ({ commit }) => [`has a commit that waits for approval${because(commit?.subject)}`, "warn"],
   GitVolumesAtStake: () => ["needs consent for volumes", "warn"],
+  GitFilesMerged: () => "reads other override files",
   GitCommitApproved: () => "got the approval of its commit",
   GitCommitEvaluated: ({ health, reason }) =>
     health === "failed" ? [`has a commit that failed${because(reason)}`, "bad"] : ["is healthy", "good"],

@@ -1,5 +1,5 @@
 /** On a real cluster. Its node need not run containers: what counts is what the cluster is given. */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { processorName } from "@aether/core/internal/workloads/spec/processors";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
@@ -187,6 +187,10 @@ it.skipIf(!hasRegistry())(
     expect.soft(await aether(2, "apply", file, "--revision", "0".repeat(16))).toContain("does not cover");
     expect.soft(await aether(6, "diff", file)).toContain("would get a new value");
     await aether(0, "deploy", file, "--detach");
+    // A new computer lacks .env. The password stays, so nothing is released.
+    rmSync(join(folder, ".env"));
+    expect.soft(await aether(0, "deploy", file, "--detach")).not.toMatch(/not set|new value/);
+    await aether(0, "diff", file);
     await aether(0, "git", "add", folder, "--name", "blog", "--path", "compose.yaml", "--detach");
     const readStatus = async () => (await operator.run("git", "status", "-o", "json")).stdout;
     await expect.poll(readStatus, { timeout: 90_000, interval: 1_000 }).toMatch(/"(?:applied|refused|waiting)": ?\{/);

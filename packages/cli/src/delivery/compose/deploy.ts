@@ -4,21 +4,25 @@ import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprin
 import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { clientOf, type Api } from "../../base/context/api.ts";
+import { connect } from "../../base/context/connection.ts";
+import { readContexts } from "../../base/context/contexts.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { confirmEmptyStart } from "./empty-start.ts";
 import { storeSecrets, type StoredSecret } from "./secrets.ts";
+import { findDroppedVariables } from "@aether/node/internal/delivery/compose/dropped-variables";
 import { convertDraft, convertForCluster, reviseDraft } from "@aether/node/internal/delivery/compose/for-cluster";
 import { listWarnedNotes, type ComposeInput, type Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { readClusterState } from "./cluster-state.ts";
+import { readSecretVariables } from "./cluster-secrets.ts";
 import { thisComputer } from "./computer.ts";
 import { readImages, unreadImages } from "./images.ts";
 import { warnOfNew } from "./known-warnings.ts";
-import { findingText, locateBlueprint, nameFiles, orRefuse, readInput } from "./load.ts";
+import { findingText, locateBlueprint, nameFiles, orRefuse, readInput, refuseUnset } from "./load.ts";
 
-export interface ComposeBlueprint extends Blueprint, Pick<ComposeInput["project"], "firstUnset"> {
+export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. `only`: the names of the secrets, if not all. */
   readonly storeSecrets: (api: Api, dryRun: boolean, only?: readonly string[]) => Promise<readonly StoredSecret[]>;
   /** Asks before a service starts without its host name, or without the files of a bound folder. Call it after `forCluster`. */
@@ -31,14 +35,24 @@ export interface ComposeBlueprint extends Blueprint, Pick<ComposeInput["project"
   readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
 
+/** The cluster's secrets are read first, because a project may demand a variable that only they have. */
+export async function readComposeFile(call: Invocation, shell: Shell, choices: Choices): Promise<ComposeBlueprint> {
+  const computer = thisComputer(shell.env);
+  const request = nameFiles(call, computer);
+  const connection = (await readContexts(shell.home)).contexts.length === 0 ? undefined : await connect(call, shell);
+  const reading = readSecretVariables(request, computer, { connection, application: choices.name });
+  return readComposeBlueprint(call, shell, choices, readImages, await reading.finally(() => connection?.close()));
+}
+
 export function readComposeBlueprint(
   call: Invocation,
   shell: Shell,
   choices: Choices,
   findImages = readImages,
+  secretVariables: Shell["env"] = {},
 ): ComposeBlueprint {
   const computer = thisComputer(shell.env);
-  const input = readInput(nameFiles(call, computer), computer, choices);
+  const input = readInput({ ...nameFiles(call, computer), secretVariables }, computer, choices);
   return prepareProject(input, shell, (flag) => call.switched(flag), findImages);
 }
 
@@ -53,6 +67,7 @@ export function prepareProject(
   let isNew = true;
   const convert = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
     const cluster = await readClusterState(api, draft, ownTenant);
+    refuseUnset([...input.project.unset, ...findDroppedVariables(input, cluster)]);
     isNew = cluster.specs.size === 0;
     const target = orRefuse(() =>
       reviseDraft({
@@ -76,7 +91,6 @@ export function prepareProject(
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...draft,
-    firstUnset: input.project.firstUnset,
     storeSecrets: (api, dryRun, only) => storeSecrets(imported, api, shell, dryRun, only),
     confirmEmptyStart: async () => (isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell)),
     warnOfNew: async (warnings, clusterId) => {

@@ -8,7 +8,8 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import type { Note, ServiceImages, WantedSecret } from "@aether/node/internal/delivery/compose/convert/conversion";
-import { findingLines, importProject, locateBlueprint, shownPath } from "./load.ts";
+import { findingLines, importProject, locateBlueprint, nameFiles, readInput, refuseUnset, shownPath } from "./load.ts";
+import { thisComputer } from "./computer.ts";
 import { readImages, unreadImages } from "./images.ts";
 import { findGrantCommand } from "@aether/node/internal/delivery/compose/convert/host-access";
 
@@ -22,6 +23,9 @@ interface Step {
 export const run: Run = async (call, shell) => {
   const to = call.text("to");
   const isDry = call.switched("dry-run");
+  const computer = thisComputer(shell.env);
+  // The blueprint would keep the empty value, and no deployment could tell.
+  if (!isDry) refuseUnset(readInput(nameFiles(call, computer), computer, {}).project.unset);
   const convert = (images?: ServiceImages) =>
     importProject(call, shell.env, {}, to && homePath(to), undefined, undefined, images);
   const first = locateBlueprint(convert());

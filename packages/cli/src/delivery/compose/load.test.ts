@@ -323,7 +323,7 @@ describe("what cannot be carried over", () => {
     ["volumes: ['/srv:/srv:z']", "services.web.volumes.selinux is left out"],
     ["networks: { a: { ipv4_address: 10.0.0.2 } }", "services.web.networks.a.ipv4_address is left out"],
     ["command: migrate && serve", "services.web.command ends at its &, as in Compose, which runs no shell"],
-    ["user: a$WHO", "services.web.user uses a variable that is not set, which counts as empty"],
+    ["user: a$WHO", "services.web.user uses a variable that is not set"],
   ])("is named with its line: %s", (keys, message) => {
     expect(importing(web(keys)).told).toContain(`4: ${message}`);
   });
@@ -356,11 +356,24 @@ describe("what cannot be carried over", () => {
 describe("the files of a project", () => {
   const files = { "compose.yaml": `services:\n${web("user: $WHO")}`, ".env": "WHO=ann\n" };
 
-  it("include the override file only if none is named, as in Compose", () => {
-    const folder = projectWith({ ...files, "compose.override.yaml": "services: { web: { user: bob } }" });
-    expect(importFolder(folder).templates["web"]?.user).toBe("bob");
-    const { templates, told } = importFolder(folder, "compose.yaml");
-    expect([templates["web"]?.user, told[0]]).toEqual(["ann", "1: it is not read, as with compose -f"]);
+  const asBob = "services: { web: { user: bob } }";
+  const userOf = (more: Readonly<Record<string, string>>, file?: string) =>
+    importFolder(projectWith({ ...files, ...more }), file).templates["web"]?.user;
+
+  it.for(["compose.override.yaml", "compose.override.yml", "docker-compose.override.yml", "docker-compose.override.yaml"])(
+    "include %s, whether the folder or compose.yaml is named",
+    (name) => expect([userOf({ [name]: asBob }), userOf({ [name]: asBob }, "compose.yaml")]).toEqual(["bob", "bob"]),
+  );
+
+  it("are those of COMPOSE_FILE, which can also leave the override file out", () => {
+    const listing = (list: string) => ({ ".env": `WHO=ann\nCOMPOSE_FILE=${list}`, "prod.yaml": asBob });
+    expect(userOf(listing("compose.yaml:prod.yaml"), "compose.yaml")).toBe("bob");
+    expect(userOf({ ...listing("compose.yaml"), "compose.override.yaml": asBob }, "compose.yaml")).toBe("ann");
+  });
+
+  it("are only the named one if Compose would not begin with it", () => {
+    const others = { "prod.yaml": files["compose.yaml"], "prod.override.yaml": asBob, "compose.override.yaml": asBob };
+    expect(userOf(others, "prod.yaml")).toBe("ann");
   });
 
   it("may come from Windows", () => {

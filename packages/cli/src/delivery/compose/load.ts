@@ -1,5 +1,5 @@
 /** From the command line to a checked blueprint. */
-import { delimiter, dirname, join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -12,9 +12,9 @@ import { thisComputer } from "./computer.ts";
 import type { ClusterNetwork, ServiceImages } from "@aether/node/internal/delivery/compose/convert/conversion";
 import type { Destination } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
 import type { Computer } from "@aether/node/internal/delivery/compose/read/computer";
-import { findOverrideFile } from "@aether/node/internal/delivery/compose/read/override-file";
-import { readProject, readVariables, type Request } from "@aether/node/internal/delivery/compose/read/project";
-import { ComposeFault } from "@aether/node/internal/delivery/compose/read/tree";
+import { readProject, type Request } from "@aether/node/internal/delivery/compose/read/project";
+import { findFolderFiles, findProjectFiles } from "@aether/node/internal/delivery/compose/read/project-files";
+import type { ComposeFault } from "@aether/node/internal/delivery/compose/read/tree";
 import {
   listFindings,
   toBlueprint,
@@ -22,10 +22,6 @@ import {
   type Finding,
   type Imported,
 } from "@aether/node/internal/delivery/compose/to-blueprint";
-import { composeNames } from "@aether/node/internal/sources/git/commit-rules";
-
-/** `unread`: a warning for an override file that is not among the files. */
-type NamedFiles = Request & { readonly unread: readonly ComposeFault[] };
 
 /** `call` has the argument `file` and `composeFlags`. Throws a Failure with all that is refused, as the next two functions do. */
 export function importProject(
@@ -42,17 +38,21 @@ export function importProject(
   return orRefuse(() => toBlueprint(input, destination, network, images));
 }
 
-export function nameFiles(call: Invocation, computer: Computer, file = call.args["file"] ?? "."): NamedFiles {
+export function nameFiles(call: Invocation, computer: Computer, file = call.args["file"] ?? "."): Request {
   const paths = (flag: string) => call.texts(flag).map((path) => resolve(homePath(path)));
-  const found = orRefuse(() => findFiles(resolve(homePath(file)), paths("override"), paths("variables"), computer));
-  return { ...found, envFiles: paths("variables"), profiles: call.texts("profile") };
+  const files = orRefuse(() => findFiles(resolve(homePath(file)), paths("override"), paths("variables"), computer));
+  return { files, envFiles: paths("variables"), profiles: call.texts("profile") };
 }
 
-export function readInput(named: NamedFiles, computer: Computer, choices: Choices, to?: string): ComposeInput {
+export function readInput(named: Request, computer: Computer, choices: Choices, to?: string): ComposeInput {
   const path = resolve(to ?? join(dirname(named.files[0] ?? ""), "blueprint.toml"));
   const project = orRefuse(() => readProject(named, computer));
-  const warnings = [...named.unread, ...project.warnings];
-  return { project: { ...project, warnings }, computer, path, around: fileEnvironment(path, computer.env), choices };
+  return { project, computer, path, around: fileEnvironment(path, computer.env), choices };
+}
+
+/** An empty value in place of a missing one may open a database to all, or lock its clients out. */
+export function refuseUnset(faults: readonly ComposeFault[]): void {
+  if (faults.length > 0) throw refusal(faults.flatMap(listFindings));
 }
 
 export function orRefuse<T>(convert: () => T): T {
@@ -72,26 +72,18 @@ export function locateBlueprint({ blueprint, path }: Imported): Blueprint {
   return { ...blueprint, services: blueprint.services.map(located), jobs: (blueprint.jobs ?? []).map(located) };
 }
 
-/** As in Compose, a folder's override file counts only if no file is named. */
-function findFiles(named: string, overrides: readonly string[], envFiles: readonly string[], computer: Computer) {
-  const isFolder = computer.inspect(named)?.isFolder === true;
-  const listed = isFolder
-    ? readVariables(named, envFiles, computer)["COMPOSE_FILE"]?.split(delimiter).filter(Boolean)
-    : undefined;
-  if (listed?.length) return { files: [...listed.map((path) => resolve(named, path)), ...overrides], unread: [] };
-  const main = isFolder
-    ? composeNames.map((name) => join(named, name)).find((path) => computer.inspect(path) !== undefined)
-    : named;
-  if (main === undefined) throw usage(`there is no compose.yaml in ${printable(named)}`, "name the Compose file");
-  const usual = findOverrideFile(main, computer);
-  if (usual === undefined || overrides.includes(usual)) return { files: [main, ...overrides], unread: [] };
-  if (isFolder) return { files: [main, usual, ...overrides], unread: [] };
-  const note = new ComposeFault(
-    { file: usual, line: 1, key: "" },
-    "it is not read, as with compose -f",
-    "add it with --override",
-  );
-  return { files: [main, ...overrides], unread: [note] };
+/** A file with `--override` is `compose -f FILE -f OVERRIDE`, which reads no other. */
+function findFiles(
+  named: string,
+  overrides: readonly string[],
+  envFiles: readonly string[],
+  computer: Computer,
+): readonly string[] {
+  if (computer.inspect(named)?.isFolder !== true)
+    return overrides.length > 0 ? [named, ...overrides] : findProjectFiles(named, envFiles, computer);
+  const found = findFolderFiles(named, envFiles, computer);
+  if (found.length === 0) throw usage(`there is no compose.yaml in ${printable(named)}`, "name the Compose file");
+  return [...found.filter((file) => !overrides.includes(file)), ...overrides];
 }
 
 /** Short where it lies below the current folder. */

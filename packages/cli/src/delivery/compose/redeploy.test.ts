@@ -18,6 +18,7 @@ interface Cluster {
   readonly copies?: readonly string[];
   readonly volumes?: Readonly<Record<string, number>>;
   readonly hostname?: string;
+  readonly environment?: Readonly<Record<string, string>>;
   /** A node's name, if `web` is a global service. */
   readonly slot?: string;
   readonly state?: "running" | "removed" | "purged";
@@ -32,12 +33,14 @@ function playCluster({
   labels = {},
   memoryLimitBytes,
   hostname,
+  environment,
   slot = "0",
   state = "running",
 }: Cluster): Api {
   const template = {
     resources: {},
     ports: [],
+    environment,
     memoryLimitBytes,
     volumes: Object.keys(volumes).map((name) => ({ name, path: `/${name}` })),
     container: { assets: copies.map((path) => ({ path })) },
@@ -287,9 +290,31 @@ describe.each([
   });
 });
 
-it("a variable that is not set is named once, unless it may be a part of a password", async () => {
-  const { told } = await deployWeb('environment: { A: "${DB_PASSW}", B: "x${DB_PASSW}", C: "pa$HUSH", D: "pa${hUsh}" }', {});
-  expect(told.match(/set \w+ in .env/g)).toEqual(["set DB_PASSW in .env", "set it in .env", "set it in .env"]);
+describe("a variable that is not set", () => {
+  it("refuses the deployment, and is named once, unless it may be a part of a password", async () => {
+    const keys = 'environment: { A: "${DB_PASSW}", B: "x${DB_PASSW}", C: "pa$HUSH", D: "pa${hUsh}" }';
+    const refusal = await deployWeb(keys, {}).then(() => "", String);
+    expect(refusal.match(/set \w+ in .env/g)).toEqual(["set DB_PASSW in .env", "set it in .env", "set it in .env"]);
+  });
+
+  it("refuses it from an env file too", async () => {
+    const deploying = deployWeb("env_file: web.env", {}, { "web.env": "PASSWORD=${UNSET}" });
+    await expect(deploying).rejects.toThrow("PASSWORD uses a variable that is not set");
+  });
+
+  it("refuses it if the service would lose a variable that it takes from the shell", async () => {
+    const keys = "environment: [SMTP_HOST]";
+    await expect(deployWeb(keys, { environment: { SMTP_HOST: "mail" } })).rejects.toThrow(
+      "SMTP_HOST is not set, and web runs with it",
+    );
+    expect((await deployWeb(keys, {})).web.environment?.["SMTP_HOST"]).toBeUndefined();
+  });
+
+  it("is no fault with a default, or in a service that does not run", async () => {
+    const debug = 'services: { debug: { image: debug, profiles: [debug], user: "${WHO}" } }';
+    const { told } = await deployWeb('environment: { A: "${UNSET:-}" }', {}, { "compose.override.yaml": debug });
+    expect(told).not.toContain("uses a variable");
+  });
 });
 
 it("an external volume starts empty only with consent, which it needs once", async () => {

@@ -151,7 +151,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
       : `did you mean: aether ${currentSpelling(`deploy ${verb}`)}`;
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
-  if (isYaml(path, text)) return (await import("../compose/deploy.ts")).readComposeBlueprint(call, shell, choices);
+  if (isYaml(path, text)) return (await import("../compose/deploy.ts")).readComposeFile(call, shell, choices);
   const stray = composeFlags.find((flag) => call.command.flags.includes(flag) && call.texts(flag.name).length > 0);
   if (stray !== undefined) throw usage(`--${stray.name} is only for a Compose file`, "a blueprint has stages: --stage NAME");
   refuseOtherKind(path, text, "blueprint");

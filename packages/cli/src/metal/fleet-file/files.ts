@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { isForeign, isForeignBySize, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
-import { composeNames } from "@aether/node/internal/sources/git/commit-rules";
+import { composeNames } from "@aether/node/internal/delivery/compose/read/file-names";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";

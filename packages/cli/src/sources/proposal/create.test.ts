@@ -11,8 +11,8 @@ import { requireProposable } from "./create.ts";
 /** Checks the plan of a project with this service, and returns what is printed. */
 async function propose(keys: string, reasons: readonly string[] = []): Promise<string> {
   const compose = `name: shop\nservices:\n  web: { image: "site:1", ${keys} }\n`;
-  const folder = projectWith({ "compose.yaml": compose, "data/PG_VERSION": "17", "web.env": "PASSWORD=${UNSET}" });
-  const named = { files: [join(folder, "compose.yaml")], envFiles: [], profiles: [], unread: [] };
+  const folder = projectWith({ "compose.yaml": compose, "data/PG_VERSION": "17" });
+  const named = { files: [join(folder, "compose.yaml")], envFiles: [], profiles: [] };
   let printed = "";
   const shell = { err: (text: string): void => void (printed += text), inIsTerminal: false } as Shell;
   const project = prepareProject(readInput(named, thisComputer({}), {}), shell, () => false);
@@ -32,7 +32,3 @@ it("a project is proposed only if a node has its port free", async () => {
 it("a script cannot propose a folder that would start empty without saying so", async () => {
   await expect(propose('volumes: ["./data:/data"]')).rejects.toMatchObject({ hint: expect.stringContaining("--start-empty") });
 });
-
-it.for(['environment: { PASSWORD: "${UNSET}" }', "env_file: web.env"])("a variable that is not set stops it: %s", (keys) =>
-  expect(propose(keys)).rejects.toThrow("PASSWORD uses a variable that is not set"),
-);

@@ -9,7 +9,6 @@ import { makePlan, type MadePlan } from "../plan.ts";
 import { requireFreePorts } from "../plan-checks.ts";
 import { submitProposal, withProposals } from "./requests.ts";
 import { formatSubmission } from "./text.ts";
-import { printable } from "../../base/terminal/printable.ts";
 
 const uploadHint = "a proposal uploads nothing; name an image, or an artifact that the cluster has: aether artifact list";
 
@@ -40,13 +39,6 @@ export async function requireProposable(made: MadePlan): Promise<void> {
     throw usage(
       `a proposal carries no secret, so it would lack the new value of ${changedSecrets.join(", ")}`,
       "set it first: aether secret set NAME -",
-    );
-  // The approver does not see the warning, and an empty password may open a database to all.
-  const [unset] = projects.flatMap(({ firstUnset }) => firstUnset ?? []);
-  if (unset !== undefined)
-    throw usage(
-      `${printable(unset)} uses a variable that is not set`,
-      "for a password, any value will do: the cluster keeps its secret",
     );
   for (const project of projects) await project.confirmEmptyStart();
 }

@@ -17,6 +17,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { liveServices, wantedRelease } from "../object/application.ts";
 import { idOf } from "../object/object.ts";
 import { ApplyGitCommit } from "./commands.ts";
+import { recordMergedFiles } from "./compose-projects.ts";
 import { GitCommitApplied, GitCommitGated, GitVolumesAtStake, listedMax, watchedMax, type Summary } from "./events.ts";
 import { findGate, noteStakes, type Gate } from "./gate.ts";
 import { cutLines } from "./lines.ts";
@@ -92,7 +93,8 @@ function concludeCommit(world: World, source: GitSource, command: Apply, planned
     if (recorded.approvedBy === null) return { events: [] };
   }
   const applied = GitCommitApplied.of(id, { commit, pins, plan, ...listWatched(source, command, planned) });
-  const events: readonly DomainEvent[] = [...planned.events, applied];
+  const merged = recordMergedFiles(world, source, command.projects ?? [], planned.held);
+  const events: readonly DomainEvent[] = [...planned.events, ...merged, applied];
   if (!fitsEntry(events)) return tooLarge("its changes take more than 1 MiB");
   return command.uploads.length > 0 ? { events: [], answer: { needsUploads: true } satisfies CommitAnswer } : { events };
 }

@@ -6,7 +6,7 @@ import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { objectsMax } from "../apply/commands.ts";
 import { DeclaredObject, ObjectId } from "../object/object.ts";
-import { Commit, CommitId, Fault, Faults, lineCharsMax, Lines, Pins, PlanDigest, StatusState } from "./events.ts";
+import { Commit, CommitId, Fault, Faults, lineCharsMax, Lines, MergedFiles, Pins, PlanDigest, StatusState } from "./events.ts";
 import { SourceSpec } from "./spec.ts";
 
 const optional = Schema.optionalKey;
@@ -49,6 +49,10 @@ export type Neighbour = typeof Neighbour.Type;
 const Mention = Schema.Struct({ object: ObjectId, file: text(lineCharsMax) });
 export type Mention = typeof Mention.Type;
 
+/** `mergedFiles`: those laid over the file that the source names. `emptyStarts`: a line for each folder whose files are not uploaded. */
+const ComposeProject = Schema.Struct({ application: Name, mergedFiles: MergedFiles, emptyStarts: Lines });
+export type ComposeProject = typeof ComposeProject.Type;
+
 /** `revision`: of the settings with which the commit was read. `base`: the commit that was applied then. */
 const read = { revision: Index, base: Schema.NullOr(CommitId), commit: Commit };
 
@@ -68,6 +72,7 @@ export const ApplyGitCommit = defineCommand({
     sinceBase: optional(listOf(Comparison, objectsMax + commitSecretsMax)),
     neighbours: optional(listOf(Neighbour, sourcesMax)),
     mentions: optional(listOf(Mention, objectsMax)),
+    projects: optional(listOf(ComposeProject, objectsMax)),
     pins: Pins,
     notes: Lines,
     uploads: listOf(Digest, objectsMax),

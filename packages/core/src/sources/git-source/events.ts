@@ -1,5 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { diagnostic, hex, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { confirmedVolumesMax } from "../../storage/consent/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
@@ -46,6 +47,8 @@ export const Summary = Schema.Struct({
 });
 export type Summary = typeof Summary.Type;
 
+export const MergedFiles = listOf(text(lineCharsMax), 2_500);
+
 export const PlanDigest = hex(16, 16);
 export const Health = Schema.Literals(["healthy", "failed"]);
 /** `superseded`: a newer commit came before this one was healthy or approved. */
@@ -85,6 +88,13 @@ export const GitVolumesAtStake = defineEvent({
   level: 7,
   type: "GitVolumesAtStake",
   fields: { volumes: listOf(text(128), confirmedVolumesMax) },
+});
+/** It precedes `GitCommitApplied` in the same entry: the override files that the source's Compose projects are read with from now on. */
+export const GitFilesMerged = defineEvent({
+  v: 1,
+  level: levelFor("mergedComposeFiles"),
+  type: "GitFilesMerged",
+  fields: { files: MergedFiles },
 });
 export const GitCommitApproved = defineEvent({ ...first, type: "GitCommitApproved", fields: { digest: PlanDigest } });
 /**
@@ -126,6 +136,7 @@ export const gitSourceEvents = [
   GitCommitRefused,
   GitCommitGated,
   GitVolumesAtStake,
+  GitFilesMerged,
   GitCommitApproved,
   GitCommitApplied,
   GitCommitEvaluated,

@@ -11,6 +11,7 @@ import type { Planned } from "../apply/plan.ts";
 import { idOf } from "../object/object.ts";
 import { ownerships } from "../ownership/state.ts";
 import type { ApplyGitCommit } from "./commands.ts";
+import { findProjectReasons } from "./compose-projects.ts";
 import { faultsMax } from "./events.ts";
 import { cutLines } from "./lines.ts";
 import { prunesServing } from "./prune-serving.ts";
@@ -32,7 +33,11 @@ export function findGate(world: World, source: GitSource, command: typeof ApplyG
   const { stakes = noStakes, revision } = planned.plan;
   const volumes = unconfirmedVolumes(stakes);
   const stopped = prunesServing(world, source.row) ? [] : stakes.serving.filter(({ stops }) => stops).map(formatServingAtStake);
-  const others = cutLines([...findGateReasons(world, source, command, planned), ...stopped]);
+  const others = cutLines([
+    ...findProjectReasons(source, command.projects ?? [], planned.plan),
+    ...findGateReasons(world, source, command, planned),
+    ...stopped,
+  ]);
   const reasons = cutLines([...formatVolumeReasons(volumes, Math.max(volumeLinesMin, faultsMax - others.length)), ...others]);
   // A volume's usage changes with each write, so an approval that quoted it would never hold.
   const quoted = formatStakes({ volumes: volumes.map((stake) => ({ ...stake, usedBytes: null })), serving: [] });

@@ -62,6 +62,8 @@ export interface GitSourceRow {
   readonly isOutdated: boolean;
   /** No commit has been applied since a restore. */
   readonly isRestored: boolean;
+  /** The files that no path names, and that the applied commit's Compose projects were read with. */
+  readonly mergedFiles?: readonly string[];
   readonly fetchFault: Since | null;
   /** Oldest first. */
   readonly statuses: readonly DueStatus[];
@@ -145,6 +147,8 @@ export function evolveGitSource(
     }
     case "GitVolumesAtStake":
       return withGate(row, event.id, { volumes: event.volumes });
+    case "GitFilesMerged":
+      return { ...row, mergedFiles: event.files };
     case "GitCommitApproved":
       return withGate(row, event.id, { approvedBy: actor.name });
     case "GitCommitApplied":

@@ -56,10 +56,8 @@ class Malformed extends Error {
 /** Reads one file after another. A later value wins, and may use the earlier ones. No fault quotes a value. */
 export class EnvFiles {
   readonly warnings = new Set<string>();
-  /** The first text that has used a variable which is not set. */
-  firstUnset: string | undefined;
-  /** The variables that were not set. Null stands for those not written as `${CAPITALS}`, which may be a part of a password. */
-  readonly unsetNames = new Set<string | null>();
+  /** The texts that have used a variable which is not set, and got an empty one. Its name is null if it may be a part of a password. */
+  readonly unset: { readonly owner: string; readonly name: string | null }[] = [];
   readonly #values = new Map<string, string>();
   #chars = 0;
   readonly #env: ReferenceSources["env"];
@@ -168,12 +166,9 @@ export class EnvFiles {
         const name = bare ?? braced ?? "";
         const value = this.#inherited(name) ?? this.#values.get(name);
         const isSet = value !== undefined && (colon !== ":" || value !== "");
-        // The variable is not named: it may be the rest of a password with a $.
-        if (!isSet && operator === undefined) {
-          this.firstUnset ??= owner;
-          this.unsetNames.add(/^[A-Z][A-Z\d_]+$/.test(braced ?? "") ? name : null);
-          this.warnings.add(`${owner} uses a variable that is not set, which counts as empty; set it, ${literally}`);
-        }
+        // Only the form ${CAPITALS} is named. Any other may be the rest of a password with a $.
+        if (!isSet && operator === undefined)
+          this.unset.push({ owner, name: /^[A-Z][A-Z\d_]+$/.test(braced ?? "") ? name : null });
         if (!isSet && operator === "?")
           throw new Malformed(`${owner} needs the variable ${name}`, text.slice(from, end) || "set it");
         // The word after the operator replaces the value: with `+` if the variable is set, with `-` if it is not.

@@ -167,6 +167,11 @@ export class WorkloadReader extends TableReader<Key | Section> {
       const fault = files.read(text);
       if (fault !== undefined) return this.fault(path, `${source}, line ${fault.line}: ${fault.message}`, fault.hint);
     }
+    const unset = files.unset.find(({ owner }) => !Object.hasOwn(overridden, owner));
+    if (unset !== undefined) {
+      const hint = `set ${unset.name ?? "it"}, write \${NAME:-} for an empty value, or write $$ for a plain $`;
+      return this.fault(path, `${unset.owner} uses a variable that is not set`, hint);
+    }
     this.notes.push(...[...files.warnings].map((warning) => `env_file: ${warning}`));
     const variables = Object.entries(files.variables).filter(([name]) => !Object.hasOwn(overridden, name));
     return this.readValue(Object.fromEntries(variables), topKeys.environment, path) as WorkloadFile["environment"];

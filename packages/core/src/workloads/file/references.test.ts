@@ -58,21 +58,24 @@ describe("references to the instance", () => {
 it.each([
   ['command = ["a", "${services:db}"]', /^\$\{services:db\} .* stays as text; add uses = \["db"\]/],
   ['command = ["a", "${instance:colour}"]', /^\$\{instance:colour\} .* stays as text; write \$\{instance:host\}/],
-  ['command = "a"\nenv_file = ".env"', /^env_file: A uses a variable that is not set, which counts as empty(?!.*hush)/],
 ])("warns of %j", (text, warning) => {
-  const parsed = parseWorkloadFile(text, { env: {}, isFile: () => true, readText: () => "A=pa$hush" }, "web");
+  const parsed = parseWorkloadFile(text, { env: {}, isFile: () => true, readText: () => "" }, "web");
   expect(parsed).toMatchObject({ ok: { warnings: [expect.stringMatching(warning)] } });
 });
 
 describe("env_file", () => {
   const read = (text: string) => parse('command = "a"\nenv_file = ".env"\nports = [{}]', { ".env": text }).template.environment;
 
+  it("is refused if it uses a variable that is not set, whose name may be a part of a password", () => {
+    expect(() => read("A=pa$hush")).toThrow(/^(?!.*hush).*A uses a variable that is not set/s);
+  });
+
   it.each([
     ["A=b", "b"],
     ["  export A = b c  \n\n# A=d", "b c"],
     ["A: b", "b"],
     ["A=", ""],
-    ["A=b${NO}c$NO", "bc"],
+    ["A=b${NO:-}c", "bc"],
     ["A=b # note", "b"],
     ["A=b#c=d", "b#c=d"],
     ['A="b # c" # note', "b # c"],

@@ -1,5 +1,5 @@
 /**
- * In a commit, the variable NAME may be the secret PROJECT/NAME. Its value is then the reference to that secret. So no conversion needs a
+ * The variable NAME may be the secret PROJECT/NAME. Its value is then the reference to that secret. So no conversion needs a
  * key, and none can copy a secret into a spec.
  */
 import { applicationName } from "./convert/blueprint.ts";

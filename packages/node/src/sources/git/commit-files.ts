@@ -15,6 +15,8 @@ import {
   type ReadFiles,
   type TextDocument,
 } from "@aether/core/internal/sources/file/read";
+import type { ComposeProject } from "@aether/core/internal/sources/git-source/commands";
+import { cutLines } from "@aether/core/internal/sources/git-source/lines";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
@@ -22,7 +24,8 @@ import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../../base/process/input-fault.ts";
 import type { ProjectPorts } from "./commit-projects.ts";
-import { composeNames, isComposeFile, isSopsFile, looksEncrypted, noEnvironment, noteUndecrypted } from "./commit-rules.ts";
+import { composeNames } from "../../delivery/compose/read/file-names.ts";
+import { isComposeFile, isSopsFile, looksEncrypted, noEnvironment, noteUndecrypted } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
 export interface CommitFiles {
@@ -30,6 +33,7 @@ export interface CommitFiles {
   readonly sopsFiles: readonly TreeEntry[];
   /** What Compose projects have in clear, by the paths of the secrets that it becomes. */
   readonly clearSecrets: ReadonlyMap<string, Uint8Array>;
+  readonly projects: readonly ComposeProject[];
   readonly foreign: readonly ForeignFile[];
   readonly faults: readonly PlacedFault[];
   readonly notes: readonly string[];
@@ -97,6 +101,11 @@ export class FileReader {
       objects: parts.flatMap((part) => part.objects),
       sopsFiles,
       clearSecrets,
+      projects: converted.projects.map(({ blueprint, mergedFiles, emptyStarts }) => ({
+        application: blueprint.name,
+        mergedFiles,
+        emptyStarts: cutLines(emptyStarts),
+      })),
       foreign,
       faults: [...faults, ...parts.flatMap((part) => part.faults).map((fault) => withPathHint(fault, documents))],
       notes: [

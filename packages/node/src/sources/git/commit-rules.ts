@@ -12,9 +12,6 @@ export const isSopsFile = (path: string): boolean => /\.sops\.(?:ya?ml|json)$/i.
 /** Such a file is read only where somebody names it: many repositories have one for development beside Aether's files. */
 export const isComposeFile = (path: string): boolean => /\.ya?ml$/i.test(path) && !isSopsFile(path);
 
-/** In the order in which Compose looks for them. */
-export const composeNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
-
 /** Other usual names of SOPS files, such as secrets.enc.yaml and app.sops.env. */
 export const looksEncrypted = (path: string): boolean => /\.(?:enc|sops)\.\w+$/i.test(path) && !isSopsFile(path);
 

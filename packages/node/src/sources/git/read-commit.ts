@@ -21,7 +21,7 @@ export interface SecretPorts {
   readonly seal: (path: string, value: Uint8Array) => Promise<Sealed>;
 }
 
-export interface Reading {
+export interface Reading extends Pick<CommitFiles, "projects"> {
   /** With any, the rest is of no use. */
   readonly faults: Faults;
   readonly objects: readonly DeclaredObject[];
@@ -58,9 +58,18 @@ export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pin
       faults.push(placeAt(object, { message: error.message, hint: error.hint }));
     }
   }
-  if (faults.length > 0) return { faults: faults.map(placedText), objects: [], places, secrets: [], notes: [], foreign: [] };
+  if (faults.length > 0)
+    return { faults: faults.map(placedText), objects: [], places, secrets: [], notes: [], foreign: [], projects: [] };
   const { secrets, notes } = await readSecrets(tree, files, spec, ports);
-  return { faults: [], objects, places, secrets, notes: [...notes, ...files.notes], foreign: files.foreign };
+  return {
+    faults: [],
+    objects,
+    places,
+    secrets,
+    notes: [...notes, ...files.notes],
+    foreign: files.foreign,
+    projects: files.projects,
+  };
 }
 
 export async function readSecrets(

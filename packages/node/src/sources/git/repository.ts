@@ -163,6 +163,7 @@ export class Repository {
       sinceBase: commit.id === row.base ? [] : await this.#compareWithBase(source, mirror, { tree, reading }),
       neighbours: await this.#readNeighbours(source, tree, objects, signal),
       mentions: this.#findMentions(source, reading),
+      projects: reading.projects,
       pins: pinner.pins,
       notes: cutLines(notes),
     };

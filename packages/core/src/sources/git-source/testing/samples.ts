@@ -28,6 +28,7 @@ export const samples = [
   events.GitCommitRefused.of("fleet", { commit, faults: [{ message: "it is not signed", hint: "git commit -S" }] }),
   events.GitCommitGated.of("fleet", { commit, pins, plan, reasons: ["it removes 1 of the source's 1 objects"], digest }),
   events.GitVolumesAtStake.of("fleet", { volumes: ["web.0.data"] }),
+  events.GitFilesMerged.of("fleet", { files: ["compose.override.yaml"] }),
   events.GitCommitApproved.of("fleet", { digest }),
   events.GitCommitApplied.of("fleet", { commit, pins, plan, deployments: ["api.4"], workloads: ["cache"] }),
   events.GitCommitEvaluated.of("fleet", { health: "healthy", reason: "" }),

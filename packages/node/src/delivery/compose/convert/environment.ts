@@ -49,6 +49,7 @@ function readAsBlueprint(c: Conversion, files: readonly ReturnType<typeof readEn
     const text = c.computer.readText(path);
     if (isRaw || typeof text !== "string" || reader.read(text) !== undefined) return undefined;
   }
+  if (reader.unset.length > 0) return undefined;
   const variables = new Map(Object.entries(reader.plainVariables));
   return [...variables.keys()].every((name) => scalarText(environment.get(name)) !== undefined) ? variables : undefined;
 }

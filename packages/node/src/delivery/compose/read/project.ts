@@ -47,12 +47,13 @@ export interface Project {
   /** All that were read. */
   readonly envFiles: ReadonlySet<string>;
   readonly warnings: readonly ComposeFault[];
-  /** The first key whose value uses a variable that is not set. */
-  readonly firstUnset?: string | undefined;
+  /** Those of the warnings that tell of a variable which is not set. With any, the project must not be deployed. */
+  readonly unset: readonly ComposeFault[];
 }
 
 /** Of `include` and `extends`, which may form a circle. */
 const filesMax = 200;
+const unsetMax = 1_000;
 
 /** Where a secret may stand. An anchor below an extension is expanded again where it is used. */
 const secretKeys = /^x-|^services\..+?\.(?:environment(?:\.|$)|x-)|^configs\..+\.content$/;
@@ -74,7 +75,8 @@ export function readProject(request: Request, computer: Computer): Project {
     return isChosen ? [[key, reader.withVariables(service, variables)]] : [];
   });
   refuseTooManyChosen((child(root, "services") ?? root).place, services.length);
-  const { uses, warnings, firstUnset } = reader;
+  const unchosen = [...entriesOf(child(root, "services")).keys()].filter((key) => services.every(([running]) => running !== key));
+  const unset = reader.listUnset(unchosen);
   return {
     name,
     folder,
@@ -82,10 +84,10 @@ export function readProject(request: Request, computer: Computer): Project {
     services: new Map(services),
     variables,
     secretVariables,
-    uses,
+    uses: reader.uses,
     envFiles: reader.envFiles,
-    warnings,
-    firstUnset,
+    warnings: [...unset, ...reader.warnings],
+    unset,
   };
 }
 
@@ -124,12 +126,11 @@ function toEnvFile(entry: Node): EnvFile {
 
 class Reader {
   readonly warnings: ComposeFault[] = [];
-  firstUnset: string | undefined;
   readonly envFiles = new Set<string>();
   readonly uses = new VariableUses();
   readonly #computer: Computer;
   readonly #secrets: readonly string[];
-  readonly #warnedNames = new Set<string>();
+  readonly #unset: { readonly owner: string; readonly name: string | null; readonly place: Place }[] = [];
   #room = filesMax;
 
   constructor(computer: Computer, secretVariables: Computer["env"] = {}) {
@@ -139,7 +140,7 @@ class Reader {
 
   readHeading({ files, envFiles, secretVariables }: Request) {
     const [main = ""] = files;
-    const variables = this.readVariables(envFiles, dirname(main), { ...secretVariables, ...this.#computer.env });
+    const variables = this.readVariables(envFiles, dirname(main), { ...this.#computer.env, ...secretVariables });
     const documents = files.flatMap((file) => this.parse(file, undefined, (text) => text));
     const readLast = (find: (document: Node) => string | undefined): string =>
       this.expand(documents.map(find).findLast(Boolean) ?? "", wholeOf(main), variables);
@@ -208,22 +209,22 @@ class Reader {
       throw new ComposeFault(
         place,
         `${place.key} uses a variable that is a secret, which only environment and a config's content can hold`,
-        'if it is no secret, commit it in .env; else put it into environment, and let a shell read "$$NAME"',
+        'if it is no secret, set it in .env; else put it into environment, and let a shell read "$$NAME"',
       );
-    this.#requireSet(expander, place);
-    for (const name of expander.unsetNames) this.#warnOfUnset(name, place);
+    this.#recordUnset(expander, place);
     this.uses.record(place, text, expanded, variables);
     return expanded;
   }
 
-  /** A variable that can be named gets one warning, at its first use. */
-  #warnOfUnset(name: string | null, place: Place): void {
-    if (name !== null) {
-      if (this.#warnedNames.has(name)) return;
-      this.#warnedNames.add(name);
-    }
-    const message = `${place.key} uses a variable that is not set, which counts as empty`;
-    this.warnings.push(new ComposeFault(place, message, `set ${name ?? "it"} in .env, or write $$ for a plain $`));
+  /** A variable that can be named is listed once, at its first use. Services that do not run need none. */
+  listUnset(unchosen: readonly string[]): readonly ComposeFault[] {
+    const needed = this.#unset.filter(({ place }) => !unchosen.some((service) => place.key.startsWith(`services.${service}.`)));
+    return needed
+      .filter(({ name }, at) => name === null || needed.findIndex((other) => other.name === name) === at)
+      .map(({ owner, name, place }) => {
+        const remedy = `set ${name ?? "it"} in .env, write \${${name ?? "NAME"}:-} for an empty value, or write $$ for a plain $`;
+        return new ComposeFault(place, `${owner} uses a variable that is not set`, remedy);
+      });
   }
 
   /** Each document of a file is laid over those before it, as a further file would be. */
@@ -273,7 +274,7 @@ class Reader {
       const text = this.#readText(file, namedAt);
       const fault = isRaw ? reader.readRaw(text) : reader.read(text);
       if (fault !== undefined) throw new ComposeFault({ file, line: fault.line, key: "" }, fault.message, fault.hint);
-      this.#requireSet(reader, wholeOf(file));
+      this.#recordUnset(reader, wholeOf(file));
       for (const warning of reader.warnings) {
         const [message = "", remedy = ""] = warning.split("; ");
         this.warnings.push(new ComposeFault(wholeOf(file), message, remedy));
@@ -283,15 +284,17 @@ class Reader {
     return reader.plainVariables;
   }
 
-  /** Nobody reads a warning before a commit is applied, and an empty password may open a database to all. */
-  #requireSet({ firstUnset }: EnvFiles, place: Place): void {
-    this.firstUnset ??= firstUnset;
-    if (firstUnset === undefined || this.#computer.commit === undefined) return;
-    throw new ComposeFault(
-      place,
-      `${firstUnset} uses a variable that is not set, and a git source has no environment`,
-      "give it the secret PROJECT/NAME, by aether secret set or a SOPS file in --path; or commit it in .env, or write ${NAME:-}",
-    );
+  /** A commit is refused at once. On a computer, a command that only reads the project goes on. */
+  #recordUnset({ unset }: EnvFiles, place: Place): void {
+    for (const use of unset.splice(0)) {
+      if (this.#computer.commit !== undefined)
+        throw new ComposeFault(
+          place,
+          `${use.owner} uses a variable that is not set, and a git source has no environment`,
+          "give it the secret PROJECT/NAME, by aether secret set or a SOPS file in --path; or commit it in .env, or write ${NAME:-}",
+        );
+      if (this.#unset.length < unsetMax) this.#unset.push({ ...use, place });
+    }
   }
 
   #readText(file: string, namedAt: Place | undefined): string {

@@ -2,6 +2,7 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { ApproveGitCommit } from "@aether/core/internal/sources/git-source/commands";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { applicationKind } from "@aether/core/internal/sources/object/application";
@@ -77,6 +78,43 @@ describe("a Compose file in git", { timeout: 300_000 }, () => {
       A: "${secrets:fleet/PASS}",
     });
     expect(await leader.push("leak", { "compose.yaml": web("command: --pass $PASS") })).toContain("a variable that is a secret");
+  });
+
+  describe("with an override file", () => {
+    const override = "services: { web: { ports: !reset [], volumes: [data:/data] } }\nvolumes: { data: }\n";
+    const files = { "compose.yaml": web('ports: ["5432:5432"]'), "compose.override.yaml": override };
+    const approve = (leader: Leader) => leader.must(ApproveGitCommit.of("fleet", { digest: leader.shown.waiting?.digest ?? "" }));
+    const atLevel9 = (leader: Leader) => leader.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
+
+    it("is read with it, and follows its changes", async () => {
+      const leader = startLeader({ paths });
+      atLevel9(leader);
+      expect(await leader.push("first", files)).toBe("applied first");
+      expect(specOf(leader)?.template).toMatchObject({ ports: [], volumes: [{ path: "/data" }] });
+      const changed = override.replace("ports:", "user: bob, ports:");
+      expect(await leader.push("second", { "compose.override.yaml": changed })).toBe("applied second");
+    });
+
+    it("waits for approval before that file first changes what runs", async () => {
+      const leader = startLeader({ paths });
+      await leader.push("first", { "compose.yaml": files["compose.yaml"] });
+      atLevel9(leader);
+      await leader.push("second", files);
+      expect(leader.shown.waiting?.reasons).toEqual([
+        expect.stringContaining("compose.override.yaml, which the source has not read"),
+      ]);
+      expect(specOf(leader)?.template.volumes).toEqual([]);
+      approve(leader);
+      expect(await leader.sync()).toBe("applied second");
+      expect(specOf(leader)?.template.volumes).toHaveLength(1);
+    });
+  });
+
+  it("waits for approval before a database starts without its committed folder", async () => {
+    const leader = startLeader({ paths });
+    await leader.push("first", { "compose.yaml": web("volumes: [./pg:/data]"), "pg/PG_VERSION": "17" });
+    expect(leader.shown.waiting?.reasons).toEqual([expect.stringContaining("pg starts empty")]);
+    expect(specOf(leader)).toBeUndefined();
   });
 
   it("makes a secret of a committed password, and follows its changes", async () => {

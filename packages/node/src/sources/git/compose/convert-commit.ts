@@ -13,8 +13,8 @@ import { convertDraft, convertForCluster, reviseDraft } from "../../../delivery/
 import type { Computer } from "../../../delivery/compose/read/computer.ts";
 import { readerOf, type FileSystem } from "../../../delivery/compose/read/file-system.ts";
 import { absolutePath } from "../../../delivery/compose/read/long-form.ts";
-import { findOverrideFile } from "../../../delivery/compose/read/override-file.ts";
 import { readHeading, readProject, type Project } from "../../../delivery/compose/read/project.ts";
+import { findProjectFiles } from "../../../delivery/compose/read/project-files.ts";
 import { child, ComposeFault } from "../../../delivery/compose/read/tree.ts";
 import { findSecretVariables } from "../../../delivery/compose/secret-variables.ts";
 import { listFindings, listWarnedNotes, withKnownStage, type Imported } from "../../../delivery/compose/to-blueprint.ts";
@@ -54,7 +54,7 @@ export function convertCommit({ files, repository, choices }: Order, ask: Ask): 
 function convertFile(file: string, choices: Order["choices"], commit: Commit): CommitProject {
   const { top, computer, ask } = commit;
   const main = join(top, file);
-  const request = { files: [main], envFiles: [], profiles: [] };
+  const request = { files: findProjectFiles(main, [], computer), envFiles: [], profiles: [] };
   const heading = readHeading(request, computer);
   const secretVariables = findSecretVariables(heading, ask("secrets", heading.tenant), choices.name);
   const project = readProject({ ...request, secretVariables }, computer);
@@ -70,14 +70,15 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
   const cluster = ask("cluster", { name, tenant, ...(renames && { renames }) });
   const target = reviseDraft({ input, draft, cluster, addsLabelRoutes: false });
   const imported = convertForCluster(target, readImages(target.draft.blueprint, project, file, ask));
-  const override = findOverrideFile(main, computer);
-  // A source's status has room for few lines.
-  const notes = [
-    ...imported.emptied.map(({ folder, why }) => `${file}: ${folder} starts empty, because ${why}`),
-    ...(override === undefined ? [] : [`${relative(top, override)} is not read, as with compose -f`]),
-    `${file} has warnings (${listWarnedNotes(imported).length}); to read them: aether validate ${shellWord(file)}`,
-  ];
-  return { file, blueprint: imported.blueprint, secrets: readSecretValues(imported, commit), notes };
+  return {
+    file,
+    blueprint: imported.blueprint,
+    secrets: readSecretValues(imported, commit),
+    // A source's status has room for few lines.
+    notes: [`${file} has warnings (${listWarnedNotes(imported).length}); to read them: aether validate ${shellWord(file)}`],
+    mergedFiles: request.files.slice(1).map((path) => relative(top, path)),
+    emptyStarts: imported.emptied.map(({ folder, why }) => `${file}: ${folder} starts empty, because ${why}`),
+  };
 }
 
 function openCommit(top: string, ask: Ask): Commit {

@@ -1,6 +1,7 @@
 /** What the leader and its converter say to each other. Paths begin at the top of the repository. */
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import type { ComposeProject } from "@aether/core/internal/sources/git-source/commands";
 import type { Source } from "@aether/core/internal/workloads/file/parse";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import type { Application, ClusterState } from "../../../delivery/compose/cluster-state.ts";
@@ -31,7 +32,7 @@ export type Ask = <Name extends keyof Questions>(
   ...values: Parameters<Questions[Name]>
 ) => Awaited<ReturnType<Questions[Name]>>;
 
-export interface CommitProject {
+export interface CommitProject extends Omit<ComposeProject, "application"> {
   readonly file: string;
   readonly blueprint: Blueprint;
   /** The passwords and secret files that the commit has in clear, by the names of their secrets. */
