@@ -1,9 +1,9 @@
-import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { agentScript, removeScript } from "./scripts.ts";
+import { agentScript, removeScript, uninstallScript } from "./scripts.ts";
 
 it("an upgraded agent's workloads are removed by the release that it runs, and else by the installed one", () => {
   const folder = mkdtempSync(join(tmpdir(), "aether-scripts-"));
@@ -30,3 +30,33 @@ it("an upgraded agent's workloads are removed by the release that it runs, and e
 });
 
 it("the script that removes a node is valid", () => void execFileSync("sh", ["-nc", removeScript("n1")]));
+
+/** Runs the stored uninstaller on a host whose folders all lie below a temporary one, and which has these files. */
+function uninstall(files: readonly string[], ...flags: readonly string[]) {
+  const root = mkdtempSync(join(tmpdir(), "aether-uninstall-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const texts = {
+    ...Object.fromEntries(files.map((file) => [file, "rows"])),
+    "bin/systemctl": "#!/bin/sh\n",
+    "etc/systemd/system/aetherd-agent.service": "",
+    "etc/aether/installed": `path ${root}/var/lib/aether\n`,
+  };
+  for (const [file, text] of Object.entries(texts)) {
+    mkdirSync(dirname(join(root, file)), { recursive: true });
+    writeFileSync(join(root, file), text, { mode: 0o755 });
+  }
+  const script = uninstallScript.replaceAll(/\/(?:var|etc|opt)\//g, `${root}$&`);
+  const env = { PATH: `${root}/bin:/usr/bin:/bin` };
+  const { status, stderr } = spawnSync("sh", ["-c", script, "uninstall.sh", ...flags], { env, encoding: "utf8" });
+  return { status, stderr, left: files.filter((file) => existsSync(join(root, file))) };
+}
+
+it.each(["aether", "aetherd-agent"])("the uninstaller erases the volumes in /var/lib/%s only when told", (folder) => {
+  const files = [`var/lib/${folder}/volumes/db.0.data/rows`];
+  expect(uninstall(files)).toEqual({ status: 4, stderr: expect.stringMatching(/db\.0\.data.*--delete-volumes/s), left: files });
+  expect(uninstall(files, "--delete-volumes")).toMatchObject({ status: 0, left: [] });
+});
+
+it("the uninstaller needs no flag on a host without volumes", () => {
+  expect(uninstall(["var/lib/aether/volumes/old.0.data@epoch/1.7"])).toMatchObject({ status: 0, left: [] });
+});

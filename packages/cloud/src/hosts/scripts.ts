@@ -54,7 +54,7 @@ export const stopWorkloads = agentScript("/var/lib/aether", "--stop-workloads");
 export const stopMemberAgent = `{ ${runAgentFunction}${stopMemberAgentSource}}`;
 export const startMemberAgent = `[ ! -e ${agentUnitFile} ] || systemctl start aetherd-agent.service`;
 
-const uninstallScript = embed(import.meta.url, "./scripts/uninstall.sh");
+export const uninstallScript = embed(import.meta.url, "./scripts/uninstall.sh");
 
 const recordText = (record: Installation): string => `${JSON.stringify(record)}\n`;
 
@@ -94,7 +94,7 @@ export const relabelScript = (record: Installation): string =>
  * network are removed before it runs.
  */
 export const removeScript = (id: string): string =>
-  `${preamble}${lock}${isClaimedBy(id)} || exit 0\n${removeWorkloadsSource}sh ${uninstaller}\n`;
+  `${preamble}${lock}${isClaimedBy(id)} || exit 0\n${removeWorkloadsSource}sh ${uninstaller} --delete-volumes\n`;
 
 /** Prints the unit's ActiveState or "gone", then the list of what is installed. */
 export const stateScript = (id: string): string =>

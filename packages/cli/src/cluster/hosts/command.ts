@@ -67,7 +67,7 @@ export function warnOfLength(line: string): string | null {
 
 /**
  * `bundle` is a path on the host, or null if the host fetches its bundle. To fit into a terminal's line, the script loses its comments,
- * repeated paths, and a download that would never run.
+ * repeated paths, and the parts that would never run.
  */
 export function buildInstallLine(record: Installation, spec: InstanceSpec, bundle: string | null, packages = noPackages): string {
   const asksForPackages = packages.standard || packages.further.length > 0;
@@ -78,13 +78,16 @@ export function buildInstallLine(record: Installation, spec: InstanceSpec, bundl
     // A service that a package starts must not inherit the lock, which is descriptor 9.
     asksForPackages ? `echo installing packages; (${installPackagesScript(packages)}) 9<&- || true` : "",
     bundle === null ? "" : `if ! has_bundle; then { ${unpackScript(null)} } <"$bundle"; fi`,
-    removeComments(bundle === null ? start : removeDownload(start)),
+    removeComments(bundle === null ? start : removeOlderFormat(removeDownload(start))),
     `echo "this machine waits to become ${spec.name} of ${spec.key.cluster}"`,
   ];
   return oneLine(shortenWrites(script.join("\n")));
 }
 
 const removeComments = (script: string): string => script.replaceAll(/^# .*\n/gm, "");
+
+/** Keeps the first branch of choose-join-format.sh. The bundle comes from this command's `aether cloud bundle`, and so knows `--join`. */
+const removeOlderFormat = (script: string): string => script.replace(/^if [^\n]*--join; then\n(.*?)^else\n.*^fi$/ms, "$1");
 
 const findBundle = (path: string): string => `bundle=$(realpath -m -- ${quoted(path)})
 [ -f "$bundle" ] || [ -f /opt/aether/aetherd.js ] || { echo "there is no $bundle; aether cloud bundle FILE makes one" >&2; exit 1; }`;

@@ -4,6 +4,11 @@
 ## Removes this machine's node with its data and keys: all that /etc/aether/installed lists.
 set -eu
 PATH="$PATH:/usr/sbin:/sbin"
+# The command asks for each volume, and then passes the flag. `cluster host command` has no room here for the list of list-volumes.sh.
+if [ "${1-}" != --delete-volumes ] && find /var/lib/aether*/volumes/ -mindepth 2 -maxdepth 2 ! -path '*@epoch/*' -printf '%h\n' 2>/dev/null | uniq | grep . >&2; then
+  echo 'nothing was removed; to erase these volumes too, add --delete-volumes' >&2
+  exit 4
+fi
 . ./remove-workloads.sh
 # The unit goes last: a removal that was cut short finds it and goes on.
 if [ -e /etc/systemd/system/aetherd-agent.service ]; then

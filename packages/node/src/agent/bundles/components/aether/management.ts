@@ -67,7 +67,7 @@ function describeNew(settings: AetherSettings, { inputs }: LauncherHost): Manage
 
 const formCluster = (management: ManagementHost, release: BundleFile, host: LauncherHost): Step => ({
   text: `there is no cluster: start ${management.cluster}, with one member at ${claimAddressOf(management)}`,
-  noWayBack: `to remove the cluster: sh /etc/aether/uninstall.sh; rm -r ${paths.home} /var/lib/aether-management`,
+  noWayBack: `to remove the cluster: sh /etc/aether/uninstall.sh && rm -r ${paths.home} /var/lib/aether-management`,
   async apply(change) {
     await installDaemon(release, host);
     // Not through the journal: a run that fails later must not open the member, or forget whose cluster it is.
