@@ -201,6 +201,7 @@ const entries = [
   ["WorkloadHandedOver", { noun: "workload", times: [] }],
   ["WorkloadFormerNameRecorded", { noun: "workload", times: [] }],
   ["VolumeBound", { noun: "volume", times: [] }],
+  ["VolumeBegun", { noun: "volume", times: [] }],
   ["VolumeUsed", { noun: "volume", times: [] }],
   ["VolumePathsRecorded", { noun: "volume", times: [] }],
   ["VolumeDeletionOrdered", { noun: "volume", times: [] }],

@@ -19,6 +19,7 @@ import {
   readStartTime,
   type ProcessId,
 } from "@aether/system/internal/process-table";
+import { refuseMounts } from "@aether/system/internal/mounts";
 
 export interface LocalFolders {
   readonly registryDir: string;
@@ -122,6 +123,7 @@ const tooLate = (options: InstanceOptions, op: string, message: string) =>
 
 /** Ends the process (asking first), then removes folder and record, in this order: the record is what finds the rest again. */
 export async function removeInstance(options: InstanceOptions, record: InstanceRecord): Promise<void> {
+  await refuseMounts(folderOf(options, record.name));
   const processes = [record.process, findProcess(flagOf(options, record), markOf(record))];
   for (const target of processes) {
     if (target !== null) await end(options, record, target);

@@ -179,6 +179,7 @@ export class Agent {
       promotions = [],
       poolFaults = [],
       volumeUsage = [],
+      volumeFaults = [],
       logSinks = [],
     } = this.#ports.work?.observe() ?? {};
     if (running.length >= manyWorkloads) this.#pauseReports(running.length / 2);
@@ -212,6 +213,7 @@ export class Agent {
       ...(knows("hostReports") && promotions.length > 0 && { promotions }),
       ...(knows("hostReports") && poolFaults.length > 0 && { poolFaults }),
       ...(knows("volumeUsage") && volumeUsage.length > 0 && { volumeUsage }),
+      ...(knows("guardedVolumes") && volumeFaults.length > 0 && { volumeFaults }),
       ...(knows("logSinks") && logSinks.length > 0 && { logSinks }),
       ...(knows("resticOfCopies") && drbd !== undefined && lacksRestic && { lacksRestic }),
     };

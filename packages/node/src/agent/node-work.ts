@@ -28,7 +28,7 @@ import type { NodeWorkOptions } from "./node-work-options.ts";
 import { closeMs, everyMs, firstSampleMs, pressureGraceMs, pressureRestFactor, restFactor } from "./node-work-times.ts";
 import type { Orders, Work } from "./ports.ts";
 import { repeat } from "./repeat.ts";
-import { LazyReplicator } from "./storage/replication/lazy-replicator.ts";
+import { NodeVolumes } from "./storage/node-volumes.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
 import type { PortClaims } from "./workloads/resources/addresses.ts";
 import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts";
@@ -44,7 +44,6 @@ import { TaskSecrets } from "./workloads/resources/task-secrets.ts";
 import { TaskStore } from "./workloads/resources/task-store.ts";
 import { execInVolume } from "./storage/volumes/exec.ts";
 import { WritingSessions } from "./storage/volumes/sessions.ts";
-import { lostPromotions, notedPromotions } from "./storage/drivers/promotion-note.ts";
 import { Runtimes } from "./workloads/runtime/list.ts";
 import { evictSquatters } from "./workloads/resources/evict-squatters.ts";
 import { hasOwnInterface } from "./workloads/runtime/own-interface.ts";
@@ -80,7 +79,7 @@ export class NodeWork implements Work {
   readonly #resources: Resources;
   readonly #deadman: Deadman;
   readonly #supervisor: Supervisor;
-  readonly #replicator: LazyReplicator;
+  readonly #volumes: NodeVolumes;
   readonly #jobs: LazyJobs;
   readonly #moves: LazyMoves;
   readonly #bridged: BridgedMachines;
@@ -89,8 +88,6 @@ export class NodeWork implements Work {
   readonly #listDiskUsers = () => this.#supervisor.tasks.filter((task) => isWatched(task) && this.runtimes.launcher.runs(task));
   readonly #sessions = new WritingSessions(() => this.#view);
   #view = emptyView;
-  #lostPromotions = {};
-  #promotions: ReturnType<typeof notedPromotions> = [];
   #change: NodeJS.Immediate | undefined;
   #isClosed = false;
 
@@ -122,6 +119,7 @@ export class NodeWork implements Work {
     void work.#repeat(everyMs.use, 1, measure);
     void work.#repeat(everyMs.folders, restFactor, () => work.checkDiskUse());
     void work.#repeat(everyMs.use, 1, async () => work.pools.check());
+    void work.#repeat(everyMs.use, 1, () => work.#volumes.checkLinks());
     void work.#repeat(everyMs.folders, restFactor, () => work.pools.measureFolders());
     void work.#repeat(everyMs.use, pressureRestFactor, () => work.relieveDiskPressure(), work.#pressure.nextPauseMs);
     void work.#repeat(everyMs.logs, restFactor, () => work.logs.applyRetention());
@@ -138,7 +136,7 @@ export class NodeWork implements Work {
     this.network = new LazyNetwork({ ...options, hasInterfaces, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
     const ofNode = { ...options, dataDir: options.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
     this.#findLinks = lazyLinks({ ...ofNode, network: this.network });
-    this.#replicator = new LazyReplicator({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
+    this.#volumes = new NodeVolumes({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
     runtimes.tryNetwork = this.network.tryInterface;
     runtimes.nodeLabels = () => ownView(this.#view, options.node)?.labels ?? {};
     this.#needs = new Needs(options.clock, async (need) => {
@@ -185,7 +183,7 @@ export class NodeWork implements Work {
       exec: (id, request) => this.exec(id, request),
       logFile: (id) => this.logFile(id),
     });
-    this.#moves = new LazyMoves({ ...ofNode, tasks: () => this.#supervisor.tasks });
+    this.#moves = new LazyMoves({ ...ofNode, ...this.#volumes.sources, tasks: () => this.#supervisor.tasks });
     this.#migrations = options.link && this.#openMigrations(options.link, stored);
     this.#bridged = new BridgedMachines({ ...ofNode, supervisor: () => this.#supervisor });
     this.#supervisor = new Supervisor(this.#buildWorkPorts(secrets), stored);
@@ -206,7 +204,7 @@ export class NodeWork implements Work {
       earlierPaths: () => this.#supervisor.earlierPaths,
       dataDir: options.folder.path,
       view: () => this.#view,
-      copied: this.#replicator.idle,
+      ...this.#volumes.sources,
       fetchArtifact: (digest, signal) => options.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
       findRefusal: async (assignment) =>
@@ -262,7 +260,7 @@ export class NodeWork implements Work {
     const view = this.#migrations?.take(orders) ?? orders.view;
     this.#supervisor.obey({ ...orders, view, leaseUntil: leaseCounts ? orders.leaseUntil : 0 });
     this.#migrations?.tasksChanged();
-    this.#replicate(orders);
+    this.#volumes.obey(orders);
     this.#jobs.obey(orders);
     this.#sessions.endForMigrations();
     this.#moves.obey(orders);
@@ -280,13 +278,13 @@ export class NodeWork implements Work {
   observe(): ReturnType<Work["observe"]> {
     const ofTasks = this.#supervisor.observe();
     const seen = this.#migrations?.addTo(ofTasks) ?? ofTasks;
-    const ofVolumes = { ...this.#lostPromotions, ...this.#replicator.states, ...this.#jobs.states, ...this.#moves.states };
+    const ofVolumes = { ...this.#volumes.states, ...this.#jobs.states, ...this.#moves.states };
     const states = { ...ofVolumes, ...this.network.states, ...this.#bridged.amendReports(seen.states) };
-    return { ...seen, ...this.#deadman.report, promotions: this.#promotions, poolFaults: this.pools.faults, states };
+    return { ...seen, ...this.#deadman.report, ...this.#volumes.report, poolFaults: this.pools.faults, states };
   }
 
   copyVolume(end: StreamEnd, order: CopyOrder): Promise<void> {
-    return this.#replicator.serve(end, order);
+    return this.#volumes.replicator.serve(end, order);
   }
 
   acceptMigration(ws: WebSocket, order: MigrationOrder): void {
@@ -336,7 +334,7 @@ export class NodeWork implements Work {
 
   async execInVolume(volume: VolumeAccess, command: readonly string[]): Promise<Execution> {
     const session = await execInVolume(
-      { node: this.#options.node, runtimes: this.runtimes, view: () => this.#view },
+      { node: this.#options.node, dataDir: this.#options.folder.path, runtimes: this.runtimes, view: () => this.#view },
       volume,
       command,
     );
@@ -366,7 +364,7 @@ export class NodeWork implements Work {
     this.#bridged.close();
     await Promise.race([
       Promise.all(
-        [this.#supervisor, this.#replicator, this.#jobs, this.#moves, this.#migrations].map(async (part) => part?.close()),
+        [this.#supervisor, this.#volumes, this.#jobs, this.#moves, this.#migrations].map(async (part) => part?.close()),
       ),
       sleep(closeMs, undefined, { ref: false }),
     ]);
@@ -389,14 +387,8 @@ export class NodeWork implements Work {
       recordOf: (id: string) => this.#supervisor.recordOf(id),
     };
     const ofNode = { ...this.#options, link, dataDir: this.#options.folder.path, runtimes, launcher: runtimes.launcher };
-    const ofDriver = { ...ofNode, view: () => this.#view, copied: this.#replicator.idle };
+    const ofDriver = { ...ofNode, view: () => this.#view, ...this.#volumes.sources };
     return openMigrations(ports, { ...ofDriver, linksOf: this.#findLinks }, (orders) => this.obey(orders));
-  }
-
-  #replicate({ view, settled }: Orders): void {
-    this.#lostPromotions = settled ? {} : lostPromotions(this.#options.folder.path, volumesOf(view));
-    this.#promotions = view.epoch.generation > 1 ? notedPromotions(this.#options.folder.path, volumesOf(view)) : [];
-    this.#replicator.obey(settled ? volumesOf(view) : new Map());
   }
 
   #repeat(pauseMs: number, rest: number, measure: () => Promise<void>, nextPauseMs?: () => number): Promise<void> {

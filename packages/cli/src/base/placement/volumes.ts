@@ -30,3 +30,19 @@ export function lossText(ms: number | null): string {
   if (ms === null) return "everything";
   return ms === 0 ? "nothing" : `up to ${spanText(ms)} of writes`;
 }
+
+/** A node tries a deletion again every 5 s. A fault that outlasts two more tries will not pass by itself. */
+const lastingFaultMs = 12_000;
+
+/** For one wait. The returned function is given a volume that is being deleted, and throws once its node keeps failing at that. */
+export function watchDeletion(): (volume: Pick<VolumeShown, "id" | "fault">) => void {
+  const firstSeenAt = new Map<string, number>();
+  return ({ id, fault }) => {
+    if (fault === undefined) return void firstSeenAt.delete(id);
+    const seenAt = firstSeenAt.get(id) ?? performance.now();
+    firstSeenAt.set(id, seenAt);
+    if (performance.now() - seenAt < lastingFaultMs) return;
+    const hint = `the order stands, and the node keeps trying; see: aether volume show ${id}`;
+    throw new Failure(exit.failed, `volume ${id} is not deleted: ${fault}`, hint);
+  };
+}

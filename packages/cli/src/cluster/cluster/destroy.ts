@@ -27,6 +27,7 @@ import { createdResourcesIn } from "@aether/core/internal/config/created-resourc
 import { readIfThere } from "@aether/system/internal/durable-file";
 import { resourceText } from "../cloud/resource-text.ts";
 import { syncJournal } from "../journal/sync.ts";
+import { refuseMounts } from "@aether/system/internal/mounts";
 
 /** `aether cluster destroy [NAME]`. Interrupted, it is finished by running it again: the journal goes last. */
 export const run: Run = async (call, shell) => {
@@ -119,6 +120,9 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
     printResult(call, shell, { name, dryRun: true, instances: names, ...showDoomedVolumes(volumes) }, text);
     return exit.done;
   }
+  await refuseMounts(folder.root).catch((error: Error) => {
+    throw new Failure(exit.rejected, error.message, "nothing was removed");
+  });
   const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data and the cluster's keys`;
   await confirmDestruction(call, shell, { name, what, volumes });
   await closeAudit(shell, name, journal);

@@ -25,7 +25,12 @@ describe.skipIf(!hasSmallEngines())("a stopped project", { timeout: 120_000 }, (
   async function upload(id: string, archive: Buffer | undefined, replaces = false): Promise<number> {
     mkdirSync(volumeFolder(folder, id), { recursive: true });
     const things = { [`volume/${id}`]: { wanted: "kept", driver: "folder", index: 1, sizeBytes: 0 } };
-    const node = { node: "a1", view: () => ({ ...emptyView, things }), runtimes: { driver: async () => folderDriver(folder) } };
+    const node = {
+      node: "a1",
+      dataDir: folder,
+      view: () => ({ ...emptyView, things }),
+      runtimes: { driver: async () => folderDriver(folder) },
+    };
     const wholeVolume = { name: "data", replaces };
     const { command } = toStreamOrder(
       { t: "upload", placement: "db.0", path: ".", name: "data", atRest: true, wholeVolume },

@@ -299,6 +299,12 @@ const stories: readonly (readonly [
     [sample("NodeRoleAssigned"), sample("NodeRoleReported")],
     sample("NodeRoleReleased"),
   ],
+  [
+    "volume-stuck:db.0.data warning",
+    "aether volume show db.0.data",
+    [...volumeOf("folder"), { ...warned(), state: { ...warned().state, volumeFaults: [{ volume: "db.0.data", why: "busy" }] } }],
+    warned(),
+  ],
   ["volume-full:db.0.data warning", "aether volume show db.0.data", [...volumeOf("lvm"), holding(0.9)], holding(0.89)],
   ["volume-full:db.0.data warning", "aether volume show db.0.data", [...volumeOf("folder"), holding(2)], holding(0.5)],
   ["volume-full:db.0.data critical", "aether volume show db.0.data", [...volumeOf("zfs"), holding(0.99)], holding(0.5)],

@@ -10,7 +10,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
-import { readVolume, requireVolume } from "../../base/placement/volumes.ts";
+import { readVolume, requireVolume, watchDeletion } from "../../base/placement/volumes.ts";
 import { readCatalogs } from "./backup-api.ts";
 import { removalText } from "./backup-text.ts";
 import { confirmCompanions } from "./kept-companions.ts";
@@ -83,12 +83,18 @@ const removeKeptCopy: Run = (call, shell) =>
     await confirmByName(shell, `this deletes what migration ${migration} has left on ${node} for good`, id, call.switched("yes"));
     const query = (await clusterSupports(api, "keptCopyConsent")) ? { confirmVolumes: agreed.join() } : {};
     const { index } = await clientOf(api).volumeMigrations.discardSource(migration, { query, ...once() });
+    const failIfStuck = watchDeletion();
     if (deleted)
       await awaitRemoval(call, shell, {
         what: "the copy is deleted",
         node,
         showCommand: `aether node show ${node}`,
-        isPending: async () => (await readVolume(api, id))?.spareCopy?.migration === migration,
+        async isPending() {
+          const volume = await readVolume(api, id);
+          if (volume?.spareCopy?.migration !== migration) return false;
+          failIfStuck(volume);
+          return true;
+        },
       });
     printResult(
       call,
@@ -134,12 +140,18 @@ const removeVolume: Run = (call, shell) =>
     );
     const { index } = await clientOf(api).workloads.deleteVolume(id, once());
     const deleted = !call.switched("detach");
+    const failIfStuck = watchDeletion();
     if (deleted)
       await awaitRemoval(call, shell, {
         what: `${id} is deleted`,
         node,
         showCommand: `aether node show ${node}`,
-        isPending: async () => (await readVolume(api, id))?.deleting === true,
+        async isPending() {
+          const volume = await readVolume(api, id);
+          if (volume?.deleting !== true) return false;
+          failIfStuck(volume);
+          return true;
+        },
       });
     printResult(call, shell, { id, node, index, deleted }, `volume ${id} is ${deleted ? "deleted" : "being deleted"}`);
     return exit.done;

@@ -18,6 +18,7 @@ import { outcomeText, readAuction } from "./auction.ts";
 import { conclude, isListening } from "./conclusion.ts";
 import { watchPowerCuts } from "./machine-change.ts";
 import { isCurrent, evaluateOutcome } from "./outcome.ts";
+import { watchDeletion } from "../../base/placement/volumes.ts";
 
 const patienceMs = 600_000;
 /** How long a ready workload's address may refuse this computer before the command ends with a note. */
@@ -84,11 +85,13 @@ export async function followStart(
 /** Waits until the workload has stopped or is purged. Instances on lost nodes are noted, but not waited for. */
 export async function followStop(watched: Watched, goal: "stopped" | "purged" = "stopped"): Promise<void> {
   const { name } = watched;
+  const failIfStuck = watchDeletion();
   await watch(watched, goal, ({ instances, volumes }, tell) => {
     const left = instances.filter(({ state }) => !["succeeded", "failed", "unknown"].includes(state));
     if (left.length > 0) return { waiting: `${name}: ${counted(left.length, "instance")} to stop` };
     const lost = new Set(instances.filter(({ state }) => state === "unknown").map(({ node }) => node));
     const deleting = volumes.find((volume) => volume.deleting && !lost.has(volume.node));
+    if (deleting !== undefined) failIfStuck(deleting);
     if (deleting !== undefined) return { waiting: `${name}: ${deleting.node} deletes the volume ${deleting.id}` };
     for (const node of lost) tell(`note: ${node} is lost; ${name} may run there until it returns`);
     return goal === "purged" && lost.size === 0 ? { waiting: `${name} is being purged` } : { ready: null };

@@ -1,5 +1,6 @@
-# Stops a host's member or agent, and removes its workloads with their network.
+# Stops a host's member or agent, and removes its workloads with their network. It begins every removal of an installation.
 
+. ./refuse-mounts.sh
 . ./run-agent.sh
 systemctl stop aetherd.service 2>/dev/null || ! systemctl is-active --quiet aetherd.service
 run_agent /var/lib/aether --stop-workloads

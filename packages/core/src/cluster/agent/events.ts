@@ -43,6 +43,8 @@ export const PoolFault = Schema.Struct({
 });
 export type PoolFault = typeof PoolFault.Type;
 
+export const volumeFaultsMax = 16;
+
 export const IpAddress = matching(/^[\d.:a-f]{2,45}$/, "an IP address");
 
 export const SshHostKey = matching(hostKeyPattern, "a public SSH host key, as TYPE BASE64");
@@ -92,6 +94,8 @@ export const Report = Schema.Struct({
   volumeUsage: Schema.optionalKey(
     Schema.Array(Schema.Struct({ volume: text(128), usedBytes: Index })).check(Schema.isMaxLength(200)),
   ),
+  /** From level 9 on: why it cannot delete a volume or set it aside, or that a process has lost its way to one. */
+  volumeFaults: Schema.optionalKey(listOf(Schema.Struct({ volume: text(128), why: text(500) }), volumeFaultsMax)),
   /** From level 7 on: the log sinks that are behind with this node's lines, or have missed some. */
   logSinks: Schema.optionalKey(listOf(LogSinkReport, 16)),
   /** From level 8 on: the kernel's name of its host, which restic writes into its locks. */

@@ -60,6 +60,7 @@ import { rolesField } from "../../workloads/placement/roles.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
+import { faultField } from "../../storage/volume/fault.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -415,6 +416,7 @@ function showOwnVolume(world: World, { id, row }: Volume): WorkloadShown["volume
     driver: row.driver,
     sizeBytes: row.sizeBytes,
     deleting: row.wanted === "deleted",
+    ...faultField(world, { id, row }),
     ...(hasCurrentDrbdCopy && { hasCurrentCopy: true }),
     ...(stayingSnapshots.length > 0 && { stayingSnapshots }),
   };

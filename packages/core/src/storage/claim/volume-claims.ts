@@ -54,6 +54,7 @@ import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import type { WantedVolume } from "../../workloads/successor/events.ts";
 import { isGrowing, sumGrowth } from "../../workloads/capacity/volume-growth.ts";
 import { type Entry, storageMismatch } from "../../workloads/workload/volume-refusals.ts";
+import { beginEvents } from "./new-volume.ts";
 
 /** One instance of a workload. */
 export interface Claimant {
@@ -225,6 +226,7 @@ function* writerEvents(
   const { driver, sizeBytes, location, options } = entry;
   if (row === undefined) {
     yield events.VolumeBound.of(id, { node, driver, sizeBytes, tenant: spec.tenant ?? null });
+    yield* beginEvents(world, id);
   } else {
     // Any other volume has pinned the instance to its own node.
     const followsInstance = (isShared(driver) && !isApplicationVolume(world, id)) || row.node === unbound;

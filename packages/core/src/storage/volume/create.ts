@@ -32,6 +32,7 @@ import { CreateVolume } from "./commands.ts";
 import { VolumeCreated, VolumeLocated, VolumeOriginSet } from "./events.ts";
 import { findSnapshot } from "./origin.ts";
 import { unbound, volumes, type Volume } from "./state.ts";
+import { beginEvents } from "../claim/new-volume.ts";
 
 /**
  * The command with its defaults. `Storage` is the driver, the location and the options; `storageKey` joins the three for comparing. `from`
@@ -58,7 +59,7 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   if (existing !== undefined) return decideRepetition(existing, request);
 
   const newVolumeRefusal = nodeRefusal(world, request) ?? originRefusal(request, snapshot) ?? limitRefusal(world, request);
-  return newVolumeRefusal ?? { events: creationEvents(request, snapshot) };
+  return newVolumeRefusal ?? { events: creationEvents(world, request, snapshot) };
 });
 
 /** The command's own fields win. The default driver is `folder`, but a volume from a snapshot has the storage and the node of that snapshot. */
@@ -181,14 +182,14 @@ function quotaRefusal(world: World, tenant: string, diskBytes: number): Rejectio
   return reject("too_large", `with this volume, ${excess.detail}`, `see: aether tenant show ${tenant}`);
 }
 
-function creationEvents(request: VolumeRequest, snapshot: OriginSnapshot | undefined): readonly DomainEvent[] {
+function creationEvents(world: World, request: VolumeRequest, snapshot: OriginSnapshot | undefined): readonly DomainEvent[] {
   const { id, driver, sizeBytes, tenant, location, options, from } = request;
   // The copy begins when the volume gets its node, so a snapshot with data gives a default node even on shared storage. A volume without
   // a requested node goes to the node of its first user.
   const nodeOfSnapshot = snapshot !== undefined && !snapshot.isBlank ? snapshot.source.node : null;
   const requestedNode = request.node ?? nodeOfSnapshot;
 
-  const events: DomainEvent[] = [VolumeCreated.of(id, { driver, sizeBytes, tenant, requestedNode })];
+  const events: DomainEvent[] = [VolumeCreated.of(id, { driver, sizeBytes, tenant, requestedNode }), ...beginEvents(world, id)];
   if (location !== undefined) events.push(VolumeLocated.of(id, { location, ...(options !== undefined && { options }) }));
   if (from !== undefined) events.push(VolumeOriginSet.of(id, { ...from, blank: snapshot?.isBlank === true }));
   return events;

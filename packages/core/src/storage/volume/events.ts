@@ -13,6 +13,13 @@ export const Binding = Schema.Struct({ node: NodeName, driver: VolumeDriver, siz
 export type Binding = typeof Binding.Type;
 
 export const VolumeBound = defineEvent({ ...first, type: "VolumeBound", fields: Binding.fields });
+/** Follows the event that makes a volume, unless a restore brings its row back. No data from before this entry is the volume's. */
+export const VolumeBegun = defineEvent({
+  v: 1,
+  level: levelFor("guardedVolumes"),
+  type: "VolumeBegun",
+  fields: { generation: Index },
+});
 /** An instance has run with it. From now on a node that lacks its data does not make it again. */
 export const VolumeUsed = defineEvent({ ...first, type: "VolumeUsed", fields: {} });
 export const VolumeDeletionOrdered = defineEvent({ ...first, type: "VolumeDeletionOrdered", fields: {} });
@@ -178,6 +185,7 @@ export const VolumePathsRecorded = defineEvent({
 
 export const volumeEvents = [
   VolumeBound,
+  VolumeBegun,
   VolumeUsed,
   VolumePathsRecorded,
   VolumeDeletionOrdered,

@@ -10,6 +10,8 @@ export interface VolumeOrder extends Storage {
   readonly sizeBytes: number;
   /** It has data, so no start may make it again. */
   readonly used?: boolean;
+  /** When it was made as a new volume. Data with an older epoch mark is an earlier volume's. Level 9. */
+  readonly madeAt?: Epoch;
   /** Of a standalone volume that has one. Level 6. */
   readonly tenant?: string;
   /** The aborted migrations whose note `closed` on shared storage is void. Level 6. */

@@ -5,7 +5,8 @@ import type { ProcessPaths, VolumeOrder } from "./order.ts";
 import type { Storage } from "../../workloads/spec/storage.ts";
 import type { CopyOrder, DrbdOrder, DrbdReport } from "../drbd/order.ts";
 
-export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened"> {
+export interface VolumeRow
+  extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened" | "madeAt"> {
   /** The workload that writes to it. Default: the first part of the volume's id. */
   readonly workload?: string;
   /** The application whose volume it is, or that had it when its service was removed. */

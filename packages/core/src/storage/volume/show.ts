@@ -22,6 +22,7 @@ import { findingsField } from "../../monitoring/alert/state.ts";
 import { volumeFailsOver } from "../failover/automatic.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { faultField } from "./fault.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -53,6 +54,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     ...(usedBytes !== null && { usedBytes }),
     tenant,
     deleting: wanted === "deleted",
+    ...faultField(world, volume),
     ...findingsField(world, [
       ["volume", id],
       ["volume-backup", id],

@@ -144,6 +144,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
   if (row === undefined) throw new Error(`${event.type} of volume ${event.id}, which does not exist`);
   if (isDrbdEvent(event)) return evolveDrbd(row, event, context);
   switch (event.type) {
+    case "VolumeBegun":
+      return { ...row, madeAt: { generation: event.generation, index } };
     case "VolumeUsed":
       return { ...row, used: true };
     case "VolumePathsRecorded":
@@ -160,11 +162,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     }
     case "VolumeReopened":
       return { ...row, reopened: [...(row.reopened ?? []), event.migration].slice(-reopenedMax) };
-    case "VolumeLocated": {
-      const { options: _before, ...rest } = row;
-      const { location, options } = event;
-      return { ...rest, location, ...(options !== undefined && { options }) };
-    }
+    case "VolumeLocated":
+      return withLocation(row, event.location, event.options);
     case "VolumeGrown":
       return withSizes(row, event.sizeBytes, row.growingTo);
     case "VolumeGrowOrdered": {
@@ -200,6 +199,12 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return evolveHolders(row, event, context);
   }
 }
+
+const withLocation = ({ options: _before, ...row }: VolumeRow, location: string, options: string | undefined): VolumeRow => ({
+  ...row,
+  location,
+  ...(options !== undefined && { options }),
+});
 
 const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: number, growingTo = 0): VolumeRow => ({
   ...row,

@@ -23,6 +23,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...storageOf(row),
       sizeBytes,
       used,
+      ...(levelSupports(level, "guardedVolumes") && row.madeAt !== undefined && { madeAt: row.madeAt }),
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),

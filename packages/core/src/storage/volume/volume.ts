@@ -16,6 +16,7 @@ import { volumeDegraded } from "../drbd/conditions.ts";
 import { drbdController } from "../drbd/controller.ts";
 import { drbdRules } from "../drbd/decide.ts";
 import { failedOver, failoverUnready } from "./failover-conditions.ts";
+import { volumeStuck } from "./fault.ts";
 
 export const volume = defineNoun({
   ...volumes,
@@ -25,6 +26,6 @@ export const volume = defineNoun({
   routes: [volumeRoutes],
   view: volumeView,
   backup: volumeBackup,
-  conditions: [volumeWaits, volumeFull, volumeDegraded, failoverUnready, failedOver],
+  conditions: [volumeWaits, volumeFull, volumeStuck, volumeDegraded, failoverUnready, failedOver],
   controller: drbdController,
 });

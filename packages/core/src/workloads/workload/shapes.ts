@@ -137,7 +137,15 @@ const summary = {
 export const WorkloadSummary = named("WorkloadSummary", Schema.Struct(summary));
 export type WorkloadSummary = typeof WorkloadSummary.Type;
 
-export const volumeFields = { id: Text, node: Text, driver: Text, sizeBytes: Count, deleting: Schema.Boolean };
+export const volumeFields = {
+  id: Text,
+  node: Text,
+  driver: Text,
+  sizeBytes: Count,
+  deleting: Schema.Boolean,
+  /** Why a node cannot delete it or set it aside, or that a process writes beside it. */
+  fault: Schema.optionalKey(Text),
+};
 
 export const WorkloadShown = named(
   "Workload",

@@ -13,6 +13,7 @@ export const samples = [
   events.VolumeGrown.of(id, { sizeBytes: 2 ** 31 }),
   events.VolumeReadersChanged.of(id, { readers: ["report"] }),
   events.VolumeReclaimed.of(id, { node: "a2", epoch: { generation: 1, index: 90 } }),
+  events.VolumeBegun.of(id, { generation: 1 }),
   events.VolumeUsed.of(id, {}),
   events.VolumePathsRecorded.of(id, { path: "/run/aether-instance/volume-data", folder: "/run/aether-instance/work" }),
   events.VolumeMoved.of(id, { node: "a3" }),

@@ -45,6 +45,7 @@ import { resolveSecret } from "./secrets.ts";
 import { snapshotInStep } from "./set-snapshot.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 import { carryOutVmJob, cloneDisks, undoVmAttempt } from "./vm-jobs.ts";
+import { refuseStrayData } from "../../workloads/runtime/volume-links.ts";
 
 export interface JobPorts extends Instances, Pick<AgentPorts, "log">, Pick<Job, "artifacts"> {
   readonly folder: AgentFolder;
@@ -262,12 +263,16 @@ export class JobRunner {
    * is claimed. Claiming records the epoch beside the volume, and fails if a later writer has recorded a higher one.
    */
   async #awaitSwap(signal: AbortSignal): Promise<void> {
+    // The leader stops the instance for staged data, so a swap that a mount would block is refused before that.
+    for (const disk of writtenBy(this.#order)) await (await this.#ports.driver(disk)).refuseMounts?.(disk.volume);
     if (this.#order.swap === null) this.#set({ staged: true });
     while (this.#order.swap === null || this.#writer !== undefined) await once(this.#changes, "change", { signal });
     const { swap } = this.#order;
     for (const volume of writtenBy(this.#order)) {
       const { place, files } = await this.#locate(volume);
       await claimEpoch(place, swap, files);
+      // The new data may be from a time when the volume had another owner.
+      await new DataNotes({ place, files }).set("owner", null);
     }
     for (const { volume, driver } of arrivingBy(this.#order))
       if (!isShared(driver)) await notePromotion(this.#ports.folder.path, volume, swap);
@@ -346,6 +351,7 @@ async function carryOutOnMachine(job: Job): Promise<void> {
 
 async function carryOut(job: Job): Promise<void> {
   const { task, volume, set } = job.order;
+  if (task.kind === "backup" || task.kind === "snapshot") await refuseStrayData(job.writers(), volume);
   switch (task.kind) {
     case "snapshot":
       return set === undefined ? snapshot(job, task.name) : snapshotInStep(job, task.name ?? set.id);

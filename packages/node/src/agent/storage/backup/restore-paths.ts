@@ -7,14 +7,15 @@ import { join } from "node:path";
 import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { databaseHeaderBytes, listJournalEndings } from "@aether/core/internal/storage/job/journal-files";
 import { noData } from "../drivers/content.ts";
-import { copyTree, removeFolder } from "../drivers/folder-content.ts";
+import { copyTree } from "../drivers/folder-content.ts";
 import { findEntries, withLastArguments } from "./backup-files.ts";
 import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
 import { graft } from "./graft.ts";
 import type { Job } from "./job.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Restic } from "./restic.ts";
-import { findBackup, keepExcluded, restoreFiles, type Source } from "./restore.ts";
+import { findBackup, keepExcluded, noteOriginOf, restoreFiles, type Source } from "./restore.ts";
+import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
 
 /** `endings`: those of a database's journals, which are restored or removed with it. */
 interface Item {
@@ -36,6 +37,7 @@ export async function restorePaths(job: Job, from: string, backup: string, writt
       const through = withLastArguments(...items.flatMap(pathsOf).map((path) => `--include=/${literalPattern(path)}`));
       await restoreFiles({ ...job, signal }, await job.restic(signal), source.id, downloaded, { through });
     });
+    await noteOriginOf(job, source, stage);
     await job.awaitSwap();
     const present = await driver.attachReader(volume);
     await job.withRoom((signal) => copyTree(present.path, stage.path, signal));

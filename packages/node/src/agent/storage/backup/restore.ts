@@ -17,8 +17,10 @@ import { claimBackups } from "./ownership.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Stored } from "./restic-output.ts";
 import type { Call, Restic } from "./restic.ts";
+import { noteOriginal } from "../volumes/originals.ts";
+import { isId } from "../../workloads/tasks/view.ts";
 
-export type Source = Pick<Stored, "id" | "tags">;
+export type Source = Pick<Stored, "id" | "host" | "tags">;
 
 export async function restore(job: Job, from: string, backup: string): Promise<void> {
   const { volume, sizeBytes, machine, root, tenant, node, location } = job.order;
@@ -29,7 +31,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
   const source =
     root === undefined || job.order.secrets !== undefined
       ? await findBackup(job, await job.restic(), from, backup)
-      : { id: backup, tags: new Map([["root", root]]) };
+      : { id: backup, host: from, tags: new Map([["root", root]]) };
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
     await job.withRoom(async (signal) => {
       const restic = await job.restic(signal);
@@ -44,12 +46,20 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
     await unpackSecrets(job, source);
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
     if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
+    await noteOriginOf(job, source, stage);
     await job.awaitSwap();
     await keepExcluded(job, machine ? [] : excludedIn(source), stage.path);
     await keepReplacedData(job, job.order);
     await notes.set("tenant", tenant ?? "");
   });
   await notes.set("began", null);
+}
+
+/** The backup may be another volume's, also one that had this volume's name under another id. */
+export async function noteOriginOf(job: Job, { host }: Source, stage: Disk): Promise<void> {
+  const [original = ""] = host.split("@", 1);
+  if (original === job.order.volume || !isId(original)) return;
+  await noteOriginal(await job.notes(), stage, original, await job.on({ ...job.order, volume: original }).notes());
 }
 
 /** The top folder keeps its owner and mode, which a container may have set. */

@@ -24,6 +24,7 @@ import { findSlot, isIdle, listPaths, nodeIdOf, parseConnection, type Ends } fro
 import type { Action, Connection, Device, DeviceState } from "./device.ts";
 import { drbdsetup, readEvents, refuseHelper, type DrbdHost } from "./kernel.ts";
 import { readMetadataNodeId, readResourceNodeId } from "./node-ids.ts";
+import { refuseMountsInside } from "@aether/system/internal/mounts";
 
 export interface DevicePorts {
   readonly host: DrbdHost;
@@ -356,6 +357,7 @@ export class KernelDevice implements Device {
   }
 
   async #unmount(): Promise<void> {
+    await refuseMountsInside(this.#mountPoint);
     if (await isMounted(this.#mountPoint)) await runTool("umount", [this.#mountPoint], slow);
   }
 

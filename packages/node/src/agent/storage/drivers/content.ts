@@ -70,6 +70,10 @@ export interface VolumeContent {
   measureRollBack?(id: string, name: string): Promise<number>;
   /** Inside `replace`, when the stage is filled: what the swap still takes of the pool, given the volume's present snapshots. */
   measureSwap?(id: string): Promise<number>;
+  /** Rejects if something is mounted in the volume that keeps its data from being replaced. */
+  refuseMounts?(id: string): Promise<void>;
+  /** Renames the volume with its snapshots, if it is there. No task may run with it. */
+  setAside(id: string, time: string): Promise<void>;
   /**
    * No task may run with the volume, which is made if it is not there. `fill` writes the new content into an empty stage of this type;
    * a driver without devices gives a folder. After a failure or crash the volume is wholly old or wholly new. All snapshots stay.
@@ -117,3 +121,6 @@ export const oldestFirst = (snapshots: readonly Snapshot[]): readonly Snapshot[]
 
 /** The timeout for programs that read or write a whole volume. */
 export const slow = { timeout: 6 * 3_600_000 };
+
+/** The present time, as the names of data that is set aside have it. */
+export const timeText = (): string => new Date().toISOString().replaceAll(/[-:]/g, "");

@@ -5,18 +5,32 @@
 import { join } from "node:path";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { childProcesses, markFolder, type MarkFiles } from "./epoch-mark.ts";
+import { namesIn } from "@aether/system/internal/read-or-empty";
 
 /**
  * `tenant` and `application`: "" for none.
  * `node`: who writes at a `location`. `began`: "empty" until the first backup or restore. `incoming`: the migration
  * that fills it, until its commit. `made`: the epoch for which it was made. `seed` and `trial`: see drbd/kernel-device.ts.
  * `times`: "trusted" while a backup may skip the files whose times have not changed (backup/mapped-files.ts).
+ * `owner`: UID:GID, as the workload's file had it at the last start. `copy-of`: the volumes whose paths its restored data may hold.
  */
-type Key = "tenant" | "application" | "node" | "began" | "incoming" | "made" | "seed" | "trial" | "times" | MigrationKey;
+type Key =
+  | "owner"
+  | "copy-of"
+  | "tenant"
+  | "application"
+  | "node"
+  | "began"
+  | "incoming"
+  | "made"
+  | "seed"
+  | "trial"
+  | "times"
+  | MigrationKey;
 /** Of a volume's migration (docs/internals/storage/volume-migration.md#notes). */
 type MigrationKey = "closed" | "filling" | "copied" | "complete" | "sealed";
 
-type Located = { readonly place: string; readonly files: MarkFiles };
+export type Located = { readonly place: string; readonly files: MarkFiles };
 
 /** The drivers of a node share a volume's epoch mark, and a migration has data on two of them. So these notes have a folder for each. */
 export const migrationNotesFolder = (place: string, { driver }: Storage): string => `${place}@migration-${driver}`;
@@ -26,6 +40,15 @@ export const migrationNotes = (at: Located, storage: Storage): DataNotes =>
 /** Whose the data is that was set aside at that time. These notes outlive the volume, as that data does. */
 export const asideNotes = (place: string, time: string): DataNotes =>
   new DataNotes({ place, files: childProcesses }, `${place}@owner-${time}`);
+
+export async function noteOwnersOfAside(notes: DataNotes, place: string, time: string): Promise<void> {
+  for (const key of ["tenant", "application"] as const)
+    for (const owner of await notes.values(key)) await asideNotes(place, time).add(key, owner);
+}
+
+/** The ids of the volumes that have such notes in the agent's data folder. */
+export const listVolumesWithAside = (dataDir: string): readonly string[] =>
+  namesIn(join(dataDir, "volumes"), /@owner-/).map((name) => name.slice(0, name.indexOf("@")));
 
 export class DataNotes {
   readonly #folder: string;

@@ -5,7 +5,8 @@
  */
 import { randomUUID } from "node:crypto";
 import { basename, dirname, join } from "node:path";
-import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import { refuseMounts } from "@aether/system/internal/mounts";
+import { move, removeFolder } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { noAside, checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
 import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./content.ts";
@@ -20,7 +21,7 @@ const trashFolder = (place: string): string => `${place}@trash`;
 export const restoredFolder = (place: string): string => `${place}@restored`;
 export const replicaFolder = (place: string): string => `${place}@replica`;
 export const asideFolder = (place: string, time: string): string => `${place}@aside-${time}`;
-export const companionsOf = (place: string): readonly string[] =>
+const companionsOf = (place: string): readonly string[] =>
   [restoredFolder, snapshotsFolder, scratchFolder, trashFolder, replicaFolder].map((of) => of(place));
 
 const childFolders = ["-mindepth", "1", "-maxdepth", "1", "-type", "d"];
@@ -91,6 +92,22 @@ export abstract class FolderContent implements VolumeContent {
   async replace(id: string, _sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     await replaceFolder(await this.locate(id), (path) => fill({ type: "folder", path }));
   }
+
+  async refuseMounts(id: string): Promise<void> {
+    await refuseMounts(await this.locate(id));
+  }
+
+  async setAside(id: string, time: string): Promise<void> {
+    await setFolderAside(await this.locate(id), time);
+  }
+
+  /** A refused deletion deletes nothing, so all folders are checked first. */
+  async delete(id: string): Promise<void> {
+    const place = await this.locate(id);
+    const folders = [...companionsOf(place), place];
+    for (const folder of folders) await refuseMounts(folder);
+    for (const folder of folders) await removeFolder(folder);
+  }
 }
 
 /**
@@ -99,8 +116,24 @@ export abstract class FolderContent implements VolumeContent {
  */
 async function replaceFolder(place: string, fill: (temporary: string) => Promise<void>): Promise<void> {
   await finishRestore(place);
-  await publish(place, restoredFolder(place), fill);
+  await refuseMounts(place);
+  // Somebody may mount a share during the long copy, and after the commit the swap could not be refused any more.
+  await publish(place, restoredFolder(place), (temporary) => fill(temporary).then(() => refuseMounts(place)));
   await finishRestore(place);
+}
+
+/**
+ * Sets the volume's folder and its snapshots aside.
+ *
+ * Invariant: such data is renamed, never deleted. It may hold writes that no copy has, so only an operator removes it.
+ */
+export async function setFolderAside(place: string, time: string): Promise<void> {
+  await finishRestore(place);
+  if (!(await isFolder(place))) return;
+  await refuseMounts(place);
+  const aside = asideFolder(place, time);
+  if (await isFolder(snapshotsFolder(place))) await move(snapshotsFolder(place), snapshotsFolder(aside));
+  await move(place, aside);
 }
 
 /** Puts a committed restore in the volume's place, if there is one. Call it before the volume's folder is used. */
@@ -148,6 +181,7 @@ export async function clearScratch(place: string): Promise<void> {
   const trash = trashFolder(place);
   await removeFolder(trash);
   const scratch = scratchFolder(place);
+  await refuseMounts(scratch);
   if ((await unlessMissing(scratch, () => runTool("mv", ["-T", "--", scratch, trash]))) !== null) await removeFolder(trash);
 }
 
@@ -158,26 +192,12 @@ async function discard(place: string, path: string): Promise<void> {
   await move(path, join(scratchFolder(place), `${basename(path)}-${randomUUID()}`));
 }
 
-/** Renames, and syncs both parent folders. */
-export async function move(from: string, to: string): Promise<void> {
-  await runTool("mv", ["-T", "--", from, to]);
-  await syncPaths([dirname(from), dirname(to)]);
-}
-
 /** With owners, modes, links, holes and extended attributes. Blocks are shared where the file system can. */
 export async function copyTree(from: string, to: string, signal?: AbortSignal): Promise<void> {
   await runTool("cp", ["-a", "--reflink=auto", "-T", "--", `${from}/.`, to], { ...slow, ...(signal && { signal }) });
 }
 
 export const makeFolder = (...paths: readonly string[]) => runTool("mkdir", ["-p", "-m", "700", "--", ...paths]);
-
-/** An agent that is not root may need more than rm(1). */
-export async function removeFolder(path: string): Promise<void> {
-  await runTool("rm", ["-rf", "--", path], slow).catch((error: unknown) => {
-    if (process.getuid?.() === 0) throw error;
-    return removeTree(path);
-  });
-}
 
 /** Rejects when it cannot tell, as when the file server does not answer. */
 export const isFolder = async (path: string): Promise<boolean> => (await readFileType(path)) === "directory";

@@ -2,10 +2,9 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { measureFileSystem } from "./file-system.ts";
-import { companionsOf, finishRestore, FolderContent, restoredFolder } from "./folder-content.ts";
+import { finishRestore, FolderContent, restoredFolder } from "./folder-content.ts";
 
 export const volumeFolder = (dataDir: string, id: string): string => join(dataDir, "volumes", id);
 export { replicaFolder } from "./folder-content.ts";
@@ -36,11 +35,6 @@ export class FolderDriver extends FolderContent implements DiskDriver {
     if (existsSync(restoredFolder(path))) await finishRestore(path);
     await mkdir(path, { recursive: true, mode: 0o700 });
     return { type: "folder", path };
-  }
-
-  async delete(id: string): Promise<void> {
-    const place = await this.locate(id);
-    for (const path of [...companionsOf(place), place]) await removeTree(path);
   }
 
   protected locate(id: string): Promise<string> {

@@ -24,6 +24,7 @@ import {
 import { lvm } from "./lvm-command.ts";
 import { checkType, copyDevice, wholeMiB } from "./shape.ts";
 import { syncPaths } from "../../workloads/runtime/host-files.ts";
+import { refuseMountsInside } from "@aether/system/internal/mounts";
 
 interface LogicalVolume {
   readonly bytes: number;
@@ -96,7 +97,10 @@ export class LvmDriver implements DiskDriver {
     return this.#open(nameOf(id), found.type);
   }
 
+  refuseMounts = (id: string): Promise<void> => refuseMountsInside(this.#mountPoint(nameOf(id)));
+
   async delete(id: string): Promise<void> {
+    await this.refuseMounts(id);
     const snapshots = (await this.listSnapshots(id)).map(({ name }) => snapshotOf(id, name));
     await this.#remove(restoredOf(id), ...snapshots, nameOf(id), temporaryName(id));
   }
@@ -104,6 +108,7 @@ export class LvmDriver implements DiskDriver {
   /** Renames the volume and its snapshots, the volume last: a crash must not leave them to the next volume of this id. */
   async setAside(id: string, time: string): Promise<void> {
     if (!(await this.has(id))) return;
+    await this.refuseMounts(id);
     await this.#finishRestore(id);
     for (const suffix of [...(await this.listSnapshots(id)).map(({ name }) => `+${name}`), ""]) {
       await this.#unmount(`${nameOf(id)}${suffix}`);
@@ -335,7 +340,10 @@ export class LvmDriver implements DiskDriver {
 
   async #unmount(name: string): Promise<void> {
     const point = this.#mountPoint(name);
-    if (await isMounted(point)) await runTool("umount", [point], slow).then(() => rmdir(point));
+    if (!(await isMounted(point))) return;
+    await refuseMountsInside(point);
+    await runTool("umount", [point], slow);
+    await rmdir(point);
   }
 
   async #remove(...names: readonly string[]): Promise<void> {

@@ -23,9 +23,10 @@ import {
   type Snapshot,
 } from "./content.ts";
 import { baseName, readSnapshotSize, refuseChangedImage } from "./disk-head.ts";
-import { asideFolder, isFolder, isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
+import { asideFolder, isFolder, isFile, makeFolder, withScratch } from "./folder-content.ts";
 import { wholeMiB } from "./shape.ts";
 import { syncPaths } from "../../workloads/runtime/host-files.ts";
+import { move, removeFolder } from "../../workloads/runtime/remove-tree.ts";
 
 interface ImageInfo {
   readonly "virtual-size": number;
@@ -72,6 +73,7 @@ export class Qcow2Driver implements DiskDriver {
   has = (id: string): Promise<boolean> => this.#folders.has(id);
   attachReader = (id: string): Promise<Disk> => this.#folders.attachReader(id);
   delete = (id: string): Promise<void> => this.#folders.delete(id);
+  setAside = (id: string, time: string): Promise<void> => this.#folders.setAside(id, time);
 
   async attach(id: string, sizeBytes: number): Promise<Disk> {
     const disk = await this.#folders.attach(id, sizeBytes, "folder");

@@ -6,15 +6,7 @@ import { isAbsolute, join } from "node:path";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { measureFileSystem } from "./file-system.ts";
-import {
-  companionsOf,
-  finishRestore,
-  FolderContent,
-  isFolder,
-  makeFolder,
-  removeFolder,
-  restoredFolder,
-} from "./folder-content.ts";
+import { finishRestore, FolderContent, isFolder, makeFolder, restoredFolder } from "./folder-content.ts";
 
 export class SharedDriver extends FolderContent implements DiskDriver {
   readonly #root: string;
@@ -38,11 +30,6 @@ export class SharedDriver extends FolderContent implements DiskDriver {
     await finishRestore(path);
     await makeFolder(path);
     return { type: "folder", path };
-  }
-
-  async delete(id: string): Promise<void> {
-    const place = await this.placeOf(id);
-    for (const path of [...companionsOf(place), place]) await removeFolder(path);
   }
 
   async placeOf(id: string): Promise<string> {

@@ -22,6 +22,8 @@ import {
 import { copyTree } from "./folder-content.ts";
 import { checkType, copyDevice, wholeMiB } from "./shape.ts";
 import { syncPaths } from "../../workloads/runtime/host-files.ts";
+import { emptyFolder } from "../../workloads/runtime/remove-tree.ts";
+import { refuseMountsInside } from "@aether/system/internal/mounts";
 
 export const zfs = (...words: readonly string[]) => runTool("zfs", words);
 export const property = (name: string, dataset: string) => zfs("get", "-H", "-p", "-o", "value", name, dataset);
@@ -72,8 +74,29 @@ export class ZfsDriver implements DiskDriver {
    * copy has. A snapshot that has clones stays until they are gone.
    */
   async delete(id: string): Promise<void> {
+    await this.refuseMounts(id);
     const ours = (await this.datasets()).filter((name) => name.startsWith(this.datasetOf(id, "")) && !name.includes(":aside-"));
     for (const dataset of [...ours, this.datasetOf(id)]) await this.destroy(dataset);
+  }
+
+  async refuseMounts(id: string): Promise<void> {
+    const dataset = this.datasetOf(id);
+    if ((await this.#exists(dataset)) && (await property("mounted", dataset)) === "yes")
+      await refuseMountsInside(await mountPoint(dataset));
+  }
+
+  async setAside(id: string, time: string): Promise<void> {
+    await this.#finishRestore(id);
+    if (await this.#exists(this.datasetOf(id))) await this.renameTo(id, `aside-${time}`);
+  }
+
+  /** Gives the volume's dataset a role. */
+  async renameTo(id: string, role: string): Promise<void> {
+    const renamed = this.datasetOf(id, role);
+    await this.refuseMounts(id);
+    await whenIdle("rename", this.datasetOf(id), renamed);
+    // The kernel renames a zvol's device in the background. Until then the old name would still lead to it, and pass every check.
+    if ((await readDiskType(renamed)) === "device") await awaitLink(this.#devices, renamed);
   }
 
   poolRoom = (): Promise<Pool> => this.measurePool();
@@ -184,6 +207,7 @@ export class ZfsDriver implements DiskDriver {
     try {
       await this.#create(temporary, sizeBytes, type);
       await fill(await this.#open(temporary));
+      await this.refuseMounts(id);
       // After the commit a full pool would leave the volume half overwritten.
       await refuseOverfill(this, await this.measureSwap(id), "the new data beside the volume's snapshots");
       await rename(temporary, this.datasetOf(id, "restored"));
@@ -218,11 +242,6 @@ export class ZfsDriver implements DiskDriver {
     }
   }
 
-  /** The kernel renames a zvol's device in the background. Until then the old name would still lead to it, and pass every check. */
-  async awaitRenamed(dataset: string): Promise<void> {
-    if ((await readDiskType(dataset)) === "device") await awaitLink(this.#devices, dataset);
-  }
-
   /** Fails while the pool is not imported, so that its volumes do not count as deleted. */
   async datasets(): Promise<readonly string[]> {
     if (this.#parent === "") throw new Error("AETHER_ZFS names no dataset");
@@ -253,7 +272,7 @@ export class ZfsDriver implements DiskDriver {
     }
     await grow(dataset, await readSize(restored));
     const target = await this.#open(dataset);
-    if (target.type === "folder") await runTool("find", [target.path, "-mindepth", "1", "-delete"], slow);
+    if (target.type === "folder") await emptyFolder(target.path);
     // Until the deletion has reached the pool, the old files still count against the quota.
     await flushToPool(target, dataset);
     await copy(await this.#open(restored), target);

@@ -8,9 +8,10 @@ import { convertsInFolder, keepsImage, type MoveRole, type VolumeMove } from "@a
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
-import { isFile, removeFolder, snapshotsFolder } from "../drivers/folder-content.ts";
+import { isFile, snapshotsFolder } from "../drivers/folder-content.ts";
 import { exportImage, imageIn, importImage } from "../drivers/qcow2.ts";
 import type { Move } from "./ports.ts";
+import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
 
 export class Conversion {
   /** This side has the image, and the other a raw disk. */

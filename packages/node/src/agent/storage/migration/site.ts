@@ -184,7 +184,8 @@ export class Site {
     const order = volumesInView.get(this.#sources.view(), id);
     const bound = (order?.holders?.primary ?? node) === node ? order : undefined;
     if (bound !== undefined && isSamePlace(bound, this.#storage)) return this.setClosed(false);
-    await (this.#conversion.sharesFolder ? this.#conversion.deleteOwnData() : disks.delete(id));
+    const deletion = this.#conversion.sharesFolder ? this.#conversion.deleteOwnData() : disks.delete(id);
+    await (this.#sources.faults?.watch("delete", id, deletion) ?? deletion);
     if (bound === undefined || isShared(bound.driver)) await forgetPromotion(dataDir, id);
     if (bound === undefined || (await locateVolume(this.#sources, id, bound)).place !== place)
       await files.remove(markFolder(place));

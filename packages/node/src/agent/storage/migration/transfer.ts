@@ -11,6 +11,7 @@ import { slow } from "../drivers/content.ts";
 import { readLine } from "./links.ts";
 import { startProgram, startWorker } from "./programs.ts";
 import type { Content, Site } from "./site.ts";
+import { refuseMountsInside } from "@aether/system/internal/mounts";
 
 export interface Sending {
   readonly connection: Duplex;
@@ -35,6 +36,8 @@ function ignoreVanished(error: unknown): void {
 /** Resolves when the target has ended the connection. Whether it has written all, it says when it is asked. */
 export async function sendContent({ shape, path, bytes }: Content, sending: Sending): Promise<void> {
   const { connection, signal } = sending;
+  // The copy would hold a share's files in place of the share, and this node could not delete its own data afterwards.
+  if (shape !== "disk") await refuseMountsInside(path);
   let sentBytes = 0;
   let offset = undefined as number | undefined;
   const program =
@@ -83,6 +86,8 @@ export async function receiveContent(
     list.ended.catch(() => write.stdin.destroy());
     return write.ended.then(() => list.ended);
   }
+  // rsync deletes what the source lacks.
+  await refuseMountsInside(path);
   const find = (...words: readonly string[]) => runTool("find", [`${path}/`, "-type", "f", ...words], { ...slow, signal });
   // rsync skips a file whose size and time agree. A write through a mapping, or in the same second, changes neither.
   for (const earlier of await site.notes.values("copied"))

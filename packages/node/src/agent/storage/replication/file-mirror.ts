@@ -10,7 +10,9 @@ import { receiveFiles } from "./receive.ts";
 import type { Records } from "./records.ts";
 import { sendDisk, sendFirmware } from "./send-disk.ts";
 import { sendFiles } from "./send.ts";
-import { moveAway, unpack } from "./unpack.ts";
+import { unpack } from "./unpack.ts";
+import { setFolderAside } from "../drivers/folder-content.ts";
+import { timeText } from "../drivers/content.ts";
 
 export const fileMirror = (place: string): Mirror => ({
   place,
@@ -18,7 +20,7 @@ export const fileMirror = (place: string): Mirror => ({
   send: (records, source, signal) => sendFolder(records, place, source, signal),
   receive: (records, _signal, set) => receiveFiles(records, place, set),
   promote: (index, signal) => unpack(place, index, signal),
-  setAside: () => moveAway(place),
+  setAside: () => setFolderAside(place, timeText()),
   dropCopy: () => removeTree(replicaFolder(place)),
   async remains() {
     const paths = (await listNames(dirname(place))).toSorted().map((name) => join(dirname(place), name));

@@ -7,10 +7,11 @@ import type { LvmDriver } from "../drivers/lvm.ts";
 import { fileMirror } from "./file-mirror.ts";
 import type { Chunks } from "./disk-chunks.ts";
 import { chunkBytes } from "./listing.ts";
-import { timeText, type Mirror } from "./mirror.ts";
+import type { Mirror } from "./mirror.ts";
 import { readContent } from "./segment-store.ts";
 import { sendDisk } from "./send-disk.ts";
 import { ReplicaStore } from "./store.ts";
+import { timeText } from "../drivers/content.ts";
 
 const path = "/disk.raw";
 

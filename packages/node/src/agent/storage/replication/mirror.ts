@@ -39,5 +39,3 @@ export interface Mirror {
   /** What was set aside, the oldest first, and the copy if there is one. */
   remains(): Promise<{ readonly aside: readonly string[]; readonly copy: readonly string[] }>;
 }
-
-export const timeText = (): string => new Date().toISOString().replaceAll(/[-:]/g, "");

@@ -15,7 +15,7 @@ import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { AgentPorts, View } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
 import type { DrbdDriver } from "../drbd/driver.ts";
-import { asideNotes, DataNotes } from "../drivers/data-notes.ts";
+import { DataNotes, noteOwnersOfAside } from "../drivers/data-notes.ts";
 import { claimEpoch, readNewestMark, ownThreads } from "../drivers/epoch-mark.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
 import { LvmDriver } from "../drivers/lvm.ts";
@@ -36,6 +36,8 @@ import { Records } from "./records.ts";
 import { ZfsMirror } from "./zfs-mirror.ts";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
+import type { VolumeFaults } from "../volumes/faults.ts";
+import { volumeFolder } from "../drivers/folder.ts";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
@@ -45,6 +47,7 @@ export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly tasks: () => readonly Task[];
   readonly view: () => View;
   readonly onChange: () => void;
+  readonly faults?: VolumeFaults;
 }
 
 /** This node's part for one volume. It is replaced when the index of the volume's order changes. */
@@ -74,7 +77,8 @@ export class Replicator {
     this.#options = options;
   }
 
-  obey(orders: ReadonlyMap<string, VolumeOrder>): void {
+  /** `withAside`: the volumes of which another part of the agent may have set data aside since. */
+  obey(orders: ReadonlyMap<string, VolumeOrder>, withAside: ReadonlySet<string> = new Set()): void {
     for (const [id, { index, over }] of this.#parts) {
       if (orders.get(id)?.index === index && orders.get(id)?.holders !== undefined) continue;
       over.abort(new Error("the volume's order has changed"));
@@ -86,7 +90,7 @@ export class Replicator {
       const known = this.#parts.get(id);
       const part = Object.assign(known ?? { index, storage, over: new AbortController() }, { holders });
       this.#parts.set(id, part);
-      if (known === undefined) this.#settle(id, part);
+      if (known === undefined || (withAside.has(id) && !this.#steps.has(id))) this.#settle(id, part);
     }
   }
 
@@ -153,7 +157,9 @@ export class Replicator {
   /** Queues `#arrange`, and reports its result if that is new. */
   #settle(id: string, part: Part): void {
     this.#inTurn(id, async () => {
-      const report = part.over.signal.aborted ? undefined : await this.#arrange(id, part);
+      if (part.over.signal.aborted) return;
+      const arranging = this.#arrange(id, part);
+      const report = await (this.#options.faults?.watch("arrange", id, arranging) ?? arranging);
       if (report === undefined || isDeepStrictEqual(report, part.report)) return;
       part.report = report;
       this.#options.onChange();
@@ -199,7 +205,9 @@ export class Replicator {
       await notesOf(mirror).set("began", null);
       if (!isReplica && holders.superseded) await mirror.dropCopy();
     }
-    const { aside, copy } = await mirror.remains();
+    const { aside: ofDriver, copy } = await mirror.remains();
+    // What a process has written beside its volume lies in the data folder, whatever the driver.
+    const aside = new Set([...(await fileMirror(volumeFolder(dataDir, id)).remains()).aside, ...ofDriver]);
     return { index, leftovers: [...aside, ...(isReplica ? [] : copy)].slice(-leftoversMax), ...(unpacked && { unpacked }) };
   }
 
@@ -258,8 +266,7 @@ async function setAsideWithOwner(mirror: Mirror): Promise<void> {
   const added = (await mirror.remains()).aside.filter((name) => !earlier.includes(name));
   const [time] = added.flatMap((name) => asideTimeOf(name) ?? []);
   if (time === undefined) return;
-  for (const key of ["tenant", "application"] as const)
-    for (const owner of await notesOf(mirror).values(key)) await asideNotes(mirror.place, time).add(key, owner);
+  await noteOwnersOfAside(notesOf(mirror), mirror.place, time);
 }
 
 /** Claims the sender's epoch as a starting task would, so that the replica refuses a primary that a later one has replaced. */

@@ -3,27 +3,12 @@ import { existsSync } from "node:fs";
 import { chmod, lchown, link, lutimes, mkdir, open, rename, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { syncPath } from "../drivers/epoch-mark.ts";
-import { asideFolder, finishRestore, restoredFolder, snapshotsFolder } from "../drivers/folder-content.ts";
+import { setFolderAside } from "../drivers/folder-content.ts";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { bytesOf, chunkBytes, type Entry, type FileEntry } from "./listing.ts";
-import { timeText } from "./mirror.ts";
 import { readContent } from "./segment-store.ts";
 import { ReplicaStore } from "./store.ts";
-
-/**
- * Sets the volume's folder and its snapshots aside.
- *
- * Invariant: data that is no longer the primary's is renamed, never deleted. It may hold writes that no copy has, so only an operator removes
- * it.
- */
-export async function moveAway(place: string): Promise<void> {
-  if (existsSync(restoredFolder(place))) await finishRestore(place);
-  if (!existsSync(place)) return;
-  const aside = asideFolder(place, timeText());
-  if (existsSync(snapshotsFolder(place))) await rename(snapshotsFolder(place), snapshotsFolder(aside));
-  await rename(place, aside);
-  await syncPath(dirname(place));
-}
+import { timeText } from "../drivers/content.ts";
 
 /**
  * Builds the volume from the replica, which stays as it is. `index` identifies the order to promote: a finished one is not done again.
@@ -49,7 +34,7 @@ export async function unpack(place: string, index: number, signal: AbortSignal):
       else await symlink(bytesOf(entry.target), path);
     }
     for (const entry of entries.toReversed()) if (entry.type !== "hardlink") await finish(entry, inTree(entry.path));
-    await moveAway(place);
+    await setFolderAside(place, timeText());
     await rename(tree, place);
   } finally {
     await removeTree(tree);

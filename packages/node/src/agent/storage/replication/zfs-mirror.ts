@@ -17,8 +17,9 @@ import { replicaFolder } from "../drivers/folder.ts";
 import { hidePartitions, property, whenIdle, zfs, type ZfsDriver } from "../drivers/zfs.ts";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { lastWords, toolEnvironment } from "../../workloads/runtime/tool.ts";
-import { timeText, type Mirror, type Source } from "./mirror.ts";
+import type { Mirror, Source } from "./mirror.ts";
 import type { Records } from "./records.ts";
+import { timeText } from "../drivers/content.ts";
 
 /** The prefix of the snapshots that are sent. No operator's snapshot has an underscore. */
 const prefix = "aether_copy_";
@@ -145,9 +146,7 @@ export class ZfsMirror implements Mirror {
   async setAside(): Promise<void> {
     if (await this.hasData()) {
       const isCopy = existsSync(replicaFolder(this.place)) && !(await this.#exists("replica"));
-      const aside = this.#datasetOf(isCopy ? "replica" : `aside-${timeText()}`);
-      await whenIdle("rename", this.#datasetOf(), aside);
-      await this.#driver.awaitRenamed(aside);
+      await this.#driver.renameTo(this.#id, isCopy ? "replica" : `aside-${timeText()}`);
     }
     await removeTree(replicaFolder(this.place));
   }

@@ -27,7 +27,12 @@ afterAll(() => rmSync(dataDir, { recursive: true }));
 
 async function copy(t: CopyRequest["t"], path: string): Promise<readonly [number, boolean]> {
   const things = { [`volume/${id}`]: { wanted: "kept", driver: "folder", index: 1, sizeBytes: 0 } };
-  const sources = { node: "a1", view: () => ({ ...emptyView, things }), runtimes: { driver: async () => folderDriver(dataDir) } };
+  const sources = {
+    node: "a1",
+    dataDir,
+    view: () => ({ ...emptyView, things }),
+    runtimes: { driver: async () => folderDriver(dataDir) },
+  };
   const { command } = toStreamOrder({ t, placement: "db.0", path, name: "new" }, "0");
   const run = await execInVolume(sources, { id, writes: t === "upload", kind: "container" }, command);
   run.stdin.end(execFileSync("tar", ["-cC", source, "item", "complete"]));

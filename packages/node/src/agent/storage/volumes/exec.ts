@@ -9,7 +9,9 @@ import { isTenantUid } from "../../workloads/runtime/confinement.ts";
 import { execute } from "../../workloads/runtime/execution.ts";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
-import type { VolumeSources } from "./volumes.ts";
+import { DataNotes } from "../drivers/data-notes.ts";
+import { isEarlierData, locateVolume, type VolumeSources } from "./volumes.ts";
+import { refuseMountsInside } from "@aether/system/internal/mounts";
 
 export const confined = fillScript(embed(import.meta.url, "./in-volume.sh"), {
   set_nosymfollow: embed(import.meta.url, "./set-nosymfollow.pl"),
@@ -17,7 +19,7 @@ export const confined = fillScript(embed(import.meta.url, "./in-volume.sh"), {
 
 /** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container or a tenant. */
 export async function execInVolume(
-  { runtimes, view, node }: Pick<VolumeSources, "runtimes" | "view" | "node">,
+  { runtimes, view, node, dataDir }: Pick<VolumeSources, "runtimes" | "view" | "node" | "dataDir">,
   { id, writes, kind, user, setsOwners }: VolumeAccess,
   command: readonly string[],
 ): Promise<Execution> {
@@ -28,10 +30,15 @@ export async function execInVolume(
     throw new Error(
       `the agent of ${node} does not run as root, so it cannot keep the files' owners; see: aether workload cp --help`,
     );
-  const disks = await runtimes.driver(order);
-  if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
+  const { disks, place, files } = await locateVolume({ runtimes, dataDir }, id, order);
+  if (!(await disks.has(id)) || (await isEarlierData(order, { place, files })))
+    throw new Error(`the data of volume ${id} is missing`);
+  // The files come with owners of their own, which the next start hands over.
+  if (setsOwners === true) await new DataNotes({ place, files }).set("owner", null);
   const disk = await (writes ? disks.attach(id, order.sizeBytes, "folder") : disks.attachReader(id));
   if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
+  // Such a copy moves the volume's content away, and deletes it.
+  if (setsOwners === true) await refuseMountsInside(disk.path);
   const isRoot = process.getuid?.() === 0;
   const environment = { PATH: systemPath };
   // No confinement without root: such a workload can reach all of the agent's files anyway, and its node may allow no namespaces.

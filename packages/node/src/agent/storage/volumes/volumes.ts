@@ -18,20 +18,34 @@ import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { View } from "../../ports.ts";
 import { resolveAccount } from "../../workloads/runtime/account.ts";
 import { tenantAccountOf } from "../../workloads/runtime/confinement.ts";
-import { slow } from "../drivers/content.ts";
+import { timeText } from "../drivers/content.ts";
 import {
   refuseOtherApplication,
   DataNotes,
   migrationNotes,
   migrationNotesFolder,
+  noteOwnersOfAside,
   refuseForeignData,
+  type Located,
 } from "../drivers/data-notes.ts";
-import { childProcesses, claimEpoch, epochText, markFolder, ownThreads, refuseOlder } from "../drivers/epoch-mark.ts";
+import {
+  childProcesses,
+  claimEpoch,
+  epochText,
+  markFolder,
+  ownThreads,
+  readNewestMark,
+  refuseOlder,
+} from "../drivers/epoch-mark.ts";
 import { volumeFolder } from "../drivers/folder.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
 import type { Runtimes } from "../../workloads/runtime/list.ts";
 import type { AttachedDisk, NodeAssignment, Task } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
+import type { VolumeFaults } from "./faults.ts";
+import { findOriginals } from "./originals.ts";
+import { handOverFiles, ownerText, parseOwner, readOwner } from "../../workloads/runtime/owners.ts";
+import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 
 type Entry = Assignment["template"]["volumes"][number];
 
@@ -42,6 +56,7 @@ export interface VolumeSources {
   readonly view: () => View;
   /** Resolves when no copy of the volume is under way. */
   readonly copied?: (id: string) => Promise<void>;
+  readonly faults?: VolumeFaults;
 }
 
 export async function attachVolumes(sources: VolumeSources, assignment: NodeAssignment): Promise<Task["volumes"]> {
@@ -72,7 +87,12 @@ function attachWriter(sources: VolumeSources, assignment: Assignment, entry: Ent
 const hasSeveralUsers = (sources: VolumeSources, id: string, entry: Entry): boolean =>
   entry.ofApplication !== undefined || volumesInView.get(sources.view(), id)?.hasSeveralUsers === true;
 
-export async function deleteVolume(sources: VolumeSources, id: string, storage: Storage): Promise<void> {
+export function deleteVolume(sources: VolumeSources, id: string, storage: Storage): Promise<void> {
+  const deletion = deleteData(sources, id, storage);
+  return sources.faults?.watch("delete", id, deletion) ?? deletion;
+}
+
+async function deleteData(sources: VolumeSources, id: string, storage: Storage): Promise<void> {
   const { epoch } = sources.view();
   const { disks, place, files } = await locateVolume(sources, id, storage);
   // A standalone volume's plain name can be that of something that Aether has not made, or that another tenant has left.
@@ -135,9 +155,11 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const id = volumeIdOf(workload, slot, entry);
   const { disks, place, files } = await locateVolume(sources, id, entry);
   const order = volumesInView.get(sources.view(), id);
+  const { tenant } = assignment;
+  const application = assignment.origin?.application ?? "";
+  await setEarlierDataAside(sources, id, entry, { tenant: tenant ?? "", application });
   const hasData = await disks.has(id);
   const notes = new DataNotes({ place, files });
-  const { tenant } = assignment;
   if (order?.used === true && !hasData) throw new Error(`the data of volume ${id} is missing`);
   // After a recovery a placement from before a promotion can come back.
   if ((order?.holders?.primary ?? sources.node) !== sources.node)
@@ -145,7 +167,6 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   // On its own disk a node has the data of a used volume, whatever an older note says: a promotion may have brought it.
   if (hasData && (order?.used !== true || isShared(entry.driver)))
     await refuseForeignData(notes, id, tenant, (tenant !== null || isStandalone(id)) && order?.used === false);
-  const application = assignment.origin?.application ?? "";
   // A standalone volume belongs to no application.
   if (hasData && order?.used === false && !isStandalone(id)) await refuseOtherApplication(notes, id, [application]);
   if (hasData) await passMigration(sources, id, migrationNotes({ place, files }, entry), entry);
@@ -156,6 +177,8 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   } else await claimEpoch(place, epoch, files);
   const note = async (): Promise<void> => {
     if (!hasData) await notes.set("began", "empty");
+    if (!hasData) await notes.set("copy-of", null);
+    if (!hasData || entry.owner === undefined) await notes.set("owner", null);
     if (!hasData) await notes.set("made", epochText(epoch));
     if (assignment.arrival !== undefined && epoch.index === assignment.index && !isShared(entry.driver)) {
       // A recovery may lose the migration, and the row would then name a node without the data.
@@ -168,7 +191,9 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   };
   // For existing data a failed note is ignored: a volume that an older release made without notes must also start on a full disk.
   await (hasData ? note().catch(() => undefined) : note());
-  const disk = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
+  const attached = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
+  const originals = template.kind === "process" ? await findOriginals(sources.view(), assignment, notes, attached.path) : [];
+  const disk = { ...attached, ...(originals.length > 0 && { originals }) };
   if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);
   // A container's workers and readers often have another account than the volume's owner, as do the readers of an application's volume.
   const isOpen = !hasData && (template.kind === "container" || entry.ofApplication !== undefined);
@@ -177,12 +202,47 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const isShielded = !needsClosing || (await closeToOthers(dirname(place)));
   const mode = entry.mode ?? (isOpen && isShielded ? 0o755 : undefined);
   if (mode !== undefined) await runTool("chmod", [mode.toString(8), "--", disk.path]);
-  if (entry.owner !== undefined) return giveTo(entry.owner, disk.path).then(() => ({ ...disk, isOwned: true }));
+  if (entry.owner !== undefined) return giveTo(entry.owner, disk.path, notes).then(() => ({ ...disk, isOwned: true }));
   // A reader must not take the files from their writers, and nor must one of several writers with different accounts.
   if (entry.ofApplication !== undefined && (entry.readOnly === true || isWritableByAll(entry.mode)))
     return { ...disk, isOwned: true };
   if (template.kind === "vm") return order?.used === true ? { ...disk, isUsed: true } : disk;
   return files === ownThreads ? disk : { ...disk, isOwned: await isOwned(assignment, disk.path) };
+}
+
+/**
+ * Whether what lies at the volume's place is that of an earlier volume with its id. A node that had left, or was fenced, still has the data of
+ * volumes that were removed meanwhile. Every writer of the new volume has an epoch from `madeAt` on, so data with an older mark is not its own.
+ */
+export async function isEarlierData(order: VolumeOrder | undefined, { place, files }: Located): Promise<boolean> {
+  // DRBD makes its copies before any start, so those have no mark.
+  if (order?.madeAt === undefined || order.used === true || order.drbd !== undefined) return false;
+  return compareEpochs(await readNewestMark(place, files), order.madeAt) < 0;
+}
+
+/** A new volume starts empty. */
+async function setEarlierDataAside(sources: VolumeSources, id: string, storage: Storage, owner: DataOwner): Promise<void> {
+  const { disks, place, files } = await locateVolume(sources, id, storage);
+  if (!(await isEarlierData(volumesInView.get(sources.view(), id), { place, files })) || !(await disks.has(id))) return;
+  const notes = new DataNotes({ place, files });
+  // A standalone volume's plain name can be that of something that Aether has not made.
+  if (isStandalone(id) && (await notes.values("tenant")).length === 0) return;
+  // Another cluster may be using it. The start is refused instead.
+  if (isShared(storage.driver) && (await hasOtherOwner(notes, owner))) return;
+  const time = timeText();
+  await disks.setAside(id, time);
+  // The notes in the data folder make the node list the data.
+  for (const at of new Set([place, volumeFolder(sources.dataDir, id)])) await noteOwnersOfAside(notes, at, time);
+  await forgetPromotion(sources.dataDir, id);
+  await files.remove(migrationNotesFolder(place, storage));
+}
+
+type DataOwner = Readonly<Record<"tenant" | "application", string>>;
+
+async function hasOtherOwner(notes: DataNotes, owner: DataOwner): Promise<boolean> {
+  for (const key of ["tenant", "application"] as const)
+    if ((await notes.values(key)).some((name) => name !== owner[key])) return true;
+  return false;
 }
 
 /** Refuses data that a migration has closed, or has not committed. A committed copy is adopted before anything writes to it. */
@@ -255,20 +315,31 @@ async function closeToOthers(folder: string): Promise<boolean> {
   return succeeds(runTool("find", [`${folder}/`, ...test, "-exec", "chmod", "o=", "{}", "+"], { timeout: 30_000 }));
 }
 
-const readOwner = (folder: string): Promise<string> => runTool("stat", ["-L", "-c", "%u:%g", "--", folder], { timeout: 30_000 });
-
-/** Changes the owner of all files, unless the top folder has that owner already. chown follows no link, and changes the top last. */
-async function giveTo(owner: string, folder: string): Promise<void> {
-  const { uid = process.getuid?.(), gid = process.getgid?.() } = (await resolveAccount(owner)) ?? {};
-  if ((await readOwner(folder)) !== `${uid}:${gid}`)
-    await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`], slow);
+/**
+ * Hands the files over if the workload's file names another owner than at the last start. What the program has done to owners stays. Data that
+ * is new to this node has no note, and the user of its top folder counts as its last owner.
+ */
+async function giveTo(owner: string, folder: string, notes: DataNotes): Promise<void> {
+  const { uid = process.getuid?.() ?? 0, gid = process.getgid?.() ?? 0 } = (await resolveAccount(owner)) ?? {};
+  const next = { uid, gid };
+  const noted = await notes.values("owner");
+  // After a crash between two notes, the hand-over is complete.
+  if (!noted.includes(ownerText(next))) {
+    const previous = noted[0] === undefined ? await readOwner(folder) : parseOwner(noted[0]);
+    const isChanged = noted.length > 0 || previous.uid !== uid || (await isEmpty(folder));
+    if (isChanged) await handOverFiles(folder, previous, next);
+  }
+  // A volume must also start on a full disk.
+  await notes.set("owner", ownerText(next)).catch(() => undefined);
 }
+
+const isEmpty = async (folder: string): Promise<boolean> =>
+  (await runTool("find", [`${folder}/`, "-maxdepth", "0", "-empty"], { timeout: 30_000 }).catch(() => "")) !== "";
 
 /** Whether the folder's owner can stay as it is. The runtime would check that itself, but in the agent's process, where this storage could hang. */
 async function isOwned(assignment: Assignment, folder: string): Promise<boolean> {
   const { template } = assignment;
-  if (template.kind === "container")
-    return (await runTool("find", [`${folder}/`, "-maxdepth", "0", "-empty"], { timeout: 30_000 }).catch(() => "")) === "";
+  if (template.kind === "container") return !(await isEmpty(folder));
   const account = tenantAccountOf(assignment) ?? (await resolveAccount(template.user));
-  return account === undefined || (await readOwner(folder)).startsWith(`${account.uid}:`);
+  return account === undefined || (await readOwner(folder)).uid === account.uid;
 }

@@ -1,11 +1,11 @@
 /** Chooses where a process sees its volumes and its working folder, and tells what it has chosen. */
 import type { VolumePaths } from "@aether/core/internal/workloads/placement/report";
-import { isReader, mountsApplicationVolume, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
+import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { View } from "../../ports.ts";
 import { canMount, homeOf, volumePathOf } from "../runtime/account.ts";
 import type { Task } from "../runtime/runtime.ts";
-import { chooseMountedPaths, folderLinkOf, hasMovedVolume, type KnownPaths } from "../runtime/stable-paths.ts";
+import { chooseMountedPaths, folderLinkOf, type KnownPaths } from "../runtime/stable-paths.ts";
 
 /** `earlier` are the paths of the node's earlier tasks. They count until the cluster has recorded them, which needs feature level 7. */
 export async function withStablePaths(task: Task, view: View, earlier: readonly VolumePaths[]): Promise<Task> {
@@ -13,8 +13,7 @@ export async function withStablePaths(task: Task, view: View, earlier: readonly 
   if (template.kind !== "process") return task;
   const known: KnownPaths = (id) => volumesInView.get(view, id)?.processPaths ?? earlier.find(({ volume }) => volume === id);
   const hasNamespace = task.account !== undefined || task.isOpen === true;
-  const wantsMount = mountsApplicationVolume(template) || hasMovedVolume(task, known);
-  if (hasNamespace || (wantsMount && (await canMount()))) {
+  if (hasNamespace || (template.volumes.length > 0 && (await canMount()))) {
     const lacksRecordedPaths = (id: string): boolean => volumesInView.get(view, id)?.processPaths === undefined;
     const mayMeetOlderAgent = template.volumes.some((entry) => lacksRecordedPaths(volumeIdOf(workload, slot, entry)));
     const paths = { ...chooseMountedPaths(task, known), mayMeetOlderAgent };

@@ -72,7 +72,7 @@ export class TaskStore {
     await rm(join(folder, recordName), { force: true });
     this.#labelled.delete(id);
     await keepRemovedLog(this.#folder.path, id).catch(() => undefined);
-    await rm(folder, { recursive: true, force: true });
+    await removeTree(folder);
   }
 
   /** Stores the labels of a task's log, unless it has some. The next call tries again if the folder is missing, or the disk is full. */

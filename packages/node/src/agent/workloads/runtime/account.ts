@@ -11,7 +11,7 @@ import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { confinementLines, isConfined, prepareConfinement, tenantAccountOf } from "./confinement.ts";
 import { runPath } from "./launcher.ts";
-import { withReadOnlyVolumes } from "./read-only.ts";
+import { withGuardedVolumes } from "./guarded-volumes.ts";
 import { mountLines, withResolver } from "./resolver-mounts.ts";
 import type { Account, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
@@ -19,6 +19,8 @@ import { isInMountFolder, prepareStableMounts, stableMountLines, type StableMoun
 import { failureMessage, runTool, ToolError } from "./tool.ts";
 import { workFolderOf } from "./work-folder.ts";
 import { hasLowPort } from "./own-interface.ts";
+import { pinLinkLines } from "./pin-link.ts";
+import { handOverFiles, readOwner } from "./owners.ts";
 
 /** The exit code of getent(1) for a key that does not exist. */
 const notFound = 2;
@@ -106,7 +108,9 @@ export async function handOver(task: Task, account: Account, runFolder: string):
   if (isConfined(task)) await prepareConfinement(task, account, homeOf(task));
   for (const { folder, mountPoint, isOwned } of listMounts(task)) {
     await mkdir(mountPoint, { recursive: true });
-    if (!(isOwned ?? (await stat(folder)).uid === uid)) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
+    if (isOwned ?? (await stat(folder)).uid === uid) continue;
+    if (folder === workFolderOf(task)) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
+    else await handOverFiles(folder, await readOwner(folder), account);
   }
   await prepareStableMounts(task, listStableMounts(task));
 }
@@ -122,6 +126,7 @@ export async function openUp(task: Task, runFolder: string): Promise<void> {
 function inOpenFolder(task: Task, command: readonly string[]): readonly string[] {
   if (task.isOpen !== true) return command;
   const lines = [
+    ...pinLinkLines(task),
     ...bindLines(task).map((line) => `/bin/${line}`),
     ...stableMountLines(task, listStableMounts(task)),
     `cd ${quoted(homeOf(task))}; unset OLDPWD`,
@@ -137,11 +142,12 @@ function inOpenFolder(task: Task, command: readonly string[]): readonly string[]
 export function asAccount(task: Task, program: Program): Program {
   const { account } = task;
   if (account === undefined)
-    return withReadOnlyVolumes(task, { ...program, command: withResolver(task, inOpenFolder(task, program.command)) });
+    return withGuardedVolumes(task, { ...program, command: withResolver(task, inOpenFolder(task, program.command)) });
   const variables = Object.entries(program.environment);
   // Without this capability, only root can listen on a port below 1024.
   const capabilities = hasLowPort(task) ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
   const asRoot = [
+    ...pinLinkLines(task),
     ...bindLines(task),
     ...mountLines(task.resolver?.files),
     ...stableMountLines(task, listStableMounts(task), `setpriv ${setprivOptions(account).join(" ")}`),
@@ -167,9 +173,11 @@ const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec"
 
 /** `nodev`: root unpacks artifacts and restores backups, which may bring a device file that opens the node's disk to this user. */
 const bindLines = (task: Task): readonly string[] =>
-  listMounts(task).map(
-    ({ folder, mountPoint, readOnly }) => `mount -n --bind ${bindOptions(task, readOnly)}${quoted(folder)} ${quoted(mountPoint)}`,
-  );
+  listMounts(task).map(({ folder, mountPoint, readOnly }) => {
+    // A share that an operator has mounted in a volume comes along. It would stay writable in a read-only one.
+    const bind = readOnly || folder === workFolderOf(task) ? "--bind" : "--rbind";
+    return `mount -n ${bind} ${bindOptions(task, readOnly)}${quoted(folder)} ${quoted(mountPoint)}`;
+  });
 
 function bindOptions({ account }: Task, readOnly: boolean): string {
   const options = [...(readOnly ? ["ro"] : []), ...(account === undefined ? [] : ["nodev", "nosuid"])];

@@ -9,7 +9,7 @@ import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
-import { asAccount, handOver, homeOf, lackOfUser, linkTargetOf, openUp } from "./account.ts";
+import { asAccount, handOver, homeOf, lackOfUser, openUp } from "./account.ts";
 import { isConfined, tenantUserName, tmpFolderOf } from "./confinement.ts";
 import { isInitShell, startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
@@ -28,6 +28,7 @@ import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { syncFile } from "@aether/system/internal/durable-file";
 import { setCpuWeight } from "./cgroups.ts";
 import { precedenceOf, protectDaemons } from "./contention.ts";
+import { linkVolumes, setStrayDataAside } from "./volume-links.ts";
 
 const joinTaskSource = embed(import.meta.url, "./join-task.sh");
 
@@ -52,15 +53,14 @@ export class ProcessRuntime implements Runtime {
   }
 
   async #fillWorkFolder(task: Task, signal: AbortSignal | undefined): Promise<void> {
-    const { artifact, unpack, volumes } = task.template;
+    const { artifact, unpack } = task.template;
     await mkdir(workFolderOf(task), { recursive: true, mode: 0o700 });
     if (unpack) await unpackArtifact(task, signal);
     // `handOver` skips a tree whose top has its owner. So an unpacked tree keeps root as its owner here, and is handed over whole at the
     // start.
     else if (task.account) await chown(workFolderOf(task), task.account.uid, task.account.gid);
     if (task.isOpen) await chmod(workFolderOf(task), 0o755);
-    for (const { name, path } of volumes)
-      await putInWorkFolder(task, path, (temporary) => symlink(linkTargetOf(task, name), temporary));
+    await linkVolumes(task);
     if (unpack) await runTool("sync", ["-f", workFolderOf(task)]);
     if (artifact === undefined || (unpack && isPackedFolder(artifact.name))) return;
     // A copy, because the workload could change the cache through a link. It is made once, so it must survive a power cut.
@@ -81,6 +81,7 @@ export class ProcessRuntime implements Runtime {
         return symlink(source, temporary);
       });
     }
+    await linkVolumes(task);
     await makeFolderLink(task);
     const program = buildProgram(task, inputs, startCommand(task, buildCommand(task)));
     // Look for the program first, for a clear error. That is not possible if it may lie on a mount that only the process has.
@@ -124,6 +125,7 @@ export class ProcessRuntime implements Runtime {
     await this.#launcher.remove(task);
     if (isConfined(task)) await unfilterPorts(task);
     await removeFolderLink(task);
+    await setStrayDataAside(task);
     await removeTree(workFolderOf(task));
   }
 

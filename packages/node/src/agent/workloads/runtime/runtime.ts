@@ -117,6 +117,8 @@ export type { Disk };
 export interface AttachedDisk extends Disk {
   /** True: the runtime leaves its owner alone. False: it gives it to the instance's user. Absent: it looks, and decides. */
   readonly isOwned?: boolean;
+  /** The folders of the node's other volumes from which its data was copied. A process sees it there too, in place of the original. */
+  readonly originals?: readonly string[];
   /** Of a machine's disk: an instance has run with it. */
   readonly isUsed?: true;
 }

@@ -35,10 +35,6 @@ function mountFolder(): string {
   }
 }
 
-/** Whether a volume has had another path than it has on this node's disk, so that even a process of root needs a mount for it. */
-export const hasMovedVolume = (task: Task, known: KnownPaths): boolean =>
-  task.template.volumes.some((entry) => (knownPathOf(task, entry, known) ?? realPathOf(task, entry)) !== realPathOf(task, entry));
-
 /** For a task with a mount namespace. A volume keeps the path that it has had, and the working folder the one that it had beside it. */
 export function chooseMountedPaths(task: Task, known: KnownPaths): Pick<StablePaths, "folder" | "volumes"> {
   const volumes: Record<string, string> = {};
@@ -69,7 +65,6 @@ export async function removeFolderLink(task: Task): Promise<void> {
 }
 
 const idOf = ({ workload, slot }: Task, entry: Entry): string => volumeIdOf(workload, slot, entry);
-const realPathOf = (task: Task, { name }: Entry): string => task.volumes[name]?.path ?? "";
 
 /** Another node may have reported the path, and root mounts at it. So it must be a path that an agent would have given to this volume. */
 function knownPathOf(task: Task, entry: Entry, known: KnownPaths): string | undefined {
@@ -81,10 +76,7 @@ function knownPathOf(task: Task, entry: Entry, known: KnownPaths): string | unde
 }
 
 function firstPathOf(task: Task, entry: Entry, isFree: (path: string) => boolean): string {
-  // A process of root may hand the path to a daemon of the node, which does not see its mounts.
-  // All users of an application's volume must choose the same path, whatever their accounts are.
-  if (task.account === undefined && (entry.owner ?? entry.mode ?? entry.ofApplication) === undefined)
-    return realPathOf(task, entry);
+  // A copy of the data may hold this path, so the path must not lead to this volume in any other process.
   const byName = join(mountFolder(), `volume-${entry.name}`);
   return isFree(byName) ? byName : join(mountFolder(), `volume-${idOf(task, entry)}`);
 }
@@ -142,6 +134,6 @@ export function stableMountLines(task: Task, mounts: readonly StableMount[], asU
     ...(outerFolders.length > 0 ? [`(umask 022; /bin/mkdir -p ${covers.map(quoted).join(" ")})`] : []),
     ...covers.map((cover) => `${mountEmpty} ${quoted(cover)}`),
     `(umask 022; /bin/mkdir -p ${mounts.map(({ path }) => quoted(path)).join(" ")})`,
-    ...mounts.map(({ source, path }) => `/bin/mount -n --bind ${quoted(source)} ${quoted(path)}`),
+    ...mounts.map(({ source, path }) => `/bin/mount -n --rbind ${quoted(source)} ${quoted(path)}`),
   ];
 }

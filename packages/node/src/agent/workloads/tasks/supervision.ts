@@ -20,4 +20,8 @@ export interface Supervision {
   findNetworkOwner?(assignment: Assignment): NetworkOwner | undefined;
   onReleased(): void;
   onDeleted(id: string): void;
+  /** Why an earlier placement of the instance cannot give back what it holds. */
+  readonly earlierFault?: (assignment: Assignment) => string | undefined;
+  /** A task that has ended cannot give back what it holds. */
+  readonly onStuck?: () => void;
 }

@@ -57,10 +57,12 @@ export class Supervisor implements Work {
     leaseUntil: () => this.#leaseUntil,
     startsUntil: (id) => this.startsUntil(id),
     isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
+    earlierFault: (assignment) => this.#earlierFault(assignment),
     copyDoubt: (assignment) => this.#copyDoubt(assignment),
     findNetworkOwner: (assignment) => findNetworkOwner(assignment, this.#runners.values()),
     // No report changes, but the source of a migration waits for this before it deletes its copy.
     onReleased: () => [this.#wakeWaiting(), this.#ports.onChange()],
+    onStuck: () => this.wakeStarting(),
     onDeleted: (id) => this.#runners.delete(id),
   };
 
@@ -253,6 +255,12 @@ export class Supervisor implements Work {
     const isBusy = (volume: string): boolean =>
       this.#deletions.get(volume) === "under-way" || (isStandalone(volume) && this.#isOpenInAnother(id, volume));
     return this.tasks.some(isEarlier) || volumeIdsOf(assignment).some(isBusy);
+  }
+
+  #earlierFault({ workload, slot }: Assignment): string | undefined {
+    const earlier = [...this.#runners.values()].filter(({ record }) => isFinal(record.report.phase));
+    return earlier.find(({ record: { task }, fault }) => task?.workload === workload && task.slot === slot && fault !== "")
+      ?.fault;
   }
 
   /** The cluster may have given up a placement that still runs here. */

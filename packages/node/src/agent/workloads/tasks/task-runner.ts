@@ -66,6 +66,10 @@ export class TaskRunner {
     return this.#state.record;
   }
 
+  get fault(): string {
+    return this.#fault;
+  }
+
   /** Null while the record says "running" and this process does not watch the run, as before a stored record is compared with what runs. */
   get report(): PlacementReport | null {
     const { record, run } = this.#state;
@@ -167,7 +171,8 @@ export class TaskRunner {
   /** Another placement, or the deletion of a volume, may still hold what this one must have alone. */
   #waitForEarlierPlacement(assignment: Assignment): Step | undefined {
     if (!this.#node.isBlocked(this.#state.record.id, assignment)) return undefined;
-    return () => this.#state.report({ message: "it waits for an earlier placement to end" });
+    const fault = this.#node.earlierFault?.(assignment);
+    return () => this.#state.report({ message: `it waits for an earlier placement to end${fault ? `: ${fault}` : ""}` });
   }
 
   /** Another machine with the same disk may be running the task. A task that this process has seen running here is restarted all the same. */
@@ -230,8 +235,11 @@ export class TaskRunner {
   /** The reason becomes the report's message, unless the phase is final: that message says why the task has ended. */
   #retryFailedStep(why: string): void {
     const { id, report } = this.#state.record;
-    if (why !== this.#fault) this.#ports.log.warn("task-stuck", { task: id, why });
+    const isNew = why !== this.#fault;
+    if (isNew) this.#ports.log.warn("task-stuck", { task: id, why });
     this.#fault = why;
+    // A successor that waits for this task reports the reason instead.
+    if (isNew && isFinal(report.phase)) this.#node.onStuck?.();
     if (!isFinal(report.phase)) this.#state.report({ message: why });
     this.#wakeAfter(retryMs);
   }

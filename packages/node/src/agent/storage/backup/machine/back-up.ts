@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { bootFilesOf } from "@aether/core/internal/storage/job/machine-files";
 import type { Consistency, VmCapture } from "@aether/core/internal/storage/job/shapes";
 import { listFolder } from "@aether/system/internal/durable-file";
-import { removeFolder } from "../../drivers/folder-content.ts";
+import { removeFolder } from "../../../workloads/runtime/remove-tree.ts";
 import { makeRepository, refuseOverEarlier } from "../backup.ts";
 import { roomIn, whileRoomLasts } from "../disk-space-guard.ts";
 import { packSecrets } from "../data-secrets.ts";

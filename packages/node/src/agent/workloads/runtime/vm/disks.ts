@@ -12,7 +12,8 @@ import {
   refuseChangedHeader,
   refuseChangedImage,
 } from "../../../storage/drivers/disk-head.ts";
-import { isFile, move } from "../../../storage/drivers/folder-content.ts";
+import { isFile } from "../../../storage/drivers/folder-content.ts";
+import { move } from "../remove-tree.ts";
 import { growImage, imageIn, monitorNoteIn, type MonitorNote } from "../../../storage/drivers/qcow2.ts";
 import type { Disk, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";

@@ -9,7 +9,8 @@ import { firmwareFiles, firmwarePath } from "@aether/core/internal/workloads/spe
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { listFolder } from "@aether/system/internal/durable-file";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { isFile, move } from "../../../storage/drivers/folder-content.ts";
+import { isFile } from "../../../storage/drivers/folder-content.ts";
+import { move } from "../remove-tree.ts";
 import type { Inputs, Task } from "../runtime.ts";
 import { failureMessage, runTool } from "../tool.ts";
 import { asUser, type EngineUser } from "./engine-user.ts";

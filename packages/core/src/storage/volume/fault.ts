@@ -1,0 +1,32 @@
+/** What keeps a node from doing its part for a volume, as its agent reports it. */
+import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
+import type { Condition } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { spareCopyHolders } from "../../migration/volume/state.ts";
+import type { VolumeRow } from "./row.ts";
+import { viewersOf, type Volume } from "./state.ts";
+
+export function faultField(world: World, { id, row }: Pick<Volume, "id" | "row">): { readonly fault?: string } {
+  // A scope does not see the nodes.
+  const wholeWorld = world.confinement?.whole ?? world;
+  for (const node of [...viewersOf(row), ...spareCopyHolders(wholeWorld, id)]) {
+    const agent = wholeWorld.get(agents, node)?.row;
+    if (agent === undefined || agentLifecycle(agent) !== "active") continue;
+    const fault = agent.report?.state.volumeFaults?.find(({ volume }) => volume === id);
+    if (fault !== undefined) return { fault: `on ${node}, ${fault.why}` };
+  }
+  return {};
+}
+
+export const volumeStuck: Condition<VolumeRow> = {
+  name: "volume-stuck",
+  about: "a node cannot delete a volume's data or set it aside, or a process writes beside its volume",
+  severity: "warning",
+  forMs: 30_000,
+  check(row, id, world) {
+    const { fault } = faultField(world, { id, row });
+    if (fault === undefined) return null;
+    const next = { when: "to see whether that is resolved", command: `aether volume show ${id}` };
+    return { summary: `volume ${id}: ${fault}`, next, needsPerson: true };
+  },
+};
