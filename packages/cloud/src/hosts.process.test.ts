@@ -114,7 +114,7 @@ describe.skipIf(obstacle !== null)(`in a lab of hosts${obstacle === null ? "" : 
     expect(await lab.on("alpha", "systemctl show -p Environment aetherd")).toContain("MALLOC_MMAP_THRESHOLD_=32768");
   });
 
-  it("keeps a user and a mounted data disk that were there before", async () => {
+  it("keeps a user and a mounted data disk that were there before, and empties no share in a volume", async () => {
     onTestFinished(async () => void (await lab.on("alpha", "umount /var/lib/aether; rmdir /var/lib/aether; userdel aether")));
     await lab.on(
       "alpha",
@@ -122,7 +122,18 @@ describe.skipIf(obstacle !== null)(`in a lab of hosts${obstacle === null ? "" : 
     );
     const { instance } = await open().ensure(specOf("n1"));
     await lab.on("alpha", "mkdir /var/lib/aether/data; touch /var/lib/aether/data/log");
+    // As a member's agent leaves it, with a share that an operator has mounted in a volume.
+    const media = "/var/lib/aetherd-agent/volumes/web.0.data/media";
+    await lab.on(
+      "alpha",
+      `touch /etc/systemd/system/aetherd-agent.service; mkdir -p /var/lib/aether/agent /var/lib/aetherd-agent /srv/share
+      mount --bind /var/lib/aether/agent /var/lib/aetherd-agent
+      mkdir -p ${media}; touch /srv/share/film; mount --bind /srv/share ${media}`,
+    );
+    await expect(open().delete(instance.id)).rejects.toThrow("volumes/web.0.data/media is a mount point");
+    expect(await lab.on("alpha", `ls /srv/share /var/lib/aether/data | grep -c -e film -e log; umount ${media}`)).toBe("2\n");
     await open().delete(instance.id);
+    expect(await lab.on("alpha", "ls -d /var/lib/aether*")).toBe("/var/lib/aether\n");
     expect(await lab.on("alpha", `${traces}; ls /var/lib/aether; id -un aether`)).toBe("/var/lib/aether\nlost+found\naether\n");
   });
 

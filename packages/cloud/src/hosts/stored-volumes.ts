@@ -15,7 +15,7 @@ export interface StoredVolume {
 }
 
 export const storedVolumesScript = (id: string): string => `${preamble}${isClaimedBy(id)} || exit 0
-${listingScript([`${agentFolder}/volumes`, "/var/lib/aether/volumes"])}`;
+${listingScript([`${agentFolder}/volumes`, "/var/lib/aether/agent/volumes", "/var/lib/aether/volumes"])}`;
 
 export const listingScript = (folders: readonly string[]): string => fillScript(listVolumesSource, { folders });
 

@@ -39,6 +39,7 @@ import { version } from "../base/process/version.ts";
 import { launchAgent } from "./agent-launch.ts";
 import { sharedTimer } from "../host/shared-timer.ts";
 import { keepMallocVariablesFromChildren } from "../base/process/own-malloc.ts";
+import { mountDataDisk } from "./data-disk.ts";
 
 const usage = `aetherd agent: makes this host a node of a cluster
 
@@ -105,6 +106,7 @@ export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv)
     else if (args[0] === standInFlag) await serveStandIn(readOnlyAgentFolder);
     else {
       const { path, member } = parseOptions(args, env);
+      if (member !== undefined) await mountDataDisk(member, path);
       const folder = agentFolder(path);
       const isRemoval = args.includes("--remove-workloads");
       if (!isRemoval && !args.includes("--stop-workloads")) return await runSelected(folder, env, member);

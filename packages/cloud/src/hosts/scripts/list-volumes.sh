@@ -3,6 +3,9 @@
 set -- "${folders?}"
 for folder in "$@"; do
   [ -d "$folder" ] || continue
+  # While the agent's folder is mounted from the data disk, the same folder has two paths.
+  # shellcheck disable=SC3013 # Every shell has -ef.
+  [ ! "$folder" -ef . ] || continue
   cd "$folder" || exit
   for name in *; do
     # Only what is known to hold no data is left out, so that an entry of a later release counts as data.

@@ -14,6 +14,9 @@ fi
 if [ -e /etc/systemd/system/aetherd-agent.service ]; then
   systemctl disable --quiet --no-reload aetherd-agent.service 2>/dev/null || true
   systemctl reset-failed aetherd-agent.service 2>/dev/null || true
+  # The agent has mounted its folder from the data disk, whose content is deleted below.
+  # shellcheck disable=SC3013 # Every shell has -ef.
+  [ ! /var/lib/aetherd-agent -ef /var/lib/aether/agent ] || umount /var/lib/aetherd-agent
   rm -rf /var/lib/aetherd-agent /etc/systemd/system/aetherd-agent.service.d /etc/systemd/system/aetherd-agent.service
 fi
 systemctl disable --quiet --no-reload aetherd.service 2>/dev/null || true
