@@ -93,6 +93,8 @@ export function findJobsInTheWay(world: World, volume: string, newTask: JobTask)
     const readsDefinition = newTask.kind === "read" && isAllDisks(newTask.from) && newTask.disk === undefined;
     const isRestore = replacesData(newTask) || readsDefinition;
     const waitsForLock = parseLockHost(job.report?.progress.step ?? "") !== undefined;
+    // An undo must not wait for the upload of the data that it replaces.
+    if (isRestore && "afterRestore" in job.task) return true;
     return isRestore && (["verify", "drill"].includes(job.task.kind) || (isScheduledBackup && waitsForLock));
   });
 }

@@ -95,6 +95,13 @@ describe("a restore", () => {
     expect([recoverySource(market), openTasks(market)]).toEqual([good, []]);
   });
 
+  it("is undone without a wait for its backup", async () => {
+    const market = await withTwoBackups();
+    const name = keptSnapshotName(await restoreFrom(market, good));
+    await ask(market, { kind: "rollback", name });
+    expect(ordered(market).map(({ row }) => row)).toMatchObject([{ task: afterRestore, cancelling: true }]);
+  });
+
   it("writes nothing into the repository of a cluster whose backups it only tries", async () => {
     const market = await running();
     raise(market, 9);
