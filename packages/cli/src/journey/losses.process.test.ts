@@ -110,7 +110,13 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
   it("serves its restored data again after one command when a node is dead", async () => {
     await ruinAndRestore();
     await expect.poll(() => aether(`node recover ${dead} --dry-run`), patiently).toContain("tally.0.data: from its replica");
+    const draft = `name = "draft"\ncommand = "sleep 600"\ncpu = 0.01\nmemory = "64MiB"\nconstraints = { nodes = ["${dead}"] }`;
+    writeFileSync(at("draft.toml"), `${draft}\nvolumes = [{ name = "data", path = "data", size = "1MiB" }]`);
+    for (const line of [`run ${at("draft.toml")}`, "volume backup create draft.0.data", "workload stop draft"])
+      await aether(line);
     await operator.killNode(dead);
+    // The dead node never deletes the data, so the cluster's backups keep the volume's row.
+    await aether("volume remove draft.0.data --yes --detach");
     expect(await aether(`node recover ${dead} --yes`)).toContain(`3 of 3 volumes of ${dead} are back, and all serves`);
     expect(await visit("second")).toBe("rows: /first/second");
     expect(await aether("exec tally -- cat data/born")).toBe(born);
@@ -148,6 +154,10 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await aether("node show n2")).toContain("disk=fast");
     await aether("backup create");
     await aether("backup push");
+  });
+
+  it("has not got back a volume that was deleted", async () => {
+    await expect.poll(() => aether("volume list"), patiently).not.toContain("draft.0.data");
   });
 
   it("ignores the backups that the old cluster makes after the rebuild", async () => {

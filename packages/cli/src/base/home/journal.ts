@@ -111,6 +111,8 @@ export interface FromBackup {
   readonly restored: { readonly index: number; readonly things: number } | null;
   /** The volumes that may have got their first data after the backup, and wait until a node has read their repository. */
   readonly laterVolumes?: readonly string[];
+  /** With `laterVolumes`: the cluster's time at `index`. */
+  readonly at?: number;
   /** Only in the throw-away cluster of a drill. */
   readonly drill?: DrillStage;
   /** What the restore has not brought back, for the run that finishes the cluster. */

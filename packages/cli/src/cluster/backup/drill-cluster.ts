@@ -9,6 +9,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chooseForNewCluster } from "@aether/core/internal/cluster/backup-format/node-things";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { isDeletedVolume } from "@aether/core/internal/storage/volume/restore";
+import { volumes } from "@aether/core/internal/storage/volume/state";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { backupKeys } from "@aether/core/internal/sources/backup-key/state";
@@ -247,6 +249,7 @@ async function readDesiredState(reader: BackupReader, commit: string): Promise<R
     const wanted = new Map<string, string>();
     for (const thing of chooseForNewCluster(registry, things)) {
       if (thing.noun === entrances.name && (thing.wanted as { readonly closing: boolean }).closing) continue;
+      if (thing.noun === volumes.name && isDeletedVolume(thing.wanted)) continue;
       wanted.set(`${thing.noun} ${thing.id}`, canonicalJson(thing.wanted));
     }
     return wanted;

@@ -29,6 +29,7 @@ import { resolveRemote } from "../provision/cluster-plan.ts";
 import { dialOf, type FromBackup } from "../../base/home/journal.ts";
 import type { Peers } from "../provision/form.ts";
 import type { Identity } from "../provision/identity.ts";
+import { listDeletedVolumes } from "./deleted-volumes.ts";
 import { holdLaterVolumes, releaseLaterVolumes } from "./later-volumes.ts";
 import { leftBehind } from "./left-behind.ts";
 import { listDesiredThings } from "./desired-things.ts";
@@ -92,8 +93,12 @@ export async function verifyBackup(
   if (!isDrill && !withoutSecrets && b.steps.journal.identity === null) await requireOldSecret(b, cluster.name, things);
   refuseHiddenVisitors(b.plan.configuration, things);
   const fitted = isDrill ? adapt(things) : replaceCloudTls(things, b.steps.journal.provider, (text) => b.steps.warn(text));
-  const later = isDrill ? { things: fitted, held: [] } : holdLaterVolumes(fitted, b.plan.configuration);
-  const laterVolumes = later.held.length === 0 ? {} : { laterVolumes: later.held };
+  // The first half of a drill compares what it has restored with the whole backup.
+  const isCompared = isDrill && drill !== "volumes";
+  const deleted = isCompared ? new Set<string>() : await reading(() => listDeletedVolumes(opened.reader.rows(opened.commit)));
+  const kept = fitted.filter(({ noun, id }) => noun !== volumes.name || !deleted.has(id));
+  const later = isDrill ? { things: kept, held: [] } : holdLaterVolumes(kept, b.plan.configuration);
+  const laterVolumes = later.held.length === 0 ? {} : { laterVolumes: later.held, at: manifest.at };
   const restoration = begun?.restoration ?? null;
   await b.steps.write({
     fromBackup: {
@@ -154,13 +159,13 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
 export async function finishRestore(
   shell: Shell,
   cluster: string,
-  { notBack = [], laterVolumes = [] }: FromBackup,
+  { notBack = [], laterVolumes = [], at = 0 }: FromBackup,
   withinMs?: number,
 ) {
   const connection = await connectContext(chooseContext(await readContexts(shell.home), cluster, undefined));
   try {
     if (laterVolumes.length > 0) shell.err(`looking for later backups of ${counted(laterVolumes.length, "volume")}\n`);
-    const held = await releaseLaterVolumes(connection.api, laterVolumes);
+    const held = await releaseLaterVolumes(connection.api, laterVolumes, at);
     // An instance waits for an unreadable secret until a person gives the old cluster secret.
     const hasUnreadableSecrets = (await askForUnreadable(connection.api)) !== "";
     const down = await awaitServing(connection.api, shell, { withinMs: hasUnreadableSecrets ? 0 : withinMs });

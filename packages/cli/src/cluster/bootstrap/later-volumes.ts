@@ -3,7 +3,8 @@
  * that data, and a new cluster would start the instance empty. Only a node can read the repository, so a bootstrap takes two steps:
  *
  * 1. It restores each such volume as a used one on a node that does not exist. So the instance waits, also if the bootstrap is interrupted.
- * 2. When the nodes are ready, it gives up those of which the repository has no backup.
+ * 2. When the nodes are ready, it gives up those of which the repository has no later backup. An earlier one is of a volume that a
+ *    person had deleted.
  */
 import { isBoundAgent } from "@aether/core/internal/cluster/agent/restore";
 import { agents } from "@aether/core/internal/cluster/agent/state";
@@ -79,33 +80,34 @@ function listBackedUpVolumes(workload: string, spec: WorkloadSpec, application: 
   });
 }
 
-/** Returns what is left to do for the volumes that stay held. */
-export async function releaseLaterVolumes(api: Api, held: readonly string[]): Promise<readonly LooseEnd[]> {
-  const ends = await Promise.all(held.map((id) => releaseVolume(api, id)));
+/** Returns what is left to do for the volumes that stay held. `since` is the time of the cluster's backup. */
+export async function releaseLaterVolumes(api: Api, held: readonly string[], since: number): Promise<readonly LooseEnd[]> {
+  const ends = await Promise.all(held.map((id) => releaseVolume(api, id, since)));
   return ends.flat();
 }
 
-async function releaseVolume(api: Api, id: string): Promise<readonly LooseEnd[]> {
+async function releaseVolume(api: Api, id: string, since: number): Promise<readonly LooseEnd[]> {
   // An earlier run has given the volume up, or a person has restored it.
   const isHeld = async () => (await readVolume(api, id))?.node === placeholderNode;
   if (!(await isHeld())) return [];
-  const ends = adviseOnHeldVolume(id, await orNull(readRepository(api, id)));
+  const ends = adviseOnHeldVolume(id, await orNull(readRepository(api, id)), since);
   if (ends.length === 0 && (await isHeld())) await clientOf(api).workloads.deleteVolume(id, once({}));
   return ends;
 }
 
-/** Empty only if the volume certainly has no backup. */
-export function adviseOnHeldVolume(id: string, listed: Outcome | null): readonly LooseEnd[] {
+/** Empty only if the volume certainly has no backup after the time `since`. */
+export function adviseOnHeldVolume(id: string, listed: Outcome | null, since: number): readonly LooseEnd[] {
   const restore = { what: `the data that volume ${id} got after this backup`, command: `aether volume restore ${id}` };
   const restoreOrRemove = (doubt: string) => [restore, { what: `${doubt}, start empty`, command: `aether volume remove ${id}` }];
   if (listed?.backups === undefined) return restoreOrRemove(`no node has read the repository of ${id}; if it has no backup`);
-  if (listed.backups.length > 0) return [restore];
+  if (listed.backups.some(({ at }) => at >= since)) return [restore];
   // Its folder may not be mounted or copied yet.
   if (listed.isRepositoryMissing === true) return restoreOrRemove(`the repository of ${id} is missing; if there never was one`);
   // An older agent lists no foreign backups, and takes a missing repository for an empty one.
   if (listed.foreign === undefined) return restoreOrRemove(`the repository of ${id} may be missing; if it has no backup`);
   // The application may have been renamed after the cluster's backup.
-  if (listed.foreign.length > 0) return restoreOrRemove(`the backups of ${id} name another application; if they are not its own`);
+  if (listed.foreign.some(({ at }) => at >= since))
+    return restoreOrRemove(`the backups of ${id} name another application; if they are not its own`);
   return [];
 }
 

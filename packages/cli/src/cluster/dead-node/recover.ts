@@ -96,8 +96,11 @@ async function hasReadyPeers(api: Api, { workload = "", node }: VolumeShown): Pr
   return hasReadyPeerBesides(node, shown);
 }
 
-const isOnNode = async (api: Api, node: string, volume: string): Promise<boolean> =>
-  (await readVolume(api, volume))?.node === node;
+/** A person may have deleted the volume since the plan, and a restore would bring it back. */
+async function isOnNode(api: Api, node: string, id: string): Promise<boolean> {
+  const volume = await readVolume(api, id);
+  return volume !== undefined && isLostWith(node, volume);
+}
 
 async function isStillLost(api: Api, node: string, volume: string): Promise<boolean> {
   const isThere = await isOnNode(api, node, volume);

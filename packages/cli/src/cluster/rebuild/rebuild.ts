@@ -125,14 +125,14 @@ async function beginOrResume(
 
 async function restoreApplications(session: Session, { journal }: Steps, origin: Origin): Promise<void> {
   const { api, call, shell } = session;
-  const { laterVolumes = [], notBack: leftBehind = [] } = journal.fromBackup ?? {};
+  const { laterVolumes = [], at = 0, notBack: leftBehind = [] } = journal.fromBackup ?? {};
   const labelled = await restoreLabels(api, origin.old);
   const done = ["volume", "app restore", "alert receiver resume", ...labelled.map((node) => `node label ${node}`)];
   const next = leftBehind.filter(({ command }) => !done.some((words) => command.startsWith(`aether ${words} `)));
   // The agents in this list may be what the restores wait for.
   shell.err(renderLooseEnds(next));
   await awaitAgents(api);
-  await releaseLaterVolumes(api, laterVolumes);
+  await releaseLaterVolumes(api, laterVolumes, at);
   const { volumes, notBack } = await restoreLostVolumes(session);
   await ignoreLaterBackups(session, origin, volumes);
   const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });

@@ -6,7 +6,7 @@ import { byName } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { consentTo } from "../../storage/consent/commands.ts";
-import { VolumeBound, VolumeDeleted, VolumeUsed } from "../../storage/volume/events.ts";
+import { VolumeBound, VolumeDeleted, VolumeDeletionOrdered, VolumeUsed } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { WorkloadRemoved } from "../../workloads/workload/events.ts";
@@ -72,6 +72,7 @@ class Bench extends StakesBench {
       ...(wanted === undefined ? { absent: true as const } : { wanted }),
     }));
     const ids = Array.from(this.world.all(volumes), ({ id }) => id).toSorted();
+    if (things.length === 0) return ids.map((id) => fullNameOfPart(this.world, id));
     this.must(BeginRestore.of("r", { source: { commit: null, index: 1, at: 1 }, things: things.length, parts: 1 }));
     this.must(StageRestorePart.of("r/1", { things }));
     this.must(ApplyRestore.of("r", consentTo(ids)));
@@ -107,7 +108,29 @@ it.for(["before", "after"])("an application that was purged %s the backup, made 
   expect(bench.restore(backup)).toEqual(["store/db.0.data", "store/nightly.0.reports"]);
 });
 
-it("so does one with a volume that the backup lacks", () => {
+it.for([
+  { more: "", name: "shop" },
+  { more: `[[services]]\nname = "queue"\ncommand = ["run"]\n${serviceVolumeText()}`, name: "store" },
+])("an application that was removed after its rename is called $name, as if it were deployed", ({ more, name }) => {
+  const bench = new Bench();
+  const backup = bench.backUp();
+  bench.deploy("shop", more);
+  bench.must(RenameApplication.of("shop", { to: "store" }));
+  if (more !== "") bench.must(RemoveService.of("queue", {}));
+  bench.remove();
+  expect(bench.restore(backup).slice(0, 2)).toEqual([`${name}/db.0.data`, `${name}/nightly.0.reports`]);
+});
+
+it("a volume that was being deleted at the backup does not come back", () => {
+  const bench = new Bench();
+  bench.apply([VolumeDeletionOrdered.of(reports, {})]);
+  const backup = bench.backUp();
+  bench.deleteVolumes();
+  bench.restore(backup);
+  expect(Array.from(bench.world.all(volumes), ({ id }) => id)).toEqual(["db.0.data"]);
+});
+
+it("an application keeps its new name with a volume that the backup lacks", () => {
   const bench = new Bench();
   const backup = bench.backUp();
   bench.deploy("shop", `[[services]]\nname = "queue"\ncommand = ["run"]\n${serviceVolumeText()}`);

@@ -51,6 +51,8 @@ const Desired = Schema.Struct({
   formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), formerFullNamesMax)),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
   used: Schema.Boolean,
+  /** A person has deleted it, and its node has not yet. */
+  deleted: Schema.optionalKey(Schema.Literal(true)),
 });
 
 export const volumeBackup: BackupCodec<VolumeRow> = {
@@ -77,14 +79,14 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...standalone,
       ...(formerly && { formerly }),
       ...(origin && { origin }),
+      ...(row.wanted === "deleted" && { deleted: true }),
     };
   },
   observed: (row) => Object.fromEntries(Object.entries(row).filter(([field]) => !Object.hasOwn(Desired.fields, field))),
-  row: (wanted, observed) => ({
-    ...unreplicated,
-    ...(wanted as typeof Desired.Type),
-    ...(observed as Pick<VolumeRow, "wanted" | "index">),
-  }),
+  row: (wanted, observed) => {
+    const { deleted: _deleted, ...desired } = wanted as typeof Desired.Type;
+    return { ...unreplicated, ...desired, ...(observed as Pick<VolumeRow, "wanted" | "index">) };
+  },
   level: (wanted) => {
     const { driver, requestedNode, formerly, keptFor, ownerNames, formerFullNames } = wanted as typeof Desired.Type;
     if ((ownerNames ?? formerFullNames) !== undefined) return levelFor("ownerNames");
@@ -94,6 +96,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     return driver === "qcow2" ? levelFor("volumeSettings") : levelFor("volumes");
   },
   restore: (id, now, wanted, world) => {
+    // The record of a deleted volume would ask for its data, and a rebuild would restore that.
+    if (isDeletedVolume(wanted)) return now?.wanted === "kept" ? "a restore never deletes or moves a volume" : [];
     if (now !== undefined && differsOnlyInRenames(now, wanted)) return [];
     if (now !== undefined) return restoreNames(id, now, wanted) ?? "a restore never deletes or moves a volume";
     const namesake = world !== undefined && Schema.is(Desired)(wanted) ? findNamesake(world, id, wanted) : undefined;
@@ -143,13 +147,19 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   },
 };
 
+export const isDeletedVolume = Schema.is(Schema.Struct({ deleted: Schema.Literal(true) }));
+
 /** A volume that exists keeps its record of renames, because its backups keep their labels when a restore undoes one. */
 function differsOnlyInRenames(now: VolumeRow, wanted: unknown): boolean {
   const present = volumeBackup.wanted(now) as typeof Desired.Type;
   return Schema.is(Desired)(wanted) && isSameJson(withoutRenames(present), withoutRenames(wanted));
 }
 
-const withoutRenames = ({ ownerNames: _ownerNames, formerFullNames: _formerFullNames, ...rest }: typeof Desired.Type) => rest;
+function withoutRenames(desired: typeof Desired.Type) {
+  // A restore does not stop a deletion either.
+  const { ownerNames: _ownerNames, formerFullNames: _formerFullNames, deleted: _deleted, ...rest } = desired;
+  return rest;
+}
 
 /** A restore undoes renames. A volume that kept the later name would be lost to its application, which would start an empty one. */
 function restoreNames(id: string, now: VolumeRow, wanted: unknown): readonly DomainEvent[] | undefined {

@@ -13,7 +13,14 @@ import { listDataOwnerNames, listVolumesIn, type Application } from "./applicati
 const optionalText = Schema.optionalKey(Schema.String);
 const isServiceGoal = Schema.is(Schema.Struct({ application: Schema.String, removing: Schema.optionalKey(Schema.Boolean) }));
 const isJobGoal = Schema.is(Schema.Struct({ spec: Schema.Struct({ application: Schema.String }) }));
-const isVolumeGoal = Schema.is(Schema.Struct({ keptFor: Schema.String, shortName: optionalText, workload: optionalText }));
+const isVolumeGoal = Schema.is(
+  Schema.Struct({
+    keptFor: Schema.String,
+    shortName: optionalText,
+    workload: optionalText,
+    deleted: Schema.optionalKey(Schema.Never),
+  }),
+);
 
 /** `earlier` is the name that the backup has for one of the application's volumes or jobs. */
 export function keepsPresentName(world: World, application: Application, earlier: string, goals: RestoreGoals): boolean {

@@ -90,7 +90,7 @@ async function recover(node: string, plan: readonly VolumeRecovery[], { report }
 
 /** The consent was for a dead node. One that has returned may have data that is newer than the backup. */
 async function isStillLost(node: string, volume: string): Promise<boolean> {
-  if ((await readVolume(volume)).node !== node) return false;
+  if (!isLostWith(node, await readVolume(volume))) return false;
   const { contact, state } = await call<FenceShown>(apiPaths.fences.get(node));
   if (contact === "reachable" && state !== "proven") throw failure(`${node} answers, so its data is left as it is`, "");
   return true;
