@@ -615,6 +615,7 @@ const entries = [
   ["TrustRuleSet", { noun: "trust-rule", times: [] }],
   ["TrustRuleSuspended", { noun: "trust-rule", times: [] }],
   ["TrustRuleRemoved", { noun: "trust-rule", times: [] }],
+  ["BackupsKeptUnderName", { noun: "kept-backups", times: [] }],
   ["AlertRuleSet", { noun: "alert-rule", times: [] }],
   ["AlertRuleRemoved", { noun: "alert-rule", times: [] }],
   ["OwnerSet", { noun: "ownership", times: [] }],

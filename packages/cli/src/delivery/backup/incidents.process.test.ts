@@ -100,4 +100,13 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of an application", 
     await aether("app restore blog --yes");
     expect(await aether("exec blog/db -- cat data/rows")).toContain("backed up");
   });
+
+  it("from before a rename is found after the application was deleted with its volumes", async () => {
+    await aether("app rename blog news");
+    await aether("app remove news --yes");
+    for (const volume of ["news/db.0.data", "news/worker.0.data"]) await aether(`volume remove ${volume} --yes`);
+    await deploy("news");
+    await aether("app restore news --yes");
+    expect(await aether("exec news/db -- cat data/rows")).toContain("backed up");
+  });
 });

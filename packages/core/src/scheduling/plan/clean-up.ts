@@ -15,6 +15,7 @@ import {
   WorkloadRetained,
   WorkloadRevisionsDropped,
 } from "../../workloads/workload/events.ts";
+import { keepBackupsOfRenamed } from "../../workloads/names/kept-catalog.ts";
 import { findCandidate, placementPresence } from "../../workloads/placement/eligibility.ts";
 import { homePlacement, isProvenFor } from "./home.ts";
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
@@ -46,7 +47,8 @@ export function cleanUp(
 
   const data = world.by(volumes, "workload", id);
   for (const volume of data) {
-    if (volume.row.wanted === "kept" && isPurged && live.length === 0) events.push(VolumeDeletionOrdered.of(volume.id, {}));
+    if (volume.row.wanted === "kept" && isPurged && live.length === 0)
+      events.push(VolumeDeletionOrdered.of(volume.id, {}), ...keepBackupsOfRenamed(world, volume));
     if (volume.row.wanted === "deleted" && findCandidate(world, volume.row.node) === undefined)
       events.push(VolumeReleased.of(volume.id, {}));
   }

@@ -12,8 +12,9 @@ import { fullNameField, fullNameOfPart } from "../../workloads/names/resolve.ts"
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Terms } from "../job/events.ts";
-import { isAllDisks, ownerListMax } from "../job/limits.ts";
+import { backupsListedMax, isAllDisks, ownerListMax } from "../job/limits.ts";
 import { parentOf, usesRepository, type VolumeJobRow } from "../job/state.ts";
+import { keptBackups, keptBackupsId } from "../kept-backups/state.ts";
 import { volumes } from "../volume/state.ts";
 import { catalogOf, ownerNamesOf } from "./state.ts";
 import { settings } from "../../cluster/setting/state.ts";
@@ -31,6 +32,8 @@ export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow,
   // Only the job that makes a backup tells its size.
   const firstBackup = catalogOf(world, source).backups.find(({ bytes }) => bytes !== null)?.id;
   const formerFullNames = listFormerFullNames(world, source);
+  const names = [...formerFullNames.map(({ name }) => name), fullNameOfPart(world, source) ?? source];
+  const kept = new Set(names.flatMap((name) => world.get(keptBackups, keptBackupsId(name, tenant))?.row.backups ?? []));
   const owner = {
     application,
     formerNames: formerNames.slice(0, ownerListMax),
@@ -38,6 +41,7 @@ export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow,
     ...fullNameField(world, source),
     ...(formerFullNames.length > 0 && { formerFullNames }),
     ...(firstBackup !== undefined && { firstBackup }),
+    ...(kept.size > 0 && { keptBackups: [...kept].slice(-backupsListedMax) }),
   };
   return { owner };
 }

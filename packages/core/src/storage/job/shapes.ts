@@ -187,6 +187,8 @@ export const Owner = Schema.Struct({
   renamedVolumes: listOf(text(255), ownerListMax),
   /** The oldest backup that the volume's catalog saw being made. */
   firstBackup: optional(BackupId),
+  /** Of a deleted volume of this name, whatever name their labels have. Feature level 9. */
+  keptBackups: optional(listOf(BackupId, backupsListedMax)),
 });
 
 export const Snapshot = Schema.Struct({

@@ -4,11 +4,32 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumeBackupsForgotten, VolumeBackupsKeptFor } from "../../storage/backup/events.ts";
 import { catalogOf, catalogs, ownerNamesOf } from "../../storage/backup/state.ts";
+import { BackupsKeptUnderName } from "../../storage/kept-backups/events.ts";
+import { keptBackups, keptBackupsId, keptBackupsMax } from "../../storage/kept-backups/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
+import { fullNameOfPart } from "./resolve.ts";
 
 /** For the entry that orders a volume's deletion. From then on its id is free. */
-export const keepCatalogForOwner = (world: World, { id, row }: Volume): readonly DomainEvent[] =>
-  keepFor(world, id, row.keptFor ?? ownerNamesOf(world, id)?.[0]);
+export const keepCatalogForOwner = (world: World, volume: Volume): readonly DomainEvent[] => [
+  ...keepFor(world, volume.id, volume.row.keptFor ?? ownerNamesOf(world, volume.id)?.[0]),
+  ...keepBackupsOfRenamed(world, volume),
+];
+
+/** The volume's record of its renames goes with it. */
+export function keepBackupsOfRenamed(world: World, { id, row }: Volume): readonly DomainEvent[] {
+  const fullName = fullNameOfPart(world, id);
+  const { backups } = catalogOf(world, id);
+  // A restore of the cluster may have undone a rename from before the volume was made.
+  const hasOtherLabel = backups.some(({ set }) => set?.application !== undefined && !fullName?.startsWith(`${set.application}/`));
+  const isRenamed = (row.ownerNames ?? row.formerFullNames) !== undefined || hasOtherLabel;
+  if (!isRenamed || fullName === undefined || !supports(world, "volumeTimelines")) return [];
+  const recordId = keptBackupsId(fullName, row.tenant);
+  const recorded = world.get(keptBackups, recordId)?.row.backups ?? [];
+  const added = backups.flatMap((backup) => (recorded.includes(backup.id) ? [] : backup.id));
+  return added.length === 0
+    ? []
+    : [BackupsKeptUnderName.of(recordId, { backups: [...recorded, ...added].slice(-keptBackupsMax) })];
+}
 
 /** For a catalog that is its present workload's. */
 export function reviewCatalogOwner(world: World, id: string): readonly DomainEvent[] {

@@ -98,6 +98,16 @@ it("a renamed application keeps its backups and logs from a new one of its forme
   expect(findsLogOfBlog(site, "blog")).toBe(false);
 });
 
+it("the backups from before a rename pass to the next application of the new name, and to no other", async () => {
+  const site = await backedUpBlog();
+  await site.order("RenameApplication", "blog", { to: "news" });
+  await removeBlog(site);
+  await site.deploy(blueprintOf("wiki"));
+  await site.deploy(blueprintOf("news"));
+  expect(await ownerInOrder(site, id)).not.toHaveProperty("keptBackups");
+  expect(await ownerInOrder(site, "news-db.0.data")).toMatchObject({ keptBackups: [made.backup.id] });
+});
+
 it("a volume's order has each full name that a rename of its service or application has taken", async () => {
   const site = await backedUpBlog();
   await site.order("RenameService", "db", { to: "main" });

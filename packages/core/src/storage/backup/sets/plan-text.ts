@@ -28,7 +28,7 @@ export function formatSetRestorePlan(volumes: SetsShown["volumes"], restored: re
   return `${plan}warning: the restore has no data for ${unchanged.join(", ")}, and changes nothing there\n`;
 }
 
-/** A new cluster knows of no earlier rename, and neither does one that has deleted the application's volumes. */
+/** A new cluster knows of no earlier rename. */
 export const beforeRenameHint =
   "for a backup from before a rename, deploy under the names of that time, restore, and rename again";
 

@@ -52,6 +52,18 @@ describe.skipIf(pathOf("restic") === undefined)("the new holder of an id", { tim
     expect(read()).toBe("posts");
   });
 
+  it("has the backups that a deleted volume of its name made before a rename", async () => {
+    const { run, backUp } = await setUp();
+    const set = { id: "5f3a9c1e", instances: 1, inStep: false, application: "blog" };
+    const beforeRename = await backUp("posts", { ...of("blog"), set });
+    const other = "news-story.0.data";
+    const { backups } = await run(
+      { kind: "list", from: other },
+      { volume: other, ...of("news", { keptBackups: [beforeRename] }) },
+    );
+    expect(backups).toMatchObject([{ id: beforeRename, set: { application: "news" } }]);
+  });
+
   it("is told that the repository is on its own disk", async () => {
     const { run } = await setUp();
     expect(await run({ kind: "backup" }, of("wiki"))).toMatchObject({ isRepositoryLocal: true });

@@ -3,6 +3,7 @@
  *
  * 1. A backup with the volume's full name is its own, under whatever id, unless a volume that was renamed since has made it.
  *    A former full name counts until its rename, because another application may have had that name afterwards.
+ *    The backups that a deleted volume of this name had count too, whatever name they have.
  * 2. Any other backup of another id does not concern the volume.
  * 3. A backup that this cluster made since the catalog's first is its own. The volume may have been handed over with its data.
  * 4. The backup's application decides. Earlier releases wrote that only into sets, so the owner of their other backups is unknown.
@@ -20,6 +21,8 @@ type Asker = Pick<JobOrder, "volume" | "tenant" | "cluster" | "fullName" | "owne
 export interface Claimed extends Stored {
   readonly ownership: "own" | "unknown" | "foreign";
   readonly isLeftBehind?: true;
+  /** The present name of its application, if the cluster no longer knows the name in its label. */
+  readonly keptFor?: string;
 }
 
 export function ownerTags({ owner, vm }: JobOrder): readonly string[] {
@@ -49,9 +52,12 @@ export function claimBackups(order: Asker, all: readonly Stored[], from: string)
   }
   return all.flatMap((stored) => {
     const ownership = findOwnership(stored);
-    return ownership === undefined ? [] : { ...stored, ownership };
+    if (ownership === undefined) return [];
+    return { ...stored, ownership, ...(owner !== undefined && isKept(owner, stored) && { keptFor: owner.application }) };
   });
 }
+
+const isKept = (owner: Asker["owner"], { id }: Stored): boolean => owner?.keptBackups?.includes(id.slice(0, 8)) === true;
 
 /** Those that are listed for `from`, and of which a restore takes the newest. */
 export const backupsFor = (order: Asker, all: readonly Stored[], from: string): readonly Claimed[] =>
@@ -91,6 +97,7 @@ function findByName({ volume, tenant, fullName, owner }: Asker, all: readonly St
     const [origin] = volumesOf(stored, tenant);
     const label = stored.tags.get("volume-name") ?? stored.tags.get("set-volume");
     const hadName = owner?.formerFullNames?.some((former) => former.name === label && stored.at < former.until) === true;
+    if (origin !== undefined && isKept(owner, stored)) return true;
     return (label === name || hadName) && origin !== undefined && owner?.renamedVolumes.includes(origin) !== true;
   });
 }

@@ -115,8 +115,9 @@ const listOrNull = (restic: Restic, ...filter: readonly string[]): Promise<reado
 export const listed = (stored: readonly Claimed[]) =>
   stored.slice(-backupsListedMax).map((each) => {
     const machine = machineOf(each);
+    const { set } = setLabelOf(each);
     const labels = {
-      ...setLabelOf(each),
+      ...(set && { set: each.keptFor === undefined ? set : { ...set, application: each.keptFor } }),
       ...(machine && { machine }),
       ...(isAfterRestore(each) && { isAfterRestore: true as const }),
       ...(each.isLeftBehind && { isLeftBehind: each.isLeftBehind }),

@@ -1,0 +1,15 @@
+import { defineEvent } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
+import { listOf } from "../../kernel/fields.ts";
+import { backupsListedMax } from "../job/limits.ts";
+import { BackupId } from "../job/shapes.ts";
+
+export const keptBackupsFields = { backups: listOf(BackupId, backupsListedMax) };
+
+/** A volume that had been renamed is deleted, and these were its backups. */
+export const BackupsKeptUnderName = defineEvent({
+  type: "BackupsKeptUnderName",
+  v: 1,
+  level: levelFor("volumeTimelines"),
+  fields: keptBackupsFields,
+});
