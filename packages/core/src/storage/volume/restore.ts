@@ -29,6 +29,7 @@ import {
   VolumeRenamed,
   VolumeUsed,
 } from "./events.ts";
+import { explainKeptDeletion } from "./kept-deletion.ts";
 import { explainKeptProfile } from "./kept-profile.ts";
 import { findNamesake, ownerNamesMax, unbound, unreplicated, volumes } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
@@ -60,7 +61,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
   v: 1,
   upcast: {},
   explainKeptProfile,
-  explainKept: (world, id, _isChosen, goals) => explainKeptName(world, id, goals),
+  explainKept: (world, id, _isChosen, goals) => explainKeptDeletion(world, id, goals) ?? explainKeptName(world, id, goals),
   wanted: (row) => {
     const { node, sizeBytes, tenant, used, workload, requestedNode, attachedTo, formerly, origin } = row;
     const standalone = { ...(requestedNode !== undefined && { requestedNode }), ...(attachedTo !== undefined && { attachedTo }) };
