@@ -14,6 +14,10 @@ command = ["sleep", "600"]
 volumes = [{ name = "data", path = "data", size = "8MiB" }]
 files = [{ path = "word", content = "\${secrets:word}" }]
 `;
+const savedSpec = (repository: string): string => `command = ["sleep", "600"]
+volumes = [{ name = "data", path = "data", size = "8MiB" }]
+backup = { repository = "${repository}", password = "\${secrets:word}" }
+`;
 const patiently = { timeout: 60_000, interval: 250 };
 
 describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
@@ -101,8 +105,13 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
 
   it("leave nothing when it is destroyed, with consent for each volume without a backup", async () => {
     const { remains } = taskOn("n1");
+    writeFileSync(join(operator.folder, "saved.toml"), savedSpec(join(operator.folder, "restic")));
+    await aether("run", join(operator.folder, "saved.toml"));
+    await aether("volume", "backup", "create", "saved.0.data");
     const destroy = ["cluster", "destroy", "local"];
-    expect(await aether(...destroy, "--dry-run")).toMatch(/volume idle\.n1\.data is deleted \(.*8 MiB on n1, no backup\)/);
+    const plan = await aether(...destroy, "--dry-run");
+    expect(plan).toMatch(/volume idle\.n1\.data is deleted \(.*8 MiB on n1, no backup\)/);
+    expect(plan).toMatch(/volume saved\.0\.data is deleted \(.*last backup \d{4}-/);
     const refused = await operator.run(...destroy, "--yes", "--confirm-volume", "idle.a1.data");
     expect(refused).toMatchObject({ code: 4, stderr: expect.stringContaining("--confirm-volume idle.n1.data\n") });
     await aether(...destroy, "--yes", "--confirm-volume", "idle.a1.data,idle.n1.data");

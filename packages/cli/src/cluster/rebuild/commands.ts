@@ -21,6 +21,7 @@ export const rebuildCommand: CommandSpec = {
     file("cluster-file", "FILE", "describes the new place; name, secret and backups stay the old ones"),
     file("from-backup", "SOURCE", "an older commit, or REPO[@COMMIT] in place of the remote"),
     text("ignore-backup", "COMMIT", "go on without this later backup of the old cluster"),
+    { name: "without-secrets", kind: "switch", about: "go on although the backup's secrets cannot be read" },
     { name: "dry-run", kind: "switch", about: "show the plan and change nothing" },
     yes,
     ignoreCheck,
