@@ -46,7 +46,7 @@ async function measure(name: string, starting: ReturnType<typeof runProbe>, work
 
 async function aether(): Promise<void> {
   const operator = new Operator("bench", toml);
-  const type = async (...words: string[]): Promise<void> => void (await operator.succeed("cluster", ...words));
+  const type = async (...words: string[]): Promise<void> => void (await operator.succeed("cluster", ...words, "--yes"));
   try {
     operator.command = installFirstRelease(join(operator.folder, "first")).command;
     await type("bootstrap", "--config", operator.file);

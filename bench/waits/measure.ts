@@ -54,7 +54,7 @@ export function measureUpgradeWaits(stage: Stage): Promise<WaitsData> {
     const releases = join(checkoutOf(build.program), "packages/cli/src/testing/releases.ts");
     const { makeTestBundle } = (await import(releases)) as typeof Releases;
     const { file } = await makeTestBundle(operator.folder, "99.0.0", { withNode: true });
-    return timeCommand(operator, ["cluster", "upgrade", "--to", file], waitRows.upgrade);
+    return timeCommand(operator, ["cluster", "upgrade", "--yes", "--to", file], waitRows.upgrade);
   });
 }
 

@@ -66,7 +66,7 @@ function turningOn(): void {
   step("the upgrade loses no request, and leaves the network off", async () => {
     rented.operator.command = builtCommand;
     await rented.aether("cluster upgrade --yes");
-    await rented.aether("cluster upgrade --finalize");
+    await rented.aether("cluster upgrade --yes --finalize");
     expect(await rented.aether("cluster status")).not.toContain("not at version");
     expect(Object.values(await rented.operator.run("health")).join("\n")).toMatch(/not encrypted.*aether network count/s);
     expect(await capture()).toEqual(visitorSecrets);

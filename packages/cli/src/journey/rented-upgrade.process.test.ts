@@ -87,7 +87,7 @@ async function upgradeUnderVisitor(rented: RentedServers, visitor: NotesVisitor,
   rented.operator.command = builtCommand;
   rented.operator.runMs = 900_000;
   await withBusyCores(busyCores, () => rented.aether("cluster upgrade --yes"));
-  expect(await rented.operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ featureLevel });
+  expect(await rented.operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({ featureLevel });
   expect(await rented.aether("cluster status")).not.toContain("not at version");
   upstream.commit("Note the upgrade", { "README.md": "Upgraded.\n" });
   await rented.aether("git sync mail --timeout 90s");

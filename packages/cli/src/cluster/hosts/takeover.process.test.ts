@@ -29,7 +29,7 @@ it.skipIf(labObstacle() !== null)(
     await attachByLogin(colleague, "root@alpha");
     expect.soft(await colleague.aether("cluster host list")).toMatch(/11 +n1 +active/);
     await colleague.aether("cluster upgrade --yes");
-    await laptop.aether("cluster upgrade --finalize");
+    await laptop.aether("cluster upgrade --yes --finalize");
     rmSync(laptop.home, { recursive: true });
 
     expect.soft(await colleague.aether("cluster host list")).toMatch(/11 +n1 +active.*12 +a1 +active/s);

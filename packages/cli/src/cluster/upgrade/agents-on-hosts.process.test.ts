@@ -73,12 +73,12 @@ chmod +x broken/aether/bin/node; touch broken/aether/aetherd.js; tar -czf broken
     );
     await expect.poll(workloadPid, slowly).not.toBe("");
     const before = await workloadPid();
-    await aether("cluster upgrade");
+    await aether("cluster upgrade --yes");
     expect([await agentVersion(), await lab.on("beta", "ls /opt; ls /etc/systemd/system | grep return; true")]).toEqual([
       version,
       "aether\n",
     ]);
-    await aether(`cluster upgrade --to ${(await makeTestBundle(lab.folder, "91.0.0", { withNode: true })).file}`);
+    await aether(`cluster upgrade --yes --to ${(await makeTestBundle(lab.folder, "91.0.0", { withNode: true })).file}`);
     await lab.on("beta", "systemctl restart aetherd");
     await expect
       .poll(() => lab.on("beta", "readlink /proc/$(systemctl show -P MainPID aetherd)/exe; true"), slowly)

@@ -76,7 +76,7 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
   let [bundle, load]: [string, Load?] = [""];
   const upgrade = (fault: string) => {
     writeFileSync(faultFile, fault);
-    return operator.begin(["cluster", "upgrade", "--to", bundle]);
+    return operator.begin(["cluster", "upgrade", "--yes", "--to", bundle]);
   };
   const runOnCanary = (name: string, keys: string) =>
     typed("run", written(`${name}.toml`, `${keys}\ncpu = 0.1\nmemory = "128MiB"\n[constraints]\nnodes = ["a1"]`));
@@ -182,7 +182,7 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
     if (signalProcess(agent, "SIGKILL")) await awaitEnd(agent, 10_000);
     await typed("cluster", "start");
     await expect.poll(() => askAgent(dataDir, { t: "status" }), slowly).toMatchObject({ version: next, lease: true });
-    await typed("cluster", "upgrade", "--back");
+    await typed("cluster", "upgrade", "--yes", "--back");
     expect(await agentVersions()).toEqual([`a1 ${version}`, `n1 ${version}`]);
     expectNoRestart("keeper");
   });

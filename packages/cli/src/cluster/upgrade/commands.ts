@@ -37,7 +37,7 @@ export const upgradeCommands: readonly CommandSpec[] = [
         about: "ssh user for machines with a member of 0.1.0, or an agent of 0.5.0 or older",
       },
       { name: "dry-run", kind: "switch", about: "print the plan; change nothing" },
-      { name: "yes", short: "y", kind: "switch", about: "do not ask on a terminal" },
+      { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       timeout("how long a member or an agent may take before it goes back (2m)"),
     ],
     outputs: tableAndJson,

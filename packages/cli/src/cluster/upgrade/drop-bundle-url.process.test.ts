@@ -29,8 +29,8 @@ it(
     const run = (...words: readonly string[]) => operator.begin(words, env).ended;
     expect((await run("cluster", "apply", operator.file, "--dry-run")).stderr).toContain("no new machine gets Aether until");
     const { file, release } = await makeTestBundle(folder, version);
-    expectExit(await run("cluster", "upgrade", "--to", file), 0);
-    expectExit(await run("cluster", "upgrade", "--finalize"), 0);
+    expectExit(await run("cluster", "upgrade", "--yes", "--to", file), 0);
+    expectExit(await run("cluster", "upgrade", "--yes", "--finalize"), 0);
     writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("[cloud]\n", "[cloud]\nagent_login = true\n"));
     expectExit(await run("cluster", "apply", operator.file, "--yes"), 0);
     expectExit(await run("cluster", "scale", "--agents", "1", "--timeout", "60s"), 0);

@@ -80,7 +80,10 @@ describe(`a cluster of version ${previous.version} that serves an application`, 
 
   it("is finalized, and gives its old agents only what they can do", async () => {
     expect(await today(`cluster upgrade --yes --to ${bundle}`)).toMatch(/agent of n1 \(0\.5\.0\), n2 .*\n +next: .*--finalize/);
-    expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
+    expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({
+      from: previous.featureLevel,
+      featureLevel,
+    });
     for (const command of [before, today]) await expectNoNewRelease(command, 2);
     expect(await today(newWrites.strip_prefix, exit.rejected)).toMatch(/agent of n1 has version 0\.5\.0.*strip_prefix/);
     expect(await today(newWrites["--trusted-proxy"], exit.rejected)).toMatch(/agent of n1 has version 0\.5\.0.*--trusted-proxy/);

@@ -29,11 +29,7 @@ export async function finalize(call: Invocation, shell: Shell, { api }: Connecti
   }
   const wanted = Math.min(...reads);
   if (dryRun) return print(wanted, `dry run: the feature level would rise from ${from} to ${wanted}`);
-  await confirm(
-    shell,
-    `at feature level ${wanted} there is no way back to the version before`,
-    call.switched("yes") || !shell.inIsTerminal,
-  );
+  await confirm(shell, `at feature level ${wanted} there is no way back to the version before`, call.switched("yes"));
   const { level } = await clientOf(api).upgrades.finalize({ timeoutMs: 20_000 });
   await syncJournal(shell, view.name);
   const lagging = await findLaggingAgents(api, { ...view, featureLevel: level });

@@ -22,8 +22,9 @@ describe("a cluster of commit 6fca4e5 in a cloud", { timeout: 240_000 }, () => {
   const upgrade = (...words: string[]) => {
     for (const { address, root } of stage.room.machines.values())
       if (!existsSync(join(tools, address))) symlinkSync(root, join(tools, address));
-    return stage.operator.begin(["cluster", "upgrade", "--to", file, ...words], { PATH: `${tools}:${process.env["PATH"]}` })
-      .ended;
+    return stage.operator.begin(["cluster", "upgrade", "--yes", "--to", file, ...words], {
+      PATH: `${tools}:${process.env["PATH"]}`,
+    }).ended;
   };
   const members = async () =>
     (await stage.operator.json<StatusView>("cluster", "status")).members.map((one) => `${one.version} ${one.duty}`);
@@ -68,7 +69,7 @@ describe("a cluster of commit 6fca4e5 in a cloud", { timeout: 240_000 }, () => {
   });
 
   it("gives no entries to a new machine of the old bundle once it is finalized, until that is upgraded too", async () => {
-    expectExit(await stage.run("cluster", "upgrade", "--finalize"), exit.done);
+    expectExit(await stage.run("cluster", "upgrade", "--yes", "--finalize"), exit.done);
     await stage.run("cluster", "scale", "--nodes", "2", "--timeout", "1s");
     const logs = () => [...stage.room.machines.values()].map(({ logFile }) => readFileSync(logFile, "utf8")).join("");
     await expect.poll(logs, { timeout: 60_000, interval: 500 }).toContain("peer-too-old");

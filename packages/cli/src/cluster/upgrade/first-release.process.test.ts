@@ -29,7 +29,7 @@ describe("a running cluster of commit 6fca4e5", { timeout: 240_000 }, () => {
   };
   const status = () => operator.json<StatusView>("cluster", "status");
   const versions = async () => (await status()).members.map((member) => member.version ?? "").toSorted();
-  const upgrade = (...words: string[]) => operator.run("cluster", "upgrade", ...words);
+  const upgrade = (...words: string[]) => operator.run("cluster", "upgrade", "--yes", ...words);
 
   beforeAll(async () => {
     const made = await typedOld("cluster", "bootstrap", "--config", operator.file);
@@ -49,7 +49,7 @@ describe("a running cluster of commit 6fca4e5", { timeout: 240_000 }, () => {
   });
 
   it("runs with mixed versions when the command is killed, and is not finalized then", async () => {
-    const running = operator.begin(["cluster", "upgrade"], { TMPDIR: operator.folder });
+    const running = operator.begin(["cluster", "upgrade", "--yes"], { TMPDIR: operator.folder });
     await running.sees("on trial");
     running.process.kill("SIGKILL");
     await expect.poll(async () => (await status()).upgrade?.state, { interval: 500 }).toBe("mixed");
@@ -87,7 +87,7 @@ describe("a running cluster of commit 6fca4e5", { timeout: 240_000 }, () => {
   it("has no way back once it is upgraded and finalized", async () => {
     const ended = await upgrade();
     expect(ended.code, ended.stderr).toBe(exit.done);
-    expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: 1, featureLevel });
+    expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({ from: 1, featureLevel });
     expect(await upgrade("--back")).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("reads only up to 1") });
   });
 

@@ -41,7 +41,10 @@ describe(`a cluster of version ${previous.version} that runs a workload`, { time
 
   it("is finalized, and keeps its old agent, its workload and the old command", async () => {
     await today(`cluster upgrade --yes --to ${bundle}`);
-    expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
+    expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({
+      from: previous.featureLevel,
+      featureLevel,
+    });
     await today(`apply -f ${fleetFile} --yes`);
     expect(await today("machine adopt n1", exit.rejected)).toMatch(/upgrade/);
     for (const line of ["workload list", "thresholds list", "node list", "cluster status", "events"]) await before(line);

@@ -47,7 +47,7 @@ it(
     onTestFinished(() => clearInterval(systemd));
     const upgrade = async (...words: readonly string[]): Promise<string> => {
       const env = { ...stage.env, PATH: `${tools}:${process.env["PATH"]}` };
-      const ended = await stage.operator.begin(["cluster", "upgrade", ...words], env).ended;
+      const ended = await stage.operator.begin(["cluster", "upgrade", "--yes", ...words], env).ended;
       expectExit(ended, exit.done);
       return ended.stdout;
     };

@@ -31,7 +31,7 @@ it.skipIf(obstacle !== null)(
     expect(await lab.on("alpha", "systemctl cat aetherd")).toContain("--join /etc/aether/join.json");
     expect(await lab.on("beta", "systemctl cat aetherd")).toContain("--birth /etc/aether/birth.json");
 
-    const ended = await operator.run("cluster", "upgrade", "--to", next.file, "--login", "admin");
+    const ended = await operator.run("cluster", "upgrade", "--yes", "--to", next.file, "--login", "admin");
     expect(ended.code, ended.stderr).toBe(exit.done);
     for (const name of ["alpha", "beta"]) await lab.on(name, "systemctl restart aetherd");
     await expect.poll(members, slowly).toEqual(["91.0.0 on-duty", "91.0.0 on-duty"]);

@@ -84,7 +84,10 @@ describe.each(releases)("a cluster of version $version that serves an applicatio
 
   it("is finalized with its agent, and still obeys the previous command", async () => {
     await today(`cluster upgrade --yes --to ${bundle}`);
-    expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
+    expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({
+      from: previous.featureLevel,
+      featureLevel,
+    });
     expect(await today("cluster status")).not.toContain("not at version");
     for (const command of [before, today]) await expectNoNewRelease(command, 2);
     await today(deploy(3));

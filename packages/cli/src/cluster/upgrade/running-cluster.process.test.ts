@@ -146,7 +146,10 @@ describe.skipIf(!canRunGuests || !hasHaproxy)(`a running cluster of version ${pr
 
   it("plans no change for the same files, neither before it is finalized nor afterwards", async () => {
     expect.soft(await commitAndSync("Note the upgrade", { "README.md": "Upgraded.\n" })).toEqual([]);
-    expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
+    expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({
+      from: previous.featureLevel,
+      featureLevel,
+    });
     expect(await commitAndSync("Note the new level", { "README.md": "Finalized.\n" })).toEqual([]);
   });
 

@@ -61,7 +61,7 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
 
   it("is upgraded, and stays at its feature level", async () => {
     const { file } = await makeTestBundle(operator.folder, version);
-    await succeeds(builtCommand, "cluster", "upgrade", "--to", file);
+    await succeeds(builtCommand, "cluster", "upgrade", "--yes", "--to", file);
     await expect.poll(versions).toEqual([version, version, version]);
     await expect.poll(status).toMatchObject({ featureLevel: previous.featureLevel, upgrade: { state: "settling" } });
     expect((await operator.run("agent", "token", "create")).stderr).toMatch(/agents need feature level 3.*\n.*--finalize/);
@@ -73,8 +73,11 @@ describe(`a running cluster of version ${previous.version}`, { timeout: 240_000 
   });
 
   it("is finalized, and has no way back then", async () => {
-    expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
-    expect(await operator.run("cluster", "upgrade", "--back")).toMatchObject({
+    expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({
+      from: previous.featureLevel,
+      featureLevel,
+    });
+    expect(await operator.run("cluster", "upgrade", "--yes", "--back")).toMatchObject({
       code: exit.rejected,
       stderr: expect.stringContaining(`reads only up to ${previous.featureLevel}`),
     });

@@ -53,7 +53,7 @@ it("is healthy without signers, and says that it has none; then only an admin ch
 
 it("runs nothing of a bundle until enough keys have signed: with a passphrase, from ssh-agent, and offline", slow, async () => {
   const add = `cluster signature add ${bundle.file}`;
-  const upgrade = `cluster upgrade --to ${bundle.file}`;
+  const upgrade = `cluster upgrade --yes --to ${bundle.file}`;
   const askpass = { SSH_ASKPASS: at("askpass"), SSH_ASKPASS_REQUIRE: "force" };
   expect(await oncall(`${add} --key ${at("ada")}`, askpass)).toMatchObject(done("has 1 of the 3 signatures"));
 
@@ -78,7 +78,9 @@ it("runs nothing of a bundle until enough keys have signed: with a passphrase, f
 
   // The id covers aetherd.js alone.
   sh("echo '# changed' >> aether/bin/node; tar -czf forged.tar.gz aether");
-  expect(await oncall(`cluster upgrade --to ${at("forged.tar.gz")}`)).toMatchObject(failure(exit.rejected, "is not signed"));
+  expect(await oncall(`cluster upgrade --yes --to ${at("forged.tar.gz")}`)).toMatchObject(
+    failure(exit.rejected, "is not signed"),
+  );
   expect(existsSync(at("ran"))).toBe(false);
   expect(await oncall(upgrade)).toMatchObject({ code: exit.done });
   expect(await versions()).toEqual(["90.0.0"]);
@@ -89,9 +91,9 @@ it("runs nothing of a bundle until enough keys have signed: with a passphrase, f
 
 it("goes back to what ran before, and then not forward to a staged release whose signatures are gone", slow, async () => {
   const { subjects } = await admin.json<{ subjects: { id: string }[] }>("cluster", "signature", "list");
-  expect(await oncall("cluster upgrade --back")).toMatchObject({ code: exit.done });
+  expect(await oncall("cluster upgrade --yes --back")).toMatchObject({ code: exit.done });
   expect(await asAdmin(`cluster signature remove ${subjects[0]?.id.slice(0, 12)} --yes`)).toMatchObject({ code: exit.done });
-  expect(await oncall("cluster upgrade --to 90.0.0")).toMatchObject(failure(exit.rejected, "is not signed"));
+  expect(await oncall("cluster upgrade --yes --to 90.0.0")).toMatchObject(failure(exit.rejected, "is not signed"));
   const exempt = `cluster signature exempt ${bundle.file} --reason urgent`;
   expect(await oncall(exempt)).toMatchObject(failure(exit.rejected, "only an admin may let something run unsigned"));
   expect(await asAdmin("operator promote oncall")).toMatchObject(done("oncall is an admin"));
@@ -99,7 +101,7 @@ it("goes back to what ran before, and then not forward to a staged release whose
 });
 
 it("lets a new member fetch the cluster's release, unless its files were changed", slow, async () => {
-  expect(await oncall("cluster upgrade --to 90.0.0")).toMatchObject({ code: exit.done });
+  expect(await oncall("cluster upgrade --yes --to 90.0.0")).toMatchObject({ code: exit.done });
   expect(await asAdmin("cluster scale --members 2")).toMatchObject({ code: exit.done });
   for (const node of ["n1", "n2"])
     writeFileSync(join(admin.clusterFolder, "nodes", node, "data/releases", bundle.release.id, "extra.js"), "");

@@ -43,7 +43,10 @@ describe(`a cluster of version ${previous.version} that runs a workload`, { time
 
   it("is finalized, and keeps what needs a newer agent from its old one", async () => {
     await today(`cluster upgrade --yes --to ${(await makeTestBundle(operator.folder, version)).file}`);
-    expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
+    expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({
+      from: previous.featureLevel,
+      featureLevel,
+    });
     await today(setWord);
     await today(`run ${written("reader.toml", reader)} --detach`);
     await expect.poll(() => today("workload show reader")).toMatch(/n1: this agent .* upgrade it/);

@@ -22,7 +22,7 @@ const operator = new Operator(
 );
 const status = () => operator.json<StatusView>("cluster", "status");
 const versions = async () => (await status()).members.map((member) => member.version);
-const upgrade = (...words: string[]) => operator.run("cluster", "upgrade", ...words);
+const upgrade = (...words: string[]) => operator.run("cluster", "upgrade", "--yes", ...words);
 const bundle = (as: string, changes?: Changes) => makeTestBundle(operator.folder, as, changes);
 const dataOf = (node: string) => join(operator.clusterFolder, "nodes", node, "data");
 const asDaemon = (statement: string): Changes => ({ first: `if (!process.argv.includes("--release")) ${statement};` });
@@ -56,6 +56,11 @@ describe("what is refused before any member restarts", () => {
     expect(await upgrade("--to", operator.file)).toMatchObject(failure(exit.rejected, "not in gzip format"));
     expect(await upgrade("--to", (await bundle("0.1.9")).file)).toMatchObject(failure(exit.rejected, "add --back"));
     expect(await upgrade("--to", "v7.0.0")).toMatchObject(failure(exit.notFound, `at hand: ${version}`));
+  });
+
+  it("a script without --yes", async () => {
+    const ended = await operator.run("cluster", "upgrade", "--to", (await bundle("90.0.0")).file);
+    expect(ended).toMatchObject(failure(exit.rejected, "this restarts .* no terminal"));
   });
 
   it("a release that does not start on a member's machine", async () => {
@@ -98,7 +103,7 @@ describe("a member goes back by itself, and the upgrade stops and says why", { t
   });
 
   it("when it and the command are killed during the trial", async () => {
-    const running = operator.begin(["cluster", "upgrade", "--to", (await bundle("90.0.3", hangs)).file], {
+    const running = operator.begin(["cluster", "upgrade", "--yes", "--to", (await bundle("90.0.3", hangs)).file], {
       TMPDIR: operator.folder,
     });
     await running.sees("restarting");

@@ -5,7 +5,7 @@
  * 1. Check the flags, and wait briefly for all members. `--finalize` leaves here, and only raises the feature level.
  * 2. Choose the release (`chooseTarget`).
  * 3. Check that the members can be upgraded, and print the plan (`planUpgrade`). `--dry-run` ends here, so it fails where a real run would.
- * 4. Ask for confirmation, if something will restart and a person is at the terminal.
+ * 4. Ask for confirmation, if something will restart.
  * 5. Upgrade the members, one at a time (`upgradeMembers`). The agents stage the release meanwhile. A failure ends the command,
  *    and restarts no agent.
  * 6. Upgrade the agents.
@@ -256,11 +256,9 @@ async function routeTo({ call, shell, connection, view }: Upgrading, member: Mem
 
 const restartsAnything = ({ members, agentNames }: Plan): boolean => members.length > 0 || agentNames.length > 0;
 
-/** Without a terminal the upgrade goes on unasked, as it does with --yes. Any answer but yes is a Failure. */
 async function confirmRestarts({ call, shell, view }: Upgrading, plan: Plan): Promise<void> {
   const pace = plan.agentNames.length === 0 ? "one at a time" : "and no workload";
-  const needsNoAnswer = call.switched("yes") || !shell.inIsTerminal;
-  await confirm(shell, `this restarts ${restartsText(view, plan)}, ${pace}`, needsNoAnswer);
+  await confirm(shell, `this restarts ${restartsText(view, plan)}, ${pace}`, call.switched("yes"));
 }
 
 /** A registry that does not answer must end the command before the first restart. */
