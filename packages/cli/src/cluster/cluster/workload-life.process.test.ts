@@ -105,6 +105,7 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
 
   it("leave nothing when it is destroyed, with consent for each volume without a backup", async () => {
     const { remains } = taskOn("n1");
+    mkdirSync(join(operator.folder, "restic"));
     writeFileSync(join(operator.folder, "saved.toml"), savedSpec(join(operator.folder, "restic")));
     await aether("run", join(operator.folder, "saved.toml"));
     await aether("volume", "backup", "create", "saved.0.data");
