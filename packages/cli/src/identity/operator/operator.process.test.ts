@@ -129,7 +129,7 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
     expect(await cluster.json("context", "import", file("admin"), "--replace")).toMatchObject({ current: "released" });
     await cluster.json("operator", "revoke", "operator");
     expect((await cluster.run("history", "operator/operator")).stdout).toMatch(/operator:admin +OperatorRevoked/);
-    await cluster.json("cluster", "destroy", "--yes");
+    await cluster.json("cluster", "destroy", "--yes", "--volumes");
     expect(await cluster.json("context", "list")).toMatchObject({ contexts: [] });
   });
 });
