@@ -51,11 +51,14 @@ function uninstall(files: readonly string[], ...flags: readonly string[]) {
   return { status, stderr, left: files.filter((file) => existsSync(join(root, file))) };
 }
 
-it.each(["aether", "aetherd-agent"])("the uninstaller erases the volumes in /var/lib/%s only when told", (folder) => {
-  const files = [`var/lib/${folder}/volumes/db.0.data/rows`];
-  expect(uninstall(files)).toEqual({ status: 4, stderr: expect.stringMatching(/db\.0\.data.*--delete-volumes/s), left: files });
-  expect(uninstall(files, "--delete-volumes")).toMatchObject({ status: 0, left: [] });
-});
+it.each(["aether", "aetherd-agent", "aether/agent"])(
+  "the uninstaller erases the volumes in /var/lib/%s only when told",
+  (folder) => {
+    const files = [`var/lib/${folder}/volumes/db.0.data/rows`];
+    expect(uninstall(files)).toEqual({ status: 4, stderr: expect.stringMatching(/db\.0\.data.*--delete-volumes/s), left: files });
+    expect(uninstall(files, "--delete-volumes")).toMatchObject({ status: 0, left: [] });
+  },
+);
 
 it("the uninstaller needs no flag on a host without volumes", () => {
   expect(uninstall(["var/lib/aether/volumes/old.0.data@epoch/1.7"])).toMatchObject({ status: 0, left: [] });

@@ -66,7 +66,7 @@ export function warnOfLength(line: string): string | null {
 }
 
 /**
- * `bundle` is a path on the host, or null if the host fetches its bundle. To fit into a terminal's line, the script loses its comments,
+ * `bundle` is a path on the host, or null if the host fetches its bundle. To fit into a terminal's line, the script loses its comments, layout,
  * repeated paths, and the parts that would never run.
  */
 export function buildInstallLine(record: Installation, spec: InstanceSpec, bundle: string | null, packages = noPackages): string {
@@ -81,10 +81,13 @@ export function buildInstallLine(record: Installation, spec: InstanceSpec, bundl
     removeComments(bundle === null ? start : removeOlderFormat(removeDownload(start))),
     `echo "this machine waits to become ${spec.name} of ${spec.key.cluster}"`,
   ];
-  return oneLine(shortenWrites(script.join("\n")));
+  return oneLine(removeLayout(shortenWrites(script.join("\n"))));
 }
 
-const removeComments = (script: string): string => script.replaceAll(/^# .*\n/gm, "");
+/** Also a comment that is the first line of a written file. */
+const removeComments = (script: string): string => script.replaceAll(/(?<=^|printf %s ')# .*\n/gm, "");
+
+const removeLayout = (script: string): string => script.replaceAll(/^[ \n]+/gm, "");
 
 /** Keeps the first branch of choose-join-format.sh. The bundle comes from this command's `aether cloud bundle`, and so knows `--join`. */
 const removeOlderFormat = (script: string): string => script.replace(/^if [^\n]*--join; then\n(.*?)^else\n.*^fi$/ms, "$1");

@@ -5,8 +5,8 @@
 set -eu
 PATH="$PATH:/usr/sbin:/sbin"
 # The command asks for each volume, and then passes the flag. `cluster host command` has no room here for the list of list-volumes.sh.
-if [ "${1-}" != --delete-volumes ] && find /var/lib/aether*/volumes/ -mindepth 2 -maxdepth 2 ! -path '*@epoch/*' -printf '%h\n' 2>/dev/null | uniq | grep . >&2; then
-  echo 'nothing was removed; to erase these volumes too, add --delete-volumes' >&2
+if [ "${1:-}" != --delete-volumes ] && find /var/lib/aether*/volumes/*/ /var/lib/aether/agent/volumes/*/ -mindepth 1 -maxdepth 1 2>/dev/null | grep -v @epoch/ >&2; then
+  echo "these files would be deleted too; add --delete-volumes" >&2
   exit 4
 fi
 . ./remove-workloads.sh
