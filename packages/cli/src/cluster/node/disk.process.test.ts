@@ -39,13 +39,12 @@ describe("a cluster's disks", { timeout: 180_000 }, () => {
   it("show what fills them, and what can be freed", async () => {
     const db = `command = "head -c 9437184 /dev/urandom >data/file; echo written; exec sleep 600"
       volumes = [{ name = "data", path = "data", size = "20MiB" }]
-      constraints = { nodes = ["n2"] }
-      backup = { before = "nosuchdump | gzip >data/dump.gz" }`;
+      constraints = { nodes = ["n2"] }`;
     await aether(`run ${write("db.toml", db)}`);
     await aether(`artifact upload ${write("old-1.0.bin", randomBytes(2 * MiB))}`);
     await aether(`artifact upload ${write("spare-1.0.bin", randomBytes(MiB))}`);
     expect(await aether("artifact remove old:1.0")).toContain("[builds]");
-    expect(await aether("volume snapshot create db.0.data")).toMatch(/warning: .* may be incomplete: .* code 127/);
+    await aether("volume snapshot create db.0.data");
     const parts = await aether("node disk n2");
     expect(parts).toMatch(/9 MiB +volume: db.0.data *\n/);
     expect(parts).toMatch(/9 MiB +snapshots: db.0.data +see: aether volume snapshot list/);

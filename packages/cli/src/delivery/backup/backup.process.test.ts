@@ -40,9 +40,11 @@ healthy_for = "0s"
 [backup]
 repository = "${at("repository")}"
 password = "\${secrets:backup/password}"
-method = "snapshot"
 max_pause = "60s"
 keep_last = 1
+keep_daily = 0
+keep_weekly = 0
+keep_monthly = 0
 [[services]]
 name = "count"
 artifact = "./counter.cjs"

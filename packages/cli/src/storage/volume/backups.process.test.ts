@@ -100,7 +100,7 @@ describe.skipIf(pathOf("restic") === undefined)("a backup", { timeout: 300_000 }
   const fileOf = (node: string, name: string, volume = "db.0.data"): string =>
     join(operator.clusterFolder, "agents", node, "data/volumes", volume, name);
   const read = (...place: Parameters<typeof fileOf>): string => readFileSync(fileOf(...place), "utf8");
-  function declare(name: string, more = ""): Promise<string> {
+  function declare(name: string, more = "", flags = "", code: number = exit.done): Promise<string> {
     const keys = `size = "1MiB"
 [backup]
 repository = "${at("repository")}"
@@ -108,14 +108,14 @@ password = "\${secrets:backup/password}"
 before = 'cp data/rows data/dump; while [ -e ${at("slow")} ]; do sleep 0.1; done'
 after = 'rm -f data/dump data/endless'
 ${more}`;
-    return aether(`run ${workloadFile(name, "cat data/rows >data/seen", keys)}`);
+    return aether(`run ${workloadFile(name, "cat data/rows >data/seen", keys)}${flags}`, code);
   }
 
   it("outlives the leader, and its agent while restic runs", async () => {
     makeQuickRepository(at("repository"), password);
     writeFileSync(at("password"), password);
     await aether(`secret set backup/password @${at("password")}`);
-    await declare("db");
+    await declare("db", 'method = "live"');
     writeFileSync(fileOf("a1", "rows"), "three");
     // Only the hook that the next agent makes up for lets a backup end.
     writeFileSync(fileOf("a1", "endless"), "");
@@ -129,8 +129,35 @@ ${more}`;
     // The verification waits for every lock, so the first restic has ended.
     await expect
       .poll(() => aether("volume show db.0.data"), { ...patiently, interval: 300 })
-      .toMatch(/backup \w{8} of .* verified .* 10% of the data/);
+      .toMatch(/backup \w{8} of .* verified .* 2% of the data/);
     expect([existsSync(fileOf("a1", "dump")), readdirSync(at("repository/snapshots")).length]).toEqual([false, 1]);
+  });
+
+  it("holds one moment and runs every night, unless the file says otherwise", async () => {
+    expect(await declare("db")).not.toContain("warning");
+    expect(await aether("volume backup create db.0.data")).toMatch(/^backup \w{8} of db.0.data: .* \(one moment, frozen\) ?$/);
+    expect(await aether("volume show db.0.data")).toMatch(/the next is due \S+ 02:30/);
+  });
+
+  it("is deleted sooner only with consent, by the workload's file or by the cluster's", async () => {
+    const consent = " --confirm-volume db.0.data";
+    expect(await declare("db", "keep_daily = 1", "", exit.rejected)).toMatch(
+      /keep_daily goes from 7 to 1.*--confirm-volume db.0.data/,
+    );
+    await declare("db", "keep_daily = 1", consent);
+    const section = `[volume_backup]\nrepository = "${at("other")}"\npassword = "\${secrets:backup/password}"\nkeep_monthly = 0\n`;
+    writeFileSync(at("shorter.toml"), `${readFileSync(operator.file, "utf8")}\n${section}`);
+    const apply = `cluster apply ${at("shorter.toml")} --yes`;
+    expect(await aether(`${apply} --dry-run`)).toContain("volume db.0.data loses backups sooner: keep_monthly goes from 6 to 0");
+    expect(await aether(apply, exit.rejected)).toContain(consent);
+    await aether(apply + consent);
+  });
+
+  it("fails if its dump fails inside a pipe", async () => {
+    const keys = `size = "1MiB"\n[backup]\nrepository = "${at("repository")}"\npassword = "\${secrets:backup/password}"`;
+    await aether(`run ${workloadFile("piped", "true", `${keys}\nbefore = "cat missing | gzip >data/dump.gz"`)}`);
+    expect(await aether("volume backup create piped.0.data", exit.failed)).toContain("a command in a pipe of the before hook");
+    await aether("workload remove piped --purge --volumes --yes");
   });
 
   it("keeps its password until the repository has another", async () => {
@@ -160,7 +187,7 @@ ${more}`;
   it("is scheduled without a restart, and can be cancelled", async () => {
     writeFileSync(fileOf("a2", "rows", "copy.0.data"), "four");
     writeFileSync(at("slow"), "");
-    expect(await declare("copy", 'schedule = "* * * * * *"')).toMatch(/hold no single moment.*method = "snapshot"/);
+    await declare("copy", 'schedule = "* * * * * *"\nkeep_all = true');
     await expect.poll(() => read("a2", "dump", "copy.0.data"), patiently).toBe("four");
     const { jobs } = await operator.json<{ jobs: JobShown[] }>("volume", "jobs", "copy");
     expect(await aether(`volume cancel ${jobs.find(({ dueAt }) => dueAt !== null)?.id}`)).toContain("is cancelled");

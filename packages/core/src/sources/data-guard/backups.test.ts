@@ -78,6 +78,7 @@ describe("a changed policy", () => {
     ["", 'schedule = "0 1 * * *"\ntime_zone = "Europe/Berlin"'],
     ["", 'schedule = "0 */6 * * *"'],
     ["", 'schedule = "none"'],
+    ["", 'schedule = "@hourly"\nkeep_last = 24'],
     ['schedule = "0 2 * * 1"', 'schedule = "0 4 * * 6"'],
     ["keep_last = 10", 'keep_last = 20\nschedule = "0 */12 * * *"'],
     ["keep_all = true", 'keep_all = true\nschedule = "* * * * *"'],
@@ -162,6 +163,17 @@ describe("shorter retention needs consent", () => {
     bench.must(BeginRestore.of("r", { source: { commit: null, index: 1, at: 1 }, things: 1, parts: 1 }));
     bench.must(StageRestorePart.of("r/1", { things: [{ noun: workloads.name, id: "db", version, wanted }] }));
     bench.expectConsent(ApplyRestore.of("r", {}));
+  });
+
+  it("but not where that restore brings back a policy of 0.8.0, which keeps all", () => {
+    const bench = new Bench(databaseWith(ownRepository));
+    const { version, row } = bench.world.get(workloads, "db")!;
+    const { inheritsRetention: _inheritsRetention, ...backup } = row.spec.backup!;
+    const wanted = { spec: { ...row.spec, backup }, state: "running" };
+    bench.must(BeginRestore.of("r", { source: { commit: null, index: 1, at: 1 }, things: 1, parts: 1 }));
+    bench.must(StageRestorePart.of("r/1", { things: [{ noun: workloads.name, id: "db", version, wanted }] }));
+    bench.must(ApplyRestore.of("r", {}));
+    expect(bench.policy().keep).toEqual({});
   });
 
   it("when a shared volume comes under another service's policy", () => {

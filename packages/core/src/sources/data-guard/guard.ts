@@ -2,8 +2,8 @@
  * The one guard of data (docs/internals/storage/data-at-stake.md). It follows every command of the registry, and looks at the events
  * that the command's rule has decided. So no rule has to call it, and a new command cannot forget it.
  *
- * Invariant: no entry deletes, strands or hands over a volume with data, or shortens the life of its backups, unless a person's command has named that volume, in its own words
- * or in `confirmVolumes`.
+ * Invariant: no entry deletes, strands or hands over a volume with data, or shortens the life of its backups, unless a person's command
+ * has named that volume, in its own words or in `confirmVolumes`.
  */
 import { ApplyRestore } from "../../cluster/restoration/commands.ts";
 import { withRestored } from "../../cluster/restoration/expand.ts";

@@ -251,7 +251,9 @@ export const BackupPolicy = Schema.Struct(
 export type BackupPolicy = typeof BackupPolicy.Type;
 
 export const backupSection = {
-  doc: "[Snapshots and backups](../guides/storage/volume-backups.md) of the volumes. Each key that you write replaces that of the cluster's `[volume_backup]`. A change restarts nothing.",
+  doc:
+    "[Snapshots and backups](../guides/storage/volume-backups.md) of the volumes. " +
+    "Each key that you write replaces that of the cluster's `[volume_backup]`. A change restarts nothing.",
   keys: backupKeys,
   stored: convertedByCode("backup", optional(BackupPolicy)),
   feature: "volumeBackups",
