@@ -119,7 +119,9 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
   it("of the cluster to a time before the application keeps the volume with its password, and needs consent for it", async () => {
     const refused = await operator.run("backup", "restore", withoutShop, "--yes");
     expect(refused).toMatchObject({ code: 4, stderr: expect.stringMatching(/--confirm-volume \S*db.0.data/) });
-    const printed = await aether(`backup restore ${withoutShop} --yes --confirm-volume shop/db.0.data --confirm-volume stage/db.0.data`);
+    const printed = await aether(
+      `backup restore ${withoutShop} --yes --confirm-volume shop/db.0.data --confirm-volume stage/db.0.data`,
+    );
     expect(printed).toMatch(/volume \S*db.0.data is left unused/);
     expect(printed).toContain("= secret shop/db stays as it is");
     await expect.poll(() => aether("secret list -o json"), patiently).not.toContain("workload ");
@@ -174,5 +176,16 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
     expect(await visit("chosen")).toBe("welcome pa55word");
     await aether("app restore chosen --undo --yes");
     expect(await visit("chosen")).toBe("welcome changed");
+  });
+
+  it("of the cluster lists a stop and a maintenance as kept, with commands that end them", async () => {
+    const commit = await backUpCluster();
+    await aether("app stop chosen/db");
+    await aether("ingress maintenance on chosen/web");
+    const printed = await aether(`backup restore ${commit} --yes`);
+    const remedies = Array.from(printed.matchAll(/^ {4}aether (.*)$/gm), ([, line = ""]) => line);
+    expect(remedies).toEqual(["app start chosen/db", "ingress maintenance off chosen/web"]);
+    for (const line of remedies) await aether(line);
+    await expect.poll(() => visit("chosen"), patiently).toBe("welcome changed");
   });
 });

@@ -1,9 +1,12 @@
 /** What a volume could be brought back from: its snapshots, its backups and its replicas. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { call } from "../../data/api.ts";
+import { useOnce } from "../../data/use-once.ts";
 import { aether } from "../../text/command.ts";
 import { consistencyText } from "../../text/volumes.ts";
-import { durationText, sizeText } from "../../text/words.ts";
+import { durationText, sentenceCase, sizeText } from "../../text/words.ts";
 import { Action } from "../action.tsx";
 import { Callout, Card, Command, Empty, Facts, Status, Time } from "../basics.tsx";
 import { rowTools, TypedName } from "../guards.tsx";
@@ -180,6 +183,13 @@ export const Promote = ({
     done={`${replication.node} unpacks and verifies its copy.`}
   >
     <p>Up to {durationText(replication.lossMs ?? 0)} of writes are lost. If the old node returns, it sets its data aside.</p>
+    <EarlierSecrets id={id} asOf={replication.asOf} />
     <TypedName name={id} />
   </Action>
 );
+
+function EarlierSecrets({ id, asOf }: { readonly id: string; readonly asOf: number | null }) {
+  const { value } = useOnce(() => call<VolumeProps["catalog"]>(apiPaths.volumeBackups.get(id)));
+  const text = formatPlannedSecrets([value?.restorePlan], asOf ?? undefined);
+  return text === "" ? null : <p>{sentenceCase(text)}</p>;
+}
