@@ -292,6 +292,7 @@ const entries = [
   ["PlacementUpdateDeferred", { noun: "placement", times: [] }],
   ["PlacementLinesKept", { noun: "placement", times: [] }],
   ["PlacementAdmitted", { noun: "placement", times: [] }],
+  ["PlacementFilesReleased", { noun: "placement", times: [] }],
   ["AuctionWon", { noun: "auction", times: [] }],
   ["AuctionFailed", { noun: "auction", times: [] }],
   ["AuctionClosed", { noun: "auction", times: [] }],

@@ -70,7 +70,7 @@ export async function removeWorkload<T extends Reconciled>(
     }
     if (workload.state === "stopping") return workload;
     if (workload.state !== "removed") return leave("it has no owner any more");
-    if (volumes || workload.volumes.length === 0)
+    if (volumes || (workload.volumes.length === 0 && workload.rootDisks === undefined))
       await ifFound(aether.workloads.remove(marks.name, { body: { purge: true, volumes }, ifVersion: workload.version }));
   }
   await removeUserData(aether, marks.userData);

@@ -124,17 +124,7 @@ it("a tenant's file does not choose where the member connects", async () => {
   expect(faultsOf(await as(`registry.invalid/a@sha256:${"a".repeat(64)}`))).toEqual([]);
 });
 
-it("a plan tells of a secret that is missing, and of a root disk that an update discards", async () => {
+it("a plan tells of a secret that is missing", async () => {
   const { notes } = await plan(workloadText('environment = { A = "${secrets:shop/db}" }'));
   expect(notes).toEqual([expect.stringContaining("no secret shop/db")]);
-  const warningsOf = async (more: string, change: string, boots = 'image = "app:1"') => {
-    const bench = new ApplyBench();
-    const machine = `kind = "vm"\n${boots}\n${more}\n`;
-    bench.applyFiles({ "web.toml": machine });
-    return (await plan(machine + change, {}, bench)).plan?.warnings;
-  };
-  expect(await warningsOf("", 'memory = "1GiB"')).toEqual([expect.stringContaining("root disk")]);
-  expect(await warningsOf('disk = "1GiB"', 'memory = "1GiB"', 'cdrom = "app:1"')).toEqual([expect.stringContaining("root disk")]);
-  expect(await warningsOf("", "replicas = 2")).toEqual([]);
-  expect(await warningsOf('volumes = [{ name = "root", path = "/", size = "1GiB" }]', 'memory = "1GiB"')).toEqual([]);
 });

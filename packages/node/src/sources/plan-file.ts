@@ -8,7 +8,6 @@
  * 4. The plan. If the cluster's rules refuse some objects, the answer has both these faults and the plan.
  */
 import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
-import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
@@ -21,7 +20,6 @@ import { changedKeys } from "@aether/core/internal/sources/file/write";
 import { findSourceOf } from "@aether/core/internal/sources/git-source/state";
 import { idOf } from "@aether/core/internal/sources/object/object";
 import { findOwnership } from "@aether/core/internal/sources/ownership/decide";
-import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { inTenant, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -65,7 +63,7 @@ function describePlan(world: World, plan: PlanAnswer, reading: TextReading, call
       objects: reading.objects,
       revision: plan.revision,
       changes: plan.changes.map(describeChange),
-      warnings: [...plan.warnings, ...plan.changes.flatMap(warnOfRootDisk)],
+      warnings: plan.warnings,
       fit: plan.fit,
       sources: listOwningSources(world, plan.changes),
       ...(plan.stakes && { stakes: plan.stakes }),
@@ -99,19 +97,6 @@ function listOwningSources(world: World, changes: readonly Change[]): readonly s
     return findSourceOf(world, owner)?.id ?? [];
   });
   return [...new Set(names)];
-}
-
-/** A change of a machine's template starts the machine afresh. A change outside the template, such as of its replicas, gets no warning. */
-export function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[] {
-  const isUpdateOfWorkload = kind === "workload" && before !== null && after !== null;
-  if (!isUpdateOfWorkload) return [];
-  const oldTemplate = (before as WorkloadSpec).template;
-  const newTemplate = (after as WorkloadSpec).template;
-  // A scratch root is a root disk that is no volume, and so ends with its placement.
-  const hasDiskToLose = oldTemplate.kind === "vm" && hasScratchRoot(oldTemplate);
-  if (!hasDiskToLose || isSameJson(oldTemplate, newTemplate)) return [];
-  const bootMedium = oldTemplate.image === undefined ? "CD" : "image";
-  return [`${name} starts again from its ${bootMedium}: its root disk is no volume, and is lost`];
 }
 
 export function listGeneratedSecrets(changes: readonly Change[]): readonly string[] {

@@ -8,7 +8,7 @@ import type { Change } from "@aether/core/internal/sources/apply/shapes";
 import { approverRefusal, authorScopeRefusal, findProposal, planRefusal } from "@aether/core/internal/sources/proposal/review";
 import { summariseProposal, type ProposalShown } from "@aether/core/internal/sources/proposal/routes";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
-import { describeChange, listGeneratedSecrets, noteMissingSecrets, warnOfRootDisk } from "./plan-file.ts";
+import { describeChange, listGeneratedSecrets, noteMissingSecrets } from "./plan-file.ts";
 import { makePlan, type PlanParts } from "./plan-handlers.ts";
 
 export async function showProposal(parts: PlanParts, id: string, caller: Identity): Promise<ProposalShown | Rejection> {
@@ -32,7 +32,7 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
   const missingSecrets = noteMissingSecrets(world, changes.flatMap(listSpecs), listGeneratedSecrets(changes), caller);
   const shown = {
     changes: changes.map(describeChange),
-    warnings: [...plan.warnings, ...changes.flatMap(warnOfRootDisk), ...(fit.warnings ?? [])],
+    warnings: [...plan.warnings, ...(fit.warnings ?? [])],
     notes: [...plan.notes, ...noteOwner(row.request), ...missingSecrets],
     fit,
     ...(stakes && { stakes }),

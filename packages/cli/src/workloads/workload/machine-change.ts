@@ -1,6 +1,6 @@
 /** What a new spec means for a machine that runs, in words. The leader decides it in core/src/scheduling/plan/machine-changes.ts. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
+import { hasTemporaryRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { isLiveChange } from "@aether/core/internal/workloads/spec/live-change";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -23,7 +23,7 @@ export function describeMachineChange(
   const isBehind = running.some(({ revision }) => revision !== before.revision);
   if (!isBehind && before.type !== "job" && isLiveChange(before.spec.template, template))
     return { takesEffect: "while-running", text: `${name} takes this change while it runs` };
-  const loss = hasScratchRoot(before.spec.template) ? ", which discards its root disk" : "";
+  const loss = hasTemporaryRoot(before.spec) ? ", which discards its temporary root disk" : "";
   if (isDeferred) return { takesEffect: "at-next-restart", text: `${name} takes this change at its next restart${loss}` };
   const need = isBehind ? `this change and the one that waits restart ${name}` : `this change restarts ${name}`;
   return { takesEffect: "by-restart", text: `${need}${loss}` };

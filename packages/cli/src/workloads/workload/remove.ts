@@ -24,9 +24,11 @@ export const run: Run = async (call, shell) => {
 
 async function remove(api: Api, name: string, call: Invocation, shell: Shell): Promise<void> {
   const purge = call.switched("purge");
-  const held = (await readWorkload(api, name)).volumes;
-  const volumes = call.switched("volumes") && held.length > 0;
-  const count = counted(held.length, "volume");
+  const { volumes: held, rootDisks = [] } = await readWorkload(api, name);
+  // A root disk that is no volume goes only with the purge.
+  const diskCount = held.length + (purge ? rootDisks.length : 0);
+  const volumes = call.switched("volumes") && diskCount > 0;
+  const count = counted(diskCount, "volume");
   if (volumes) {
     // Without --purge the volumes are deleted one by one, which is the same for their data.
     const stakes = await readStakes(api, RemoveWorkload.unparsed(name, { purge: true, volumes }));

@@ -127,6 +127,7 @@ function render(workload: Measured, shell: Shell, wide: boolean): string {
     revision: String(workload.revision),
     ...specFacts(workload.spec),
     "if cut off": cutOffText(workload),
+    "root disk": workload.rootDisks?.map(({ instance, node }) => `${instance} on ${node}, not backed up`).join("; ") ?? "",
     attached: workload.attachedVolumes?.map(({ id, instance }) => `volume ${id} to ${instance}`).join(", ") ?? "",
     migration: migrationText(workload),
   });

@@ -66,6 +66,7 @@ import { forgetEarlierHolder } from "./reused-id.ts";
 import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
 import { countWanted, perNodeChangeRefusal } from "./per-node.ts";
 import { refuseFeature } from "../../kernel/features.ts";
+import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -305,6 +306,7 @@ export function validateRelease(
     (row && hostAccessRefusal(world, row.application, row.tenant, [release.spec.template])) ??
     (row && perNodeChangeRefusal(world, service, release)) ??
     declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
+    changedImageRefusal(world, workloadName(service, release), release.spec) ??
     routeGrantRefusal(world, actor, release.routes, stableRoutes) ??
     routesRefusal(world, service, routing) ??
     cloudTlsRequestRefusal(world, service, routing) ??

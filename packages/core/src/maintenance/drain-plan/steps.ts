@@ -102,7 +102,7 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Un
   if (type === "job") return { action: "finish", text: "runs to its end" };
   if (type === "daemon") return { action: "stop", text: "stops last, since it is a daemon" };
   if (unplaced !== undefined) return planWithoutTarget(instance, unplaced);
-  const stays = hasHomeNode(spec) || volumes.some((each) => tiesTo(node, each));
+  const stays = hasHomeNode(spec) || migration?.rootDisk === "kept" || volumes.some((each) => tiesTo(node, each));
   const stop = stays ? `stops until ${node} is back on duty` : "stops, and boots on another node";
   const stopping = (text: string): Outcome => ({ action: "stop", text, ...(stays && { staysDown: true }) });
   // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.

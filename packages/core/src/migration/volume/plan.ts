@@ -61,6 +61,7 @@ import {
 } from "../../storage/claim/volume-group.ts";
 import { validateConversion, validateFirmware, whyNotReceiver } from "./conversion.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
+import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -127,9 +128,18 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
   const targetFault = to === null ? null : whyNotTarget(world, plan, to);
   if (targetFault !== null) return reject("conflict", `${to} cannot take ${id}: ${targetFault}`, `see: aether node show ${to}`);
 
-  if (request.cold === true) return { ...plan, mode: "cold" };
-  const chosen = chooseMode(world, plan, destination);
-  return "rejected" in chosen ? chosen : { ...plan, mode: chosen.mode };
+  const chosen = request.cold === true ? ({ mode: "cold" } as const) : chooseMode(world, plan, destination);
+  if ("rejected" in chosen) return chosen;
+  const partsFromRootDisk = chosen.mode === "cold" && to !== row.node;
+  return (partsFromRootDisk ? rootDiskRefusal(world, owner, to) : null) ?? { ...plan, mode: chosen.mode };
+}
+
+/** Only a live migration takes along a root disk that is no volume. */
+function rootDiskRefusal(world: World, { workload, slot }: Owner, to: string | null): Rejection | null {
+  const kept = listKeptRootDisks(world, workload).find(({ row }) => row.slot === slot && row.node !== to);
+  if (kept === undefined) return null;
+  const message = `the root disk of ${workload}.${slot} is no volume, and would stay on ${kept.row.node}`;
+  return reject("conflict", message, 'first run its file with root_disk = "kept" or "temporary"');
 }
 
 /** A request that names no node goes to the best bidder. If it names a storage, the volume stays on its node instead. */

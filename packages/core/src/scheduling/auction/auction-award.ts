@@ -113,7 +113,7 @@ export class Awards {
   #placementMade(
     id: string,
     auctionNumber: number,
-    { slot, serial, refusals }: PendingInstance,
+    { slot, serial, refusals, fileHolders = [] }: PendingInstance,
     claimant: Claimant,
     { name: node, incarnation }: Bidder,
     nicOffer: NicOffer | undefined,
@@ -131,6 +131,7 @@ export class Awards {
     const agentLevel = this.#agentLevel;
     const disks = attachedDisks(world, `${this.#workload.id}.${slot}`);
     const rebound = reboundOf(world, claimant);
+    const takesFilesOf = fileHolders.at(-1)?.row.node === node ? fileHolders.filter(({ row }) => row.node === node) : [];
     return PlacementMade.of(id, {
       node,
       incarnation,
@@ -156,6 +157,7 @@ export class Awards {
       ...(disks.length > 0 && { disks, exclusive: true, level: Math.max(agentLevel, levelFor("standaloneVolumes")) }),
       ...(disks.length > 0 && !isExclusiveBySpec && { exclusiveForDisks: true }),
       ...(rebound.length > 0 && { rebound }),
+      ...(takesFilesOf.length > 0 && { takesFilesOf: takesFilesOf.map((holder) => holder.id) }),
     });
   }
 }

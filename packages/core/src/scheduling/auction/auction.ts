@@ -41,7 +41,7 @@ import { findCandidate, ineligibility } from "../../workloads/placement/eligibil
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
 import { charged, reservationIn } from "../../workloads/capacity/ledger.ts";
 import { findKeptNode, fitsInto, isLackOfRoom, lowestScore, withKeptDisk } from "./own-room.ts";
-import { ownRoomOf, type PendingInstance } from "../plan/pending-instance.ts";
+import { ownRoomOf, preferredNodeOf, type PendingInstance } from "../plan/pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { findReplicaShortage } from "./replica-growth.ts";
 import { Spread, spreadKeyOf } from "./spread.ts";
@@ -303,11 +303,11 @@ export class WorkloadAuction {
     return awaitsTrial && workloadMayWaitForTrial(world.get(auctions, this.#workload.id), now);
   }
 
-  /** The node of the instance's own room, unless that node is off duty, is out of contact, or no longer matches the constraints. */
+  /** The node of the instance's own room or files, unless that node is off duty, is out of contact, or no longer matches the constraints. */
   #findPreferredNode(pending: PendingInstance): string | undefined {
-    const ownRoom = ownRoomOf(pending);
-    if (ownRoom === undefined) return undefined;
-    const node = findCandidate(this.#batch.world, ownRoom.node);
+    const name = preferredNodeOf(pending);
+    if (name === undefined) return undefined;
+    const node = findCandidate(this.#batch.world, name);
     if (node === undefined || ineligibility(node, this.#spec.constraints) !== null) return undefined;
     // An update lets all nodes compete for an instance that shares its spread domain with a sibling. The default spread moves nothing.
     if (pending.seeks === "successor" && this.#spec.spread !== undefined && this.#spread.countAt(node) > 0) return undefined;

@@ -3,8 +3,13 @@ import { agents } from "../../cluster/agent/state.ts";
 import { fences, isWiped } from "../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { PlacementAbandoned, PlacementFenced, PlacementForgotten } from "../../workloads/placement/events.ts";
-import { endsByFence, returnsAtBoot, type Placement } from "../../workloads/placement/state.ts";
+import {
+  PlacementAbandoned,
+  PlacementFenced,
+  PlacementFilesReleased,
+  PlacementForgotten,
+} from "../../workloads/placement/events.ts";
+import { endsByFence, keptFilesOf, returnsAtBoot, type Placement } from "../../workloads/placement/state.ts";
 import { VolumeDeletionOrdered, VolumeDisowned, VolumeReleased } from "../../storage/volume/events.ts";
 import { VmSnapshotForgotten } from "../../storage/vm-snapshot/events.ts";
 import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
@@ -20,25 +25,23 @@ import { findCandidate, placementPresence } from "../../workloads/placement/elig
 import { homePlacement, isProvenFor } from "./home.ts";
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
 import { isFailoverAllowed, placementFailsOver } from "../../storage/failover/automatic.ts";
+import { listFileHolders, listKeptRootDisks } from "../../workloads/placement/own-files.ts";
 
 /** So many ended placements of each instance are kept, so that their logs can be read. */
 const endedKept = 3;
 
 export function cleanUp(
   world: World,
-  { id, row }: Workload,
+  workload: Workload,
   instances: readonly Instance[],
   now: number,
   keptReleases: readonly Workload[] = [],
 ): readonly DomainEvent[] {
+  const { id, row } = workload;
   const isPurged = row.wanted === "purged";
   const live = instances.flatMap(({ placements }) => placements.filter((each) => each.row.ended === null));
   const events: DomainEvent[] = live.flatMap((each) => planPlacementEnd(world, each) ?? []);
-  for (const { inSpec, placements } of instances) {
-    const ended = placements.filter((each) => each.row.ended !== null);
-    const kept = inSpec && !isPurged ? [...ended.slice(0, endedKept), homePlacement(row.spec, ended)] : [];
-    for (const each of ended) if (!kept.includes(each)) events.push(PlacementForgotten.of(each.id, {}));
-  }
+  events.push(...instances.flatMap((instance) => cleanUpEnded(world, workload, instance)));
 
   const revisions = row.earlier
     .map(({ revision }) => revision)
@@ -55,12 +58,25 @@ export function cleanUp(
   for (const volume of isPurged && live.length === 0 ? world.by(volumes, "user", id) : [])
     events.push(VolumeDisowned.of(volume.id, {}));
   if (row.purgeAt !== null && row.purgeAt <= now)
-    events.push((data.length > 0 ? WorkloadRetained : WorkloadPurgeOrdered).of(id, {}));
+    events.push((data.length + listKeptRootDisks(world, id).length > 0 ? WorkloadRetained : WorkloadPurgeOrdered).of(id, {}));
   if (isPurged && live.length === 0 && data.length === 0) {
     const snapshots = world.by(vmSnapshots, "workload", id);
     events.push(...snapshots.map((each) => VmSnapshotForgotten.of(each.id, {})), WorkloadPurged.of(id, {}));
   }
   return events;
+}
+
+/** A node deletes the own files of a placement that is forgotten, so those that hold the instance's files stay. */
+function cleanUpEnded(world: World, workload: Workload, instance: Instance): readonly DomainEvent[] {
+  const { wanted, spec } = workload.row;
+  const ended = instance.placements.filter(({ row }) => row.ended !== null);
+  const kept = instance.inSpec && wanted !== "purged" ? [...ended.slice(0, endedKept), homePlacement(spec, ended)] : [];
+  const holders = ended.length === 0 ? [] : listFileHolders(world, workload, instance);
+  return ended.flatMap((placement): DomainEvent | [] => {
+    if (holders.includes(placement)) return [];
+    if (!kept.includes(placement)) return PlacementForgotten.of(placement.id, {});
+    return keptFilesOf(placement.row) === undefined ? [] : PlacementFilesReleased.of(placement.id, {});
+  });
 }
 
 /** Ends a placement without a receipt, if its node is fenced or given up. Giving up a host does not prove that its singletons have ended. */

@@ -8,6 +8,7 @@ import { findCandidate, mayKeepWork } from "../../workloads/placement/eligibilit
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { mayOverlap } from "./overlap.ts";
 import { findOwnerNode } from "./shared-network.ts";
+import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
 
 /** Whether a move was requested, or the node is no agent that takes work any more, is off duty, or does not match the constraints. */
 export function mustLeaveNode(world: World, workload: Workload, { row }: Placement): boolean {
@@ -66,8 +67,9 @@ function isClient(world: World, row: PlacementRow): boolean {
   return usedServices !== undefined && usedServices.length > 0;
 }
 
-/** Whether the instance has a volume on this node that is not on shared storage. */
+/** Whether the instance has its root disk on this node, or a volume that is not on shared storage. */
 function hasDataOn(world: World, workload: Workload, slot: string, node: string): boolean {
+  if (listKeptRootDisks(world, workload.id).some(({ row }) => row.slot === slot && row.node === node)) return true;
   const ownVolumes = volumesOf(world, workload.id, slot, workload.row.spec.template.volumes);
   return ownVolumes.some(({ row }) => !isShared(row.driver) && row.node === node);
 }

@@ -30,6 +30,7 @@ import { needsOfGroup, type Group } from "../../storage/claim/volume-group.ts";
 import { applicationOfSpec, volumeFullName } from "../../workloads/placement/volume-users.ts";
 import { findOwnerNode, findOwnerObstacle, findSideNode } from "./shared-network.ts";
 import { findDataFolder, hasHomeNode } from "../../workloads/spec/node-folders.ts";
+import { findRootDiskNode, listFileHolders } from "../../workloads/placement/own-files.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -45,6 +46,8 @@ export interface PendingInstance {
   readonly refusals: number;
   /** `successor`: `replaces` runs on, and the auction only chooses the node that is to take over when it has stopped. */
   readonly seeks: "placement" | "successor";
+  /** The ended placements that have its own files. Their node is asked first. */
+  readonly fileHolders?: readonly Placement[];
   /** The node that holds room for it as its successor. */
   readonly held?: Successor;
   /** The instances that will have to follow it to its node, because they share its volumes. It is among them. */
@@ -56,6 +59,10 @@ export interface PendingInstance {
 /** What the ledger has reserved for the instance itself. That room counts as free in its auction, and its node is asked first. */
 export const ownRoomOf = ({ seeks, replaces, held }: Pick<PendingInstance, "seeks" | "replaces" | "held">) =>
   (seeks === "successor" ? replaces : held)?.row;
+
+/** The node that wins the instance's auction if it bids at all: that of its own room, or else that of its own files. */
+export const preferredNodeOf = (pending: PendingInstance): string | undefined =>
+  ownRoomOf(pending)?.node ?? pending.fileHolders?.at(-1)?.row.node;
 
 /** `until`: when it ends by itself. */
 export type Obstacle = Reason & { readonly until?: number };
@@ -76,12 +83,14 @@ const straysMax = 100;
  */
 export function findPendingInstance(
   world: World,
-  { id, row: { spec: declared, run, revision } }: Workload,
+  workload: Workload,
   instance: Instance,
   now: number,
   leaving?: Placement,
   successor?: Successor,
 ): PendingInstance | Obstacle | null {
+  const { id } = workload;
+  const { spec: declared, run, revision } = workload.row;
   const { slot, placements, active } = instance;
   const name = `${id}.${slot}`;
   const spec = specWithDisks(world, name, declared);
@@ -115,9 +124,8 @@ export function findPendingInstance(
 
   const located = (volume: Volume): Volume => (leaving === undefined ? volume : afterHandover(world, volume, spec.constraints));
   const data = volumesOf(world, id, slot, spec.template.volumes).map(located);
-  const { node, group } = locateInstance(world, spec, instance, data, successor);
-  const withoutOwner = findOwnerObstacle(world, spec, node);
-  if (withoutOwner !== null) return withoutOwner;
+  const { node, group, fileHolders, obstacle } = locateWithFiles(world, workload, spec, instance, data, successor);
+  if (obstacle !== null) return obstacle;
   const needs = group === undefined ? [] : [...needsOfGroup(world, group)];
   for (const entry of spec.template.volumes) {
     const volume = world.get(volumes, volumeIdOf(id, slot, entry));
@@ -135,9 +143,7 @@ export function findPendingInstance(
   const isAvoided = ({ row }: Placement): boolean =>
     row.ended === null ? row.moving : (row.moving || isRefusal(row)) && now < row.since + avoidedMs;
   // A node that has yet to delete a migration's copy of a purged volume would take that copy for the new one.
-  const holders = spec.template.volumes
-    .map((entry) => volumeIdOf(id, slot, entry))
-    .flatMap((each) => ((world.get(volumes, each)?.row.node ?? unbound) === unbound ? allCopyHolders(world, each) : []));
+  const holders = listCopyHolders(world, id, slot, spec);
   return {
     slot,
     serial: (last?.row.serial ?? 0) + 1,
@@ -148,7 +154,45 @@ export function findPendingInstance(
     refusals,
     seeks: leaving === undefined ? "placement" : "successor",
     ...(group && { group }),
+    ...(fileHolders.length > 0 && { fileHolders }),
   };
+}
+
+const listCopyHolders = (world: World, workload: string, slot: string, { template }: WorkloadSpec): readonly string[] =>
+  template.volumes
+    .map((entry) => volumeIdOf(workload, slot, entry))
+    .flatMap((each) => ((world.get(volumes, each)?.row.node ?? unbound) === unbound ? allCopyHolders(world, each) : []));
+
+/** A root disk that is no volume ties its machine to a node, as a volume does. A container's files only make their node the first choice. */
+function locateWithFiles(
+  world: World,
+  workload: Workload,
+  spec: WorkloadSpec,
+  instance: Instance,
+  data: readonly Volume[],
+  successor: Successor | undefined,
+) {
+  const holders = listFileHolders(world, workload, instance);
+  const rootDiskNode = findRootDiskNode(spec, holders);
+  const { node = rootDiskNode, group } = locateInstance(world, spec, instance, data, successor);
+  const ofRootDisk =
+    rootDiskNode === undefined ? null : rootDiskObstacle(world, `${workload.id}.${instance.slot}`, rootDiskNode, node, spec);
+  const fileHolders = holders.every(({ row }) => row.ended !== null) ? holders : [];
+  return { node, group, fileHolders, obstacle: findOwnerObstacle(world, spec, node) ?? ofRootDisk };
+}
+
+function rootDiskObstacle(
+  world: World,
+  instance: string,
+  node: string,
+  pinned: string | undefined,
+  { constraints }: WorkloadSpec,
+): Obstacle | null {
+  const candidate = findCandidate(world, node);
+  const why = candidate === undefined ? "contact" : ineligibility(candidate, constraints);
+  if (why === null && node === pinned) return null;
+  const detail = `the root disk of ${instance} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}`;
+  return { reason: "volume", detail: `${detail}; to start from the image elsewhere, write root_disk = "temporary"` };
 }
 
 /** The only node that can take the instance, if there is one, and its group if the instance chooses the node for that. */

@@ -29,7 +29,7 @@ import {
   PlacementStopOrdered,
   type StopReason,
 } from "../../workloads/placement/events.ts";
-import { isServing, type Placement } from "../../workloads/placement/state.ts";
+import { isServing, keptFilesOf, type Placement } from "../../workloads/placement/state.ts";
 import { stemsOf } from "../../workloads/spec/storage.ts";
 import { mustStopForRestore } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -356,6 +356,8 @@ export class Planner {
   #restartsBySecondPlacement(placement: Placement): boolean {
     const { id, row } = this.#workload;
     if (row.spec.type !== "service" || !this.#budget.wouldTakeDownLastReady) return false;
+    // A second container could not have the files that the first one still writes.
+    if (keptFilesOf(placement.row) === "container" && row.spec.template.container?.readOnlyRoot !== true) return false;
     const takesTraffic = row.spec.template.ports.length > 0;
     // An instance with a fixed port keeps its node, where a second placement could not have that port.
     const hasFixedPort = placement.row.ports !== undefined;

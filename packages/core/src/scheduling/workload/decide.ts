@@ -38,15 +38,19 @@ import { visibleWorkload, noWorkload } from "../../workloads/tenant/tenant-visib
 import { readerRefusal } from "../../storage/claim/volume-claims.ts";
 import { blockedRestartRefusal } from "../../workloads/workload/stopped-instances.ts";
 import { declareWorkload } from "../../workloads/workload/declare.ts";
+import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
+import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
 
 /** The rule of a command, once its workload is found and the caller may command it. */
 type WorkloadRule<C extends Command> = (workload: Workload, command: C, world: World, actor: Identity) => Decision;
 const reconcileEventsMax = 1_000;
 
 export const workloadRules = [
-  commands.DeclareWorkload.decidedBy((world, { id, spec, atNextRestart }, context) =>
-    (atNextRestart === true ? declareForNextRestart : declareWorkload)(world, id, spec, context),
-  ),
+  commands.DeclareWorkload.decidedBy((world, { id, spec, atNextRestart }, context) => {
+    const decision = (atNextRestart === true ? declareForNextRestart : declareWorkload)(world, id, spec, context);
+    // A revert and a restore declare a workload too, but they replace the disks along with the image.
+    return "rejected" in decision ? decision : (changedImageRefusal(world, id, spec) ?? decision);
+  }),
   commands.StartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => startWorkload(world, actor, workload))),
   commands.StopWorkload.decidedBy(withWorkload((workload) => stopWorkload(workload))),
   commands.RestartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => restartWorkload(world, actor, workload))),
@@ -121,9 +125,10 @@ const removeWorkload = (workload: Workload): Decision =>
 function purgeWorkload(world: World, workload: Workload, deletesVolumes: boolean): Decision {
   const { id, row } = workload;
   if (row.wanted === "purged") return nothing;
-  if (!deletesVolumes && world.countBy(volumes, "workload", id) > 0) {
+  const hasVolumes = world.countBy(volumes, "workload", id) > 0;
+  if (!deletesVolumes && (hasVolumes || listKeptRootDisks(world, id).length > 0)) {
     const hint = `to delete their data too: aether workload remove ${id} --purge --volumes`;
-    return reject("conflict", `workload ${id} has volumes`, hint);
+    return reject("conflict", `workload ${id} has ${hasVolumes ? "volumes" : "root disks"}`, hint);
   }
   return readerRefusal(world, world.by(volumes, "workload", id)) ?? transition(workload, events.WorkloadPurgeOrdered);
 }

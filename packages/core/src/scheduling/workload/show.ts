@@ -61,6 +61,7 @@ import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
 import { faultField } from "../../storage/volume/fault.ts";
+import { keepsRootDisk, showRootDisks } from "../../workloads/placement/own-files.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -97,6 +98,7 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
     })),
     earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((placement) => showInstance(world, placement)),
     volumes: volumesOfWorkload(world, workload.id).map((volume) => showOwnVolume(world, volume)),
+    ...showRootDisks(world, workload.id),
     ...(secrets.length > 0 && { secrets }),
     ...(attachedVolumes.length > 0 && { attachedVolumes }),
   };
@@ -393,8 +395,7 @@ function showMigration(world: World, workload: Workload, placement: Placement): 
   const { template } = workload.row.spec;
   if (template.kind !== "vm" || row.ended !== null) return {};
   const drainWaits = holdsUpDrain(world, workload, row);
-  // A scratch root disk ends with its placement, so it is lost if the drain stops the machine.
-  const rootDisk = drainWaits ? "kept" : "lost";
+  const rootDisk = drainWaits || keepsRootDisk(world, row) ? "kept" : "lost";
   return {
     migration: {
       operation: migrationOf(world, id) ?? null,

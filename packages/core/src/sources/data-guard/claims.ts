@@ -11,10 +11,13 @@ import { deploymentsOf } from "../../delivery/deployment/state.ts";
 import { isForward } from "../../delivery/deployment/transitions.ts";
 import { routeText } from "../../delivery/routing/plan.ts";
 import { routings } from "../../delivery/routing/state.ts";
+import { workloadName } from "../../delivery/release/release.ts";
 
 export interface Claim {
   /** Of the workload or service. A service with volumes runs as the workload of its own name. */
   readonly name: string;
+  /** The workload that runs it. */
+  readonly workload: string;
   readonly owner: string;
   readonly spec: WorkloadSpec;
   readonly instances: number;
@@ -37,6 +40,7 @@ function claimOfService(world: World, name: string): Claim | undefined {
   if (release === null) return undefined;
   return {
     name,
+    workload: workloadName(name, release),
     owner: applicationOwner(row.application),
     spec: release.spec,
     instances: row.total,
@@ -57,6 +61,7 @@ function claimOfWorkload(world: World, name: string): Claim | undefined {
   const routes = world.get(routings, name)?.row.routing.routes.map(routeText) ?? [];
   return {
     name,
+    workload: name,
     owner: spec.application === undefined ? workloadOwner(name) : applicationOwner(spec.application),
     spec,
     instances: spec.replicas,

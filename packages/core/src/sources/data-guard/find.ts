@@ -30,6 +30,7 @@ import { findShorterRetention } from "./backups.ts";
 import { adoptsByName, claimOf, namedVolumes, namesVolume, usesVolume, type Claim } from "./claims.ts";
 import { adviseRename, findRenamedOwners, undoesRename } from "./renames.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
+import { findDeletedRootDisks } from "./root-disks.ts";
 
 export interface Change {
   readonly before: World;
@@ -76,6 +77,7 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   );
   const found = [
     ...findDeleted(comparison, volumeIds),
+    ...[...names].flatMap((name) => findDeletedRootDisks(before, after, name)),
     ...unused.map((stake) => ({ ...stake, ...hints.get(stake.volume) })),
     ...findHandedOver(comparison),
     ...empty,

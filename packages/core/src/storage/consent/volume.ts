@@ -15,6 +15,9 @@ import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
 import { usedBytesOf } from "../volume/usage.ts";
 import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
 import { typableVolumeNames } from "../../workloads/names/resolve.ts";
+import { keepsRootDisk } from "../../workloads/placement/own-files.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { describeRootDisk } from "./root-disk.ts";
 
 export const applicationOwner = (name: string): string => `application ${name}`;
 export const workloadOwner = (name: string): string => `workload ${name}`;
@@ -89,7 +92,11 @@ export function findStakesOfDisk(world: World, node: string): Stakes {
     .flatMap((id) => world.get(volumes, id) ?? [])
     .filter(({ row }) => row.node !== node)
     .map((volume) => ({ ...describeVolume(world, volume, "deleted", nameVolume), node }));
-  const whole = [...atStake, ...lastCopies];
+  const rootDisks = world
+    .by(placements, "ownFiles", "root-disk")
+    .filter(({ row }) => row.node === node && keepsRootDisk(world, row))
+    .map((placement) => describeRootDisk(world, placement));
+  const whole = [...atStake, ...lastCopies, ...rootDisks];
   const setAside = failedOverVolumesOn(world, node)
     .filter((id) => whole.every(({ volume }) => volume !== id))
     .flatMap((id) => world.get(volumes, id) ?? [])

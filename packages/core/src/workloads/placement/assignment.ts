@@ -53,9 +53,11 @@ export interface Assignment {
   readonly arrival?: { readonly migration: string; readonly wasReady: boolean };
   /** The attached volumes that the node is to close. Those that it is to open are in `template.volumes`. Level 6. */
   readonly unplugs?: readonly { readonly volume: string; readonly index: number; readonly force: boolean }[];
+  /** The ended placements on this node whose own files it starts with, newest first. Level 9. */
+  readonly takesFilesOf?: readonly string[];
   readonly reservation: Reservation;
   readonly template: Template;
 }
 
-/** `ended`: the node keeps only its log, until the placement leaves the view. */
-export type PlacementView = Assignment | { readonly wanted: "ended" };
+/** `ended`: the node keeps only its log until the placement leaves the view, and with `keepsFiles` (level 9) the instance's own files. */
+export type PlacementView = Assignment | { readonly wanted: "ended"; readonly keepsFiles?: true };

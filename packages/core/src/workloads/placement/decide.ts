@@ -9,7 +9,7 @@ import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumePathsRecorded, VolumeReleased, VolumeUsed } from "../../storage/volume/events.ts";
 import { volumes, volumesOf } from "../../storage/volume/state.ts";
-import { isTiedToNode } from "../spec/lease.ts";
+import { isPortable, isTiedToNode } from "../spec/lease.ts";
 import { isPlugged, isReader, isStandalone } from "../spec/storage.ts";
 import { hasDataFolder, templateAt, workloads } from "../workload/state.ts";
 import { MovePlacement, ReportPlacement } from "./commands.ts";
@@ -21,6 +21,7 @@ import { isActive, placements, runKey, withRebound, type PlacementRow } from "./
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
+import { keepsRootDisk } from "./own-files.ts";
 
 export const placementReportRule = ReportPlacement.decidedBy(
   (world, { id, stamp, state: { paths = [], lastLines = [], ...reported } }, { actor }) => {
@@ -64,7 +65,8 @@ export const isMovable = (world: World, row: PlacementRow): boolean =>
   row.workloadType === "service" &&
   row.stay !== true &&
   templateOf(world, row)?.volumes.length === 0 &&
-  !hasDataFolder(world, row.workload);
+  !hasDataFolder(world, row.workload) &&
+  !keepsRootDisk(world, row);
 
 export function isTiedByData(world: World, row: PlacementRow): boolean {
   if (hasDataFolder(world, row.workload)) return true;
@@ -75,6 +77,7 @@ export function isTiedByData(world: World, row: PlacementRow): boolean {
     row.slot,
     template.volumes.filter(({ driver }) => driver === "drbd"),
   );
+  if (keepsRootDisk(world, row) && !template.volumes.some(isPortable)) return true;
   return isTiedToNode(template) || onDrbd.some((volume) => !peersOf(volume.row).some((copy) => isCurrent(world, copy)));
 }
 

@@ -9,6 +9,7 @@ import { peersMax } from "../spec/peers.ts";
 import { LastLines, peerHookFields, PlacementReport } from "./report.ts";
 import { furtherNicsMax } from "../spec/bounds.ts";
 import { FoundAddress, Nic } from "../network/nic.ts";
+import { levelFor } from "../../kernel/features.ts";
 
 const first = { v: 1, level: 3 } as const;
 const optional = Schema.optionalKey;
@@ -70,6 +71,8 @@ export const madeFields = {
   exclusiveForDisks: optional(Schema.Literal(true)),
   /** Its volumes that migrations have taken from the storage which its template names. Level 6. */
   rebound: optional(Schema.Array(Rebound)),
+  /** The ended placements on its node whose own files it starts with, newest first. Level 9. */
+  takesFilesOf: optional(Schema.Array(text(200))),
 };
 export const PlacementMade = defineEvent({ ...first, type: "PlacementMade", fields: madeFields });
 
@@ -170,6 +173,14 @@ export type Admission = typeof Admission.Type;
 /** Of a service with `[peers]`: its program may start. The event is repeated when the group changes, and restarts nothing. */
 export const PlacementAdmitted = defineEvent({ type: "PlacementAdmitted", v: 1, level: 7, fields: { admission: Admission } });
 
+/** It has ended, and no later placement is to get its own files, so its node deletes them. */
+export const PlacementFilesReleased = defineEvent({
+  type: "PlacementFilesReleased",
+  v: 1,
+  level: levelFor("keptRootDisks"),
+  fields: {},
+});
+
 export const placementEvents = [
   PlacementMade,
   PlacementReported,
@@ -192,5 +203,6 @@ export const placementEvents = [
   PlacementUpdateDeferred,
   PlacementLinesKept,
   PlacementAdmitted,
+  PlacementFilesReleased,
 ];
 export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

@@ -92,6 +92,8 @@ export const PlacementReport = Schema.Struct({
   peerHook: Schema.optionalKey(Schema.Struct({ ...peerHookFields, fault: Schema.NullOr(text(500)) })),
   /** Of a running QEMU machine, at level 6. */
   machine: Schema.optionalKey(Machine),
+  /** What its node keeps for the instance when the placement ends: see own-files.ts. Level 9. */
+  ownFiles: Schema.optionalKey(Schema.Literals(["container", "root-disk"])),
   /** Of a machine. Level 7. */
   powerCuts: Schema.optionalKey(PowerCuts),
   /** Its guest stands still because a disk's storage is full, and `message` names the disk. Level 7. */

@@ -28,6 +28,7 @@ export interface PlacementRow extends Made {
   readonly moving: boolean;
   /** It has finished, and its instance is to run again. */
   readonly retired: boolean;
+  readonly filesReleased?: true;
   readonly migratedTo?: string;
   readonly migrationFault?: { readonly why: string; readonly failures: number; readonly index: number; readonly at: number };
   readonly report: { readonly stamp: Stamp; readonly state: PlacementReport } | null;
@@ -41,6 +42,10 @@ export type Placement = Stored<PlacementRow>;
 
 /** It is wanted running. */
 export const isActive = ({ ended, stop }: PlacementRow): boolean => ended === null && stop === null;
+
+/** The own files that its node has for the instance, or will have when the placement ends. */
+export const keptFilesOf = ({ report, filesReleased }: PlacementRow): PlacementReport["ownFiles"] =>
+  filesReleased === true ? undefined : report?.state.ownFiles;
 
 /** Whether a fence's proof would end it. It does not end a daemon's or one that stays, since those start again when their node does. */
 export const endsByFence = ({ ended, workloadType, stay }: PlacementRow): boolean =>
@@ -88,6 +93,7 @@ type PlacementIndex =
   | "singleton"
   | "staying"
   | "lastLines"
+  | "ownFiles"
   | "state";
 
 /** `view` finds all of a node's placements, and `node` only those that have not ended. `instance` has only the exclusive ones. */
@@ -111,6 +117,7 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
     singleton: (row) => (endsByFence(row) && row.singleton === true ? [hostKey(row.node, row.incarnation)] : []),
     staying: (row) => (row.stay === true && isActive(row) ? [row.node] : []),
     lastLines: (row) => (row.lastLines === undefined ? [] : [runKey(row)]),
+    ownFiles: (row) => (keptFilesOf(row) === "root-disk" ? ["root-disk"] : []),
     state: (row) => (row.ended === null ? [placementState(row)] : []),
   },
   sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },
@@ -202,6 +209,8 @@ export function evolvePlacement(
       return { ...row, moving: true };
     case "PlacementRetired":
       return { ...row, retired: true };
+    case "PlacementFilesReleased":
+      return { ...row, filesReleased: true };
     case "PlacementAbandoned":
       return { ...row, ended: "abandoned", since: at };
     case "PlacementFenced":

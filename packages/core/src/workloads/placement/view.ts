@@ -9,7 +9,7 @@ import { originOf } from "./origin.ts";
 import { templateOf } from "./decide.ts";
 import type { Assignment, PlacementView } from "./assignment.ts";
 import { ReportPlacement } from "./commands.ts";
-import type { PlacementRow } from "./state.ts";
+import { keptFilesOf, type PlacementRow } from "./state.ts";
 import { placementsInView } from "./view-key.ts";
 
 export const placementView: NounView<PlacementRow, PlacementView> = {
@@ -18,7 +18,7 @@ export const placementView: NounView<PlacementRow, PlacementView> = {
   needs: (row) => (row.ended !== null ? 0 : Math.max(row.level ?? 0, row.secretsChanged === undefined ? 0 : levelFor("secrets"))),
   render: (row, level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
-    return renderAssignment(world, row, level) ?? { wanted: "ended" };
+    return renderAssignment(world, row, level) ?? { wanted: "ended", ...(keptFilesOf(row) && { keepsFiles: true }) };
   },
   receipt: ReportPlacement.type,
   sharesEntry: true,
@@ -58,6 +58,7 @@ export function renderAssignment(world: World, row: PlacementRow, level = featur
     ...(isolation.length > 0 && { isolation }),
     ...(row.arrival && { arrival: row.arrival }),
     ...(unplugs.length > 0 && { unplugs }),
+    ...(row.takesFilesOf && { takesFilesOf: row.takesFilesOf }),
     reservation,
     template:
       row.singleton === true

@@ -78,7 +78,9 @@ const fault = (path: SpecFault["path"], message: string, hint: string): SpecFaul
 
 // Rules of the whole spec
 
-function* typeFaults({ type, template, onSecretChange, onDrain }: WorkloadSpec): Faults {
+function* typeFaults({ type, template, onSecretChange, onDrain, rootDisk }: WorkloadSpec): Faults {
+  if (rootDisk === "temporary" && template.volumes.some(({ path }) => path === "/"))
+    yield fault(["rootDisk"], 'a volume at "/" is a root disk that is kept', "leave out root_disk, or that volume");
   const canMigrate = type === "service" && template.vm?.engine === "qemu" && template.stay !== true;
   if (onDrain === "migrate" && !canMigrate)
     yield fault(["onDrain"], "only a service under QEMU, without stay, can migrate", "leave on_drain out");

@@ -62,7 +62,7 @@ export const InstanceShown = named(
         fault: TextOrNull,
         /** A drain that cannot migrate it waits, and does not stop it. */
         holdsUpDrain: Schema.Boolean,
-        /** Of a root disk that is no volume, if a drain cannot migrate the machine. `kept`: the drain waits. */
+        /** Of a root disk that is no volume, if a drain cannot migrate the machine. `kept`: the drain waits, or the node keeps the disk. */
         rootDisk: Schema.optionalKey(Schema.Literals(["kept", "lost"])),
         ...leftBehindFields,
       }),
@@ -161,6 +161,8 @@ export const WorkloadShown = named(
     instances: Schema.Array(InstanceShown),
     /** Other placements that have ended, newest first. Their nodes still have their logs. */
     earlier: Schema.Array(InstanceShown),
+    /** The root disks that are no volumes, and that their nodes keep all the same. No backup has them. */
+    rootDisks: Schema.optionalKey(Schema.Array(Schema.Struct({ instance: Schema.String, node: Schema.String }))),
     volumes: Schema.Array(
       Schema.Struct({
         ...volumeFields,

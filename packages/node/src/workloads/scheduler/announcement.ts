@@ -19,7 +19,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { poolRules } from "@aether/core/internal/workloads/pool/state";
 import type { Workload } from "@aether/core/internal/workloads/placement/instances";
 import { reservationIn } from "@aether/core/internal/workloads/capacity/ledger";
-import { ownRoomOf, type PendingInstance } from "@aether/core/internal/scheduling/plan/pending-instance";
+import { preferredNodeOf, type PendingInstance } from "@aether/core/internal/scheduling/plan/pending-instance";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 import { listBackupNeeds } from "@aether/core/internal/workloads/placement/backup-needs";
@@ -123,7 +123,7 @@ export class BatchAnnouncement {
    */
   #addPinned(pending: readonly PendingInstance[], tries: number): readonly string[] {
     const pinned = pending
-      .map((each) => ({ node: each.node ?? ownRoomOf(each)?.node, needs: each.needs }))
+      .map((each) => ({ node: each.node ?? preferredNodeOf(each), needs: each.needs }))
       .filter(({ node, needs }) => node !== undefined || needs.length > 0);
     const size = pinned.some(({ needs }) => needs.length > 0) ? limits.needs : limits.nodes;
     const start = (tries % Math.max(1, Math.ceil(pinned.length / size))) * size;

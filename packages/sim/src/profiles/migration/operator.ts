@@ -70,7 +70,8 @@ export function operate(scene: Scene, { machines, migrationsPerS, ordersPerS }: 
 function drawMachine(draw: Stream, hasPort: boolean): WorkloadSpec {
   const onDrain = draw.pick([{}, {}, { onDrain: "migrate" }] as const);
   const ports = hasPort ? ([{ name: "sql", protocol: "tcp", to: 5432 }] as const) : [];
-  return specOf({ replicas: 1, ...onDrain }, { ...machineTemplate, ports, ...drawTemplate(draw) });
+  const rootDisk = draw.chance(0.7) ? ({ rootDisk: "temporary" } as const) : {};
+  return specOf({ replicas: 1, ...onDrain, ...rootDisk }, { ...machineTemplate, ports, ...drawTemplate(draw) });
 }
 
 const drawTemplate = (draw: Stream): Partial<Template> => ({

@@ -13,7 +13,6 @@ interface KnownDifference {
 const known = (row: string, change: RegExp, warning: string): KnownDifference => ({ row, change, warning });
 
 export const knownDifferences: readonly KnownDifference[] = [
-  known("files outside volumes", /^content \/layer: kept -> missing/, "is lost at each restart"),
   known("no `restart`", /^starts: 1 -> 2/, "unsaid: a container that fails is restarted"),
   known("capabilities", /^Cap\w+ (?:MKNOD|AUDIT_WRITE): yes -> absent/, "cannot create device files (MKNOD)"),
   known("capabilities", /^Cap\w+ NET_RAW: yes -> absent/, "shared network lacks NET_RAW"),

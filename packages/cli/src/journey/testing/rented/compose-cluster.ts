@@ -23,7 +23,7 @@ export const oldHost = { name: "old", address: "192.0.2.13" } as const;
 const nodeNames = Object.values(nodes).map(({ name }) => name);
 
 /** A machine of the lab keeps its network namespace through a loss of power, and a real one loses all of this. */
-const forgetNetworkScript = (machine: string): string => `ip netns exec ${machine} sh -c '
+export const forgetNetworkScript = (machine: string): string => `ip netns exec ${machine} sh -c '
 nft flush ruleset
 for link in $(ip -o link | cut -d: -f2 | cut -d@ -f1 | grep -vwE "lo|eth0"); do ip link delete $link 2>/dev/null; done
 for rule in $(ip rule | cut -d: -f1 | grep -vxE "0|32766|32767"); do ip rule delete priority $rule; done

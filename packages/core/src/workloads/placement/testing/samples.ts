@@ -52,6 +52,7 @@ export const samples = [
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),
   events.PlacementFenced.of(id, {}),
+  events.PlacementFilesReleased.of(id, {}),
   events.PlacementForgotten.of(id, {}),
   events.PlacementMigrated.of(id, { to: "a2" }),
   events.PlacementMigrationFailed.of(id, { why: "a2 cannot be reached", failures: 1 }),

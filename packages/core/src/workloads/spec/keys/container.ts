@@ -155,7 +155,7 @@ export const containerKeys = {
       is.truth,
       "true",
       "`false`",
-      "It does not start if its image declares a `VOLUME` at which nothing is mounted, and whose data a restart would lose.",
+      "It does not start if its image declares a `VOLUME` at which nothing is mounted, and whose data an update would lose.",
     ),
     stored: field("template.container.requireVolumes", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,

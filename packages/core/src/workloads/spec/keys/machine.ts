@@ -147,6 +147,17 @@ export const machineKeys = {
     tenants: free,
     feature: "vmHardware",
   },
+  root_disk: {
+    ...key(
+      is.choice("kept", "temporary"),
+      '"temporary"',
+      "kept; for a job, temporary",
+      "A [kept root disk](../guides/workloads/vm-disks.md) is a volume. A temporary one is discarded at each stop, update and move.",
+    ),
+    stored: field("rootDisk", optional(Schema.Literal("temporary")), { omitted: "kept" }),
+    tenants: free,
+    feature: "keptRootDisks",
+  },
   on_drain: {
     ...key(
       is.choice("auto", "migrate", "stop"),

@@ -149,7 +149,12 @@ export const runKeys = {
     feature: "resourceLimits",
   },
   disk: {
-    ...key(is.size(0), '"10GiB"', '`"0B"`', "Disk space reserved for each instance, besides its volumes."),
+    ...key(
+      is.size(0),
+      '"10GiB"',
+      '`"0B"`',
+      "Disk space reserved for each instance, besides its volumes. For a machine, the size of its root disk: 10 GiB if that is kept.",
+    ),
     stored: field("template.resources.diskBytes", Bytes, { default: 0 }),
     tenants: free,
   },

@@ -28,6 +28,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   const kill = (id: string): Promise<void> => runtimes.launcher.remove(store.placeOf(id));
   const end = async (record: TaskRecord): Promise<void> => {
     const { task, cause } = record;
+    if (how !== "halt") await runtimes.discardKept(store.placeOf(record.id));
     if (task === null) return;
     const runtime = await runtimes.of(task);
     if (how === "halt" && cause === null && (await runtime.observe(task)).state === "running")

@@ -203,6 +203,8 @@ export class Resources {
     await this.#sources.store.trim(id);
   }
 
+  discardKept = (id: string): Promise<void> => this.#sources.runtimes.discardKept(this.#sources.store.placeOf(id));
+
   async deleteVolume(id: string, storage: Storage): Promise<void> {
     await deleteVolume(this.#sources, id, storage);
   }

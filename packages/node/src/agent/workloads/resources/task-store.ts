@@ -15,6 +15,7 @@ import { removeTree } from "../runtime/remove-tree.ts";
 import type { StoredWork, TaskRecord } from "../tasks/ports.ts";
 import { newRecord } from "../tasks/record.ts";
 import { isId } from "../tasks/view.ts";
+import { keptFolderName } from "../runtime/kept-files.ts";
 
 const recordName = "task.json";
 
@@ -59,16 +60,18 @@ export class TaskStore {
     await Promise.all([this.#folder.save(join("tasks", record.id, recordName), record), synced]);
   }
 
-  /** Deletes everything in a task's folder except its record and its log. */
+  /** Deletes everything in a task's folder except its record, its log and the files that are set aside. */
   async trim(id: string): Promise<void> {
     for (const name of await listFolder(join(this.path, id)))
-      if (name !== recordName && !name.startsWith(logName)) await removeTree(join(this.path, id, name));
+      if (name !== recordName && name !== keptFolderName && !name.startsWith(logName))
+        await removeTree(join(this.path, id, name));
   }
 
   /** Its log moves to the folder `logs`. A disk that has no room for that loses it. */
   async delete(id: string): Promise<void> {
     const folder = join(this.path, id);
     await this.trim(id);
+    await removeTree(join(folder, keptFolderName));
     await rm(join(folder, recordName), { force: true });
     this.#labelled.delete(id);
     await keepRemovedLog(this.#folder.path, id).catch(() => undefined);

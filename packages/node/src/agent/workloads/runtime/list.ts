@@ -1,12 +1,15 @@
 /** The runtimes, disk drivers and helpers of this release. Each is loaded when it is first needed. */
+import { existsSync } from "node:fs";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { loadDriver } from "../../storage/drivers/list.ts";
-import { chooseEngine } from "./container/engine-choice.ts";
+import { chooseEngine, engineFile } from "./container/engine-choice.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
 import type { DiskDriver, KeptImages, ReadLogin, Runtime, Task } from "./runtime.ts";
 import { readHostState, trialMsMax, Trials, type Feature } from "./trials/trials.ts";
 import type { CdiDevices } from "./container/cdi.ts";
+import { keptFolder, type Place } from "./kept-files.ts";
+import { removeTree } from "./remove-tree.ts";
 
 type Maker<T> = (dataDir: string, launcher: Launcher, readLogin: ReadLogin, keptImages: KeptImages) => T | Promise<T>;
 type Makers<T> = Readonly<Record<string, Maker<T>>>;
@@ -80,6 +83,12 @@ export class Runtimes {
   driver = (storage: Storage): Promise<DiskDriver> =>
     storage.driver === "drbd" ? this.drbd() : loadDriver(this.#dataDir, storage);
   probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
+
+  /** Deletes the own files that an ended task has set aside. */
+  async discardKept(place: Place): Promise<void> {
+    if (existsSync(engineFile(keptFolder(place)))) await (await this.containers()).discardKept?.(place);
+    await removeTree(keptFolder(place));
+  }
 
   /** Why the node cannot offer the feature, with the remedy if the host shows one. `lack` is from the probe that comes before its trial. */
   async findLack(feature: Feature, lack: string | null): Promise<string | null> {

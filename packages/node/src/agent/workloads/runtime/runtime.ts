@@ -191,7 +191,13 @@ export interface Runtime {
   setHosts?(task: Task): Promise<boolean>;
   /** The address that its engine has given a container, or "" once that has ended. */
   sourceAddressOf?(task: Task): Promise<string | undefined>;
-  /** Frees all but its log and volumes. */
+  /** Whether it has a container, or a root disk that is no volume. */
+  hasOwnFiles?(task: Task): Promise<boolean>;
+  /** Before `remove`: keeps its own files for the instance's next placement, which names it in `takesFilesOf`. */
+  setAside?(task: Task): Promise<void>;
+  /** Deletes what `setAside` has kept outside the task's folder. */
+  discardKept?(place: Pick<Task, "id" | "folder">): Promise<void>;
+  /** Frees all but its log, its volumes and what is set aside. */
   remove(task: Task): Promise<void>;
   /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */
   exec(task: Task, inputs: Inputs, request: ExecRequest): Promise<Execution>;

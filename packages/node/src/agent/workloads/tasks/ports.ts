@@ -30,6 +30,12 @@ export interface TaskRecord {
   readonly endsAt?: number | null;
   /** Where its process saw its volumes. It is set when `task` becomes null. */
   readonly paths?: readonly VolumePaths[];
+  /** Its own files are set aside for the instance's next placement. It is set when `task` becomes null. */
+  readonly hasKeptFiles?: boolean;
+  /** It was refused before it had taken the files of its predecessors. */
+  readonly hasLeftFiles?: true;
+  /** It has ended because it filled the node's disk. */
+  readonly wasEvicted?: true;
   /** The `secretsChanged.at` that it has carried out. */
   readonly secretsAt?: number;
   /** Its files may have been rewritten, and it may not have had the signal. */
@@ -137,6 +143,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     lastLinesOf?(task: Task): Promise<readonly string[]>;
     /** Frees all but record, log and volumes. The ports of `task` are held back for a while. */
     release(id: string, task?: Task): Promise<void>;
+    /** Deletes the own files that the task's runtime has set aside, if there are any. */
+    discardKept?(id: string): Promise<void>;
     deleteVolume(id: string, order: VolumeOrder): Promise<void>;
   };
   readonly secrets?: {

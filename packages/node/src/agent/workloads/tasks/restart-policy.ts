@@ -35,7 +35,7 @@ export function afterExit(record: TaskRecord, { type, template }: Assignment, ex
   const isJob = type === "job";
   const endedByItself = cause === null;
   if (cause?.why === "ordered") return next("stopped");
-  if (cause?.why === "evicted") return next("failed");
+  if (cause?.why === "evicted") return { ...next("failed"), wasEvicted: true };
   if (cause?.why === "rerun" || (cause?.why === "interrupted" && !isJob)) return next("restarting");
   if (endedByItself && exit.code === 0 && (when !== "always" || isJob)) return next("succeeded");
   if (when === "never") return next("failed");

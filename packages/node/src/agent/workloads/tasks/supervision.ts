@@ -18,6 +18,8 @@ export interface Supervision {
   copyDoubt?(assignment: Assignment): string | undefined;
   /** The run on this node whose network a side container can join now. */
   findNetworkOwner?(assignment: Assignment): NetworkOwner | undefined;
+  /** Whether a later placement of the instance may still get this one's own files. */
+  keepsFiles(id: string): boolean;
   onReleased(): void;
   onDeleted(id: string): void;
   /** Why an earlier placement of the instance cannot give back what it holds. */

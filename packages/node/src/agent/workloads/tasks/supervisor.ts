@@ -21,6 +21,7 @@ import { retryMs, TaskRunner } from "./task-runner.ts";
 import { loadOrdersOf, placementsOf, preloadsOf, volumeIdsOf, volumesOf } from "./view.ts";
 import { reportLink } from "../runtime/own-interface.ts";
 import { findNetworkOwner } from "./hooks/shared-network.ts";
+import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
 
 export const preparationsMax = 4;
 export const startsMax = 8;
@@ -58,6 +59,7 @@ export class Supervisor implements Work {
     startsUntil: (id) => this.startsUntil(id),
     isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
     earlierFault: (assignment) => this.#earlierFault(assignment),
+    keepsFiles: (id) => this.#keepsFiles(id),
     copyDoubt: (assignment) => this.#copyDoubt(assignment),
     findNetworkOwner: (assignment) => findNetworkOwner(assignment, this.#runners.values()),
     // No report changes, but the source of a migration waits for this before it deletes its copy.
@@ -139,6 +141,7 @@ export class Supervisor implements Work {
           ...this.#withPreload(id, report),
           ...this.#unrecordedPaths(record),
           ...this.#lastLines(record),
+          ...this.#ownFiles(record),
           ...reportLink(record.task),
         };
     }
@@ -183,6 +186,19 @@ export class Supervisor implements Work {
   /** A member below level 7 would refuse the whole receipt. */
   #lastLines({ lastLines = [] }: TaskRecord): { readonly lastLines?: readonly string[] } {
     return lastLines.length > 0 && levelSupports(this.#orders?.view.level, "lastLines") ? { lastLines } : {};
+  }
+
+  /** A member below level 9 would refuse the whole receipt. */
+  #ownFiles({ id, hasLeftFiles }: TaskRecord): Pick<PlacementReport, "ownFiles"> {
+    const placement = this.#placements.get(id);
+    const ownFiles = placement === undefined || placement.wanted === "ended" ? undefined : ownFilesOf(placement);
+    return ownFiles !== undefined && hasLeftFiles !== true && this.#keepsFiles(id) ? { ownFiles } : {};
+  }
+
+  #keepsFiles(id: string): boolean {
+    const placement = this.#placements.get(id);
+    if (placement?.wanted === "ended") return placement.keepsFiles === true;
+    return placement !== undefined && levelSupports(this.#orders?.view.level, "keptRootDisks");
   }
 
   #withPreload(id: string, report: PlacementReport): PlacementReport {
@@ -247,7 +263,8 @@ export class Supervisor implements Work {
   }
 
   #isBlocked(id: string, assignment: Assignment): boolean {
-    const { workload, slot, template } = assignment;
+    const { workload, slot, template, takesFilesOf = [] } = assignment;
+    if (this.tasks.some((task) => takesFilesOf.includes(task.id))) return true;
     if (this.recordOf(id)?.report.phase === "starting" && this.#fenced.some(({ record }) => isLaunched(record))) return true;
     if (!template.singleton && template.volumes.length === 0) return false;
     const isEarlier = (task: Task): boolean =>

@@ -26,6 +26,7 @@ import type { TaskContext } from "./task-context.ts";
 import { TaskLease } from "./task-lease.ts";
 import { TaskStarter } from "./task-starter.ts";
 import { TaskState } from "./task-state.ts";
+import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
 
 export const retryMs = 5_000;
 
@@ -214,17 +215,29 @@ export class TaskRunner {
     return () => ifHooksAgree(this.#hooks, (hook) => hook.mayStart?.(task), start);
   }
 
-  /** The first step frees all but the record, the log and the volumes. A later one deletes record and log, once the placement has left the view. */
+  /**
+   * The first step frees all but the record, the log, the volumes and the instance's own files. The second deletes those files, once the
+   * cluster has released them. The last deletes record and log, once the placement has left the view.
+   */
   async #release(wanted: Wanted): Promise<void> {
-    const { id, task } = this.#state.record;
+    const { id, task, hasKeptFiles, wasEvicted } = this.#state.record;
     const { resources, store } = this.#ports;
     if (task !== null) {
       const runtime = await this.#ports.runtimeOf(task);
+      const ownFiles = ownFilesOf(task);
+      // An eviction must free the disk that the container has filled.
+      const keeps = ownFiles !== undefined && this.#node.keepsFiles(id) && !(ownFiles === "container" && wasEvicted === true);
+      await (keeps ? runtime.setAside?.(task) : resources.discardKept?.(id));
       await runtime.remove(task);
       await resources.release(id, task);
-      await this.#state.save({ task: null, paths: resources.pathsOf?.(task) ?? [] });
+      await this.#state.save({ task: null, paths: resources.pathsOf?.(task) ?? [], ...(keeps && { hasKeptFiles: true }) });
       this.#node.onReleased();
+    } else if (hasKeptFiles === true && !this.#node.keepsFiles(id)) {
+      await resources.discardKept?.(id);
+      await this.#state.save({ hasKeptFiles: false });
     } else if (wanted === "deleted") {
+      // A damaged record does not say whether files were set aside.
+      await resources.discardKept?.(id);
       await resources.release(id);
       await store.delete(id);
       this.#state.isClosed = true;

@@ -149,6 +149,16 @@ export class TaskStarter {
     const { ports, state } = this.#context;
     const warn = (error: unknown): void => ports.log.warn("volume-not-deleted", { task: state.record.id, why: reasonOf(error) });
     await ports.resources.discardNewVolumes?.(assignment).catch(warn);
-    await state.save(changes, { phase: "refused", message });
+    const hasLeftFiles = assignment.takesFilesOf !== undefined && !(await this.#hasOwnFiles());
+    await state.save({ ...changes, ...(hasLeftFiles && { hasLeftFiles }) }, { phase: "refused", message });
+  }
+
+  /** In doubt the task has them, so that the cluster keeps what it has. */
+  async #hasOwnFiles(): Promise<boolean> {
+    const { ports, state } = this.#context;
+    const { task } = state.record;
+    if (task === null) return false;
+    const runtime = await ports.runtimeOf(task);
+    return (await runtime.hasOwnFiles?.(task).catch(() => true)) ?? false;
   }
 }

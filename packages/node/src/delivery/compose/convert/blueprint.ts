@@ -257,7 +257,6 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
   fillResources(c, tables);
   const restarts = "a container that fails is restarted, because restart is not set";
   fill("restart", { when: "on-failure" }, restarts, 'to leave it stopped, set restart: "no"', jobs);
-  c.note("changed", place, "what a container writes outside its volumes is lost at each restart", "give all data a named volume");
   const withPrivatePorts = [...tables]
     .filter(([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["private"] === true))
     .map(([name]) => name);

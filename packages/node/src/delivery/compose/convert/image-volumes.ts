@@ -50,7 +50,7 @@ export function addImageVolumes(c: Conversion, service: Node, shown: Shown, { is
       "assumed",
       service.place,
       `${why} VOLUME ${path}, so the volume ${name} keeps it, and reserves ${assumedSize}`,
-      "if a restart may empty it, set x-aether: {require_volumes: false}",
+      "if an update may empty it, set x-aether: {require_volumes: false}",
     );
   }
 }

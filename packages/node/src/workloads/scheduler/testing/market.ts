@@ -26,6 +26,8 @@ import type { Question, Reply } from "../../../cluster/agent-sessions/questions.
 import { volumeJobController } from "../../../storage/jobs/controller.ts";
 import type { NodeController } from "../../../cluster/runner/controller.ts";
 import { workloadController, type AuctionPorts } from "../controller.ts";
+import { templateOf } from "@aether/core/internal/workloads/placement/decide";
+import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
 
 export interface Box {
   offer: Offer;
@@ -69,6 +71,8 @@ export class Market {
   stopsTo: "stopping" | "stopped" = "stopped";
   /** Laid over the receipts of a placement that is told to run. */
   reportOf: (placement: Placement) => Partial<PlacementReport> = () => ({});
+  /** Nodes say what they keep outside volumes, as agents do from feature level 9 on. */
+  reportsOwnFiles = false;
   readonly #boxes = new Map<string, Box>();
   readonly logged: string[] = [];
 
@@ -219,7 +223,10 @@ export class Market {
   #stateOf(placement: Placement): PlacementReport {
     const { node, run, stop } = placement.row;
     const ports = [{ name: "http", port: 20_000 }];
+    const template = templateOf(this.world, placement.row);
+    const ownFiles = this.reportsOwnFiles && template && ownFilesOf({ type: placement.row.workloadType, template });
     const running = {
+      ...(ownFiles && { ownFiles }),
       phase: "running",
       health: "unchecked",
       run,
@@ -232,7 +239,7 @@ export class Market {
     } as const;
     return stop === null
       ? { ...running, ...this.box(node).reports, ...this.reportOf(placement) }
-      : { ...running, phase: this.stopsTo };
+      : { ...running, phase: this.stopsTo, ...(ownFiles && { exit: { code: 0, signal: null, oom: false } }) };
   }
 
   async #ask(question: Question): Promise<readonly Reply[]> {

@@ -49,7 +49,7 @@ function listVolumeBinds(task: Task, volume: Task["template"]["volumes"][number]
 }
 
 /**
- * Those of an image's VOLUMEs whose content a restart would lose without a word. An engine makes a volume unless something is mounted at
+ * Those of an image's VOLUMEs whose content an update would lose without a word. An engine makes a volume unless something is mounted at
  * that very path, so a mount above it does not help. One below it shows that the author knows where the data lies.
  */
 export function findUnkeptVolumes({ template }: Task, declared: readonly string[]): readonly string[] {

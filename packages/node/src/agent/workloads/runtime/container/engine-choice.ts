@@ -5,12 +5,19 @@ import type { ContainerEngine, Telemetry } from "@aether/core/internal/cluster/a
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { toolEnvironment } from "../tool.ts";
 import { pidFile } from "./podman.ts";
+import { keptFolder } from "../kept-files.ts";
+import type { Launcher } from "../launcher.ts";
+import type { Task } from "../runtime.ts";
 
 const engines = ["podman", "docker"] as const;
 const chosen = new Map<string, ContainerEngine>();
 
 /** Exists from a container's start to its removal, and holds the name of its engine. */
 export const engineFile = (taskFolder: string): string => join(taskFolder, "engine");
+
+/** A start that has failed before its launch may have made one too. */
+export const mayHaveContainer = async (launcher: Launcher, task: Task): Promise<boolean> =>
+  existsSync(engineFile(task.folder)) || (await launcher.observe(task)).state !== "absent";
 
 /** Empty if DOCKER_HOST names anything but a Unix socket. */
 export const dockerSocket = (): string =>
@@ -42,7 +49,10 @@ function findEngine(dataDir: string): ContainerEngine | undefined {
 const enginesInUse = (dataDir: string): readonly ContainerEngine["name"][] =>
   namesIn(join(dataDir, "tasks"), /./).flatMap((id) => {
     const folder = join(dataDir, "tasks", id);
-    const noted = textIn(engineFile(folder)) || (existsSync(pidFile({ folder })) ? "podman" : "");
+    const noted =
+      textIn(engineFile(folder)) ||
+      textIn(engineFile(keptFolder({ folder }))) ||
+      (existsSync(pidFile({ folder })) ? "podman" : "");
     return engines.filter((name) => name === noted);
   });
 

@@ -1,14 +1,16 @@
 /** What differs between podman and Docker. The rest of a container's life is in runtime.ts. */
 import type { RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { Inputs, Observation, Task } from "../runtime.ts";
+import type { ContainerStore } from "./kept-container.ts";
 
 export interface Engine {
   readonly images: ImageStore;
+  readonly containers: ContainerStore;
   /** Why it cannot run containers on this node, or null. */
   probe(): Promise<string | null>;
   /** Makes the task's networks, or says why it cannot have them. */
   prepare(task: Task): Promise<void>;
-  /** Replaces the task's container, and runs the new one under the launcher. Resolves when that has had a process. */
+  /** Replaces the task's container by a new one with the same files, and runs that under the launcher. Resolves when that has had a process. */
   run(task: Task, inputs: Inputs, imageId: string): Promise<void>;
   /** The launcher's observation, completed. */
   observe(task: Task, seen: Observation): Promise<Observation>;
@@ -24,6 +26,8 @@ export interface Engine {
   hostsFileOf(task: Task): Promise<string>;
   /** The command line that runs `command` in it. `variables` are NAME=VALUE, and no secrets. */
   execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[];
+  /** Takes down the network and the mounts of a container that has ended, if its engine's command could not. */
+  cleanUp?(task: Task): Promise<void>;
   /** Removes a container that has ended, with the anonymous volumes of its image. */
   remove(task: Task): Promise<void>;
 }

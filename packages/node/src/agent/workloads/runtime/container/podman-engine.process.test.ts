@@ -13,7 +13,7 @@ vi.mock("./amend-netavark.ts");
 it.skipIf(process.getuid?.() !== 0)("netavark's work is amended as soon as a container has started", async () => {
   const task = taskOf({ kind: "container" });
   const dataDir = dataDirOf(task);
-  const script = `#!/bin/sh\n[ "$1" = run ] || exit 0\necho $$ >${pidFile(task)}\nexec sleep 50\n`;
+  const script = `#!/bin/sh\n[ "$1" = start ] || exit 0\necho $$ >${pidFile(task)}\nexec sleep 50\n`;
   writeFileSync(join(dataDir, "podman"), script, { mode: 0o700 });
   vi.stubEnv("PATH", `${dataDir}:${process.env["PATH"]}`);
   onTestFinished(() => disposeTask(task).finally(() => vi.unstubAllEnvs()));

@@ -1,4 +1,4 @@
-/** podman: `podman run` in the foreground, with the container below the task's cgroup. */
+/** podman: `podman start --attach` in the foreground, with the container below the task's cgroup. */
 import { hash } from "node:crypto";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -28,13 +28,16 @@ import { bindEngineSocket } from "./engine-socket.ts";
 import { findSystemProgram, listSystemFolders } from "./system-programs.ts";
 import { trialMsMax, TrialTooSlow } from "../trials/trials.ts";
 import { sharedNetworkOptions } from "./podman-shared-network.ts";
-
-type Place = Pick<Task, "id" | "folder">;
+import type { Place } from "../kept-files.ts";
+import { mayHaveContainer } from "./engine-choice.ts";
+import { takeKeptFiles } from "./kept-container.ts";
+import { podmanContainers } from "./podman-containers.ts";
 
 const trialLimits: Limits = { cpuMillis: 1_000, memoryBytes: 64 * 2 ** 20 };
 
 export class PodmanEngine implements Engine {
   readonly images = podmanImages;
+  readonly containers = podmanContainers;
   readonly #dataDir: string;
   readonly #launcher: Launcher;
   readonly #networks = new Networks();
@@ -57,7 +60,6 @@ export class PodmanEngine implements Engine {
   }
 
   async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
-    await this.remove(task);
     const namespace = task.network?.namespace;
     if (namespace !== undefined) await inputs.joinNetwork?.({ kind: "veth" });
     const options = [
@@ -73,13 +75,11 @@ export class PodmanEngine implements Engine {
       setCpuWeight(cgroups, precedenceOf(task.template).cpuWeight);
       if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups });
     };
-    await this.#run(
-      task,
-      limitsOf(task.template),
-      [...options, imageId, ...taskArguments(task)],
-      hasSecretVariables(task),
-      prepareCgroups,
-    );
+    await this.#create(task, limitsOf(task.template), [...options, imageId, ...taskArguments(task)]);
+    await takeKeptFiles(this.containers, task);
+    // At the start podman writes all variables into the container's bundle folder, so that folder moves into memory.
+    if (hasSecretVariables(task)) await moveBundle(task, join(this.#launcher.runFolder(task), "bundle"));
+    await this.#launch(task, ["podman", "start", "--attach", containerName(task)], prepareCgroups);
     if (process.getuid?.() !== 0 || namespace !== undefined) return;
     await amendNetavark();
   }
@@ -115,10 +115,14 @@ export class PodmanEngine implements Engine {
     return ["podman", "exec", ...options, ...variables.map((each) => `--env=${each}`), containerName(task), ...command];
   }
 
-  /** It tries twice: when conmon was killed, the first attempt only notices that. */
+  /** A failure is ignored, because the container's removal does the same later. */
+  async cleanUp(task: Task): Promise<void> {
+    await failureMessage(podman("stop", "--ignore", "--time=0", containerName(task)));
+    await failureMessage(podman("container", "cleanup", containerName(task)));
+  }
+
   async remove(task: Task): Promise<void> {
-    const remove = () => podman("rm", "--force", "--ignore", "--volumes", "--time=0", containerName(task));
-    if ((await this.#launcher.observe(task)).state !== "absent") await remove().catch(remove).catch(ifNotInstalled);
+    if (await mayHaveContainer(this.#launcher, task)) await this.containers.remove(containerName(task)).catch(ifNotInstalled);
     await removeSecrets(task);
   }
 
@@ -129,28 +133,29 @@ export class PodmanEngine implements Engine {
     return namespace === undefined ? this.#networks.options(task, macAddress(task, "tenant")) : [`--network=ns:${namespace}`];
   }
 
-  /** Resolves when the container has a process. */
-  async #run(
-    task: Place,
-    limits: Limits,
-    words: readonly string[],
-    hasSecrets = false,
-    prepareCgroups?: (cgroups: readonly string[]) => Promise<void>,
-  ): Promise<void> {
-    const runFolder = this.#launcher.runFolder(task);
-    await rm(pidFile(task), { force: true });
+  #containerWords(task: Place, limits: Limits, words: readonly string[]): readonly string[] {
     const options = [`--name=${containerName(task)}`, `--pidfile=${pidFile(task)}`, ...commonOptions];
     const hasMemoryController = !this.#listUnenforced().includes("memory");
-    const all = [...options, ...limitOptions(this.#hasLimits() ? limits : null, hasMemoryController), ...words];
-    if (hasSecrets) {
-      // At the start podman writes all variables into the container's bundle folder. So create the container, and move that folder into memory.
-      await runTool("podman", ["create", ...all], { timeout: startMsMax }).catch((cause: unknown) => {
-        this.#networks.forget();
-        throw new Error(`podman cannot start a container: ${errorText(cause)}`, { cause });
-      });
-      await moveBundle(task, join(runFolder, "bundle"));
-    }
-    const command = hasSecrets ? ["podman", "start", "--attach", containerName(task)] : ["podman", "run", ...all];
+    return [...options, ...limitOptions(this.#hasLimits() ? limits : null, hasMemoryController), ...words];
+  }
+
+  async #create(task: Task, limits: Limits, words: readonly string[]): Promise<void> {
+    const all = this.#containerWords(task, limits, words);
+    await runTool("podman", ["create", ...all], { timeout: startMsMax }).catch((cause: unknown) => {
+      this.#networks.forget();
+      throw new Error(`podman cannot start a container: ${errorText(cause)}`, { cause });
+    });
+  }
+
+  /** Resolves when the container has a process. */
+  async #launch(
+    task: Place,
+    command: readonly string[],
+    prepareCgroups?: (cgroups: readonly string[]) => Promise<void>,
+  ): Promise<void> {
+    // The pid file lies in the run folder, which this call makes.
+    this.#launcher.runFolder(task);
+    await rm(pidFile(task), { force: true });
     await this.#launcher.start(task, { command, environment: toolEnvironment(), cwd: task.folder, limits: null }, prepareCgroups);
     const began = performance.now();
     const waitedMs = () => performance.now() - began;
@@ -177,7 +182,8 @@ export class PodmanEngine implements Engine {
         ...(cdiDevice === undefined ? [] : [`--device=${cdiDevice}`]),
         "--security-opt=label=disable",
       ];
-      await this.#run(task, trialLimits, [...options, "--rm", "--rootfs", root, findSystemProgram("true")]);
+      const words = [...options, "--rm", "--rootfs", root, findSystemProgram("true")];
+      await this.#launch(task, ["podman", "run", ...this.#containerWords(task, trialLimits, words)]);
       const began = performance.now();
       await this.#launcher.stop(task, null, trialMsMax);
       if (performance.now() - began >= trialMsMax) throw new TrialTooSlow();

@@ -3,7 +3,8 @@
  * docs/internals/workloads/containers.md.
  */
 import { randomUUID } from "node:crypto";
-import { readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { writeInPlace } from "../../../delivery/dns/mounted-file.ts";
 import { execute } from "../execution.ts";
@@ -11,11 +12,11 @@ import { isInitShell } from "../init.ts";
 import type { Launcher } from "../launcher.ts";
 import { sendSignal } from "../processes.ts";
 import type { ExecRequest, Execution, ImageUser, Inputs, KeptImages, Observation, ReadLogin, Runtime, Task } from "../runtime.ts";
-import { failureMessage, toolEnvironment } from "../tool.ts";
+import { failureMessage, ifNotInstalled, toolEnvironment } from "../tool.ts";
 import { prepareAssets } from "./assets.ts";
 import { findUnkeptVolumes } from "./binds.ts";
 import { DockerEngine } from "./docker/engine.ts";
-import { chooseEngine, engineFile } from "./engine-choice.ts";
+import { chooseEngine, engineFile, mayHaveContainer } from "./engine-choice.ts";
 import type { Engine } from "./engine.ts";
 import { withFilledVolumes } from "./filling/fill.ts";
 import { Images, unusedMsMax } from "./images.ts";
@@ -23,6 +24,10 @@ import { PodmanEngine } from "./podman-engine.ts";
 import { requireProcessor } from "./processor.ts";
 import { noteStopSignal, readStopSignal } from "./stop-signal.ts";
 import { protectDaemons } from "../contention.ts";
+import { keptFolder, type Place } from "../kept-files.ts";
+import { keptName, setContainerAside } from "./kept-container.ts";
+import { writeDurably } from "@aether/system/internal/durable-file";
+import { containerName } from "./podman.ts";
 
 /** After the container has ended, the engine takes down its network and mounts. */
 const cleanupMsMax = 60_000;
@@ -86,6 +91,7 @@ export class ContainerRuntime implements Runtime {
     const run = async (): Promise<void> => {
       const imageId = await this.#images.idForStart(task);
       await this.#requireVolumes(task, imageId);
+      await setContainerAside(this.#engine.containers, task);
       await noteStopSignal(task, () => this.#engine.images.stopSignalOf(imageId));
       const image = { engine: this.#name, id: imageId };
       await withFilledVolumes(task, image, (filled) => this.#engine.run(filled, inputs, imageId));
@@ -165,11 +171,28 @@ export class ContainerRuntime implements Runtime {
     return true;
   }
 
+  hasOwnFiles = (task: Task): Promise<boolean> => this.#engine.containers.has(containerName(task));
+
+  async setAside(task: Task): Promise<void> {
+    if (!(await mayHaveContainer(this.#launcher, task))) return;
+    await this.stop(task, 0);
+    await mkdir(keptFolder(task), { recursive: true });
+    await writeDurably(engineFile(keptFolder(task)), this.#name);
+    await this.#engine.cleanUp?.(task);
+    await setContainerAside(this.#engine.containers, task);
+  }
+
+  async discardKept(place: Place): Promise<void> {
+    await this.#engine.containers.remove(keptName(place)).catch(ifNotInstalled);
+  }
+
   async remove(task: Task): Promise<void> {
     await this.stop(task, 0);
     this.#folders.delete(task.id);
     await this.#images.touch(task);
     await this.#engine.remove(task);
+    // A start that has failed leaves the container of the run before it.
+    if (existsSync(engineFile(task.folder)) && !existsSync(keptFolder(task))) await this.discardKept(task);
     await rm(engineFile(task.folder), { force: true });
     await this.#launcher.remove(task);
   }
@@ -199,7 +222,7 @@ export class ContainerRuntime implements Runtime {
     const paths = findUnkeptVolumes(task, await this.#engine.images.volumesOf(imageId));
     if (paths.length > 0)
       throw new Error(
-        `its image keeps data in ${paths.join(", ")}, which each restart would empty; ` +
+        `its image keeps data in ${paths.join(", ")}, which each update would empty; ` +
           "mount a volume there, or set require_volumes = false (in a Compose file, below x-aether)",
       );
   }

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -9,9 +9,11 @@ import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { beforeEach, describe, expect, it } from "vitest";
 import type { Task } from "../runtime.ts";
 import { assignmentOf } from "../testing/task.ts";
-import { prepareDisks, refuseChangedDisks } from "./disks.ts";
+import { prepareDisks, refuseChangedDisks, rootDisk, type DiskFile } from "./disks.ts";
 import { writeSeed } from "./seed.ts";
 import { file, has, linux } from "./testing/guests.ts";
+import { variablesFile } from "./firmware.ts";
+import { setRootAside } from "./kept-root.ts";
 
 let folder: string;
 beforeEach(() => {
@@ -157,3 +159,37 @@ it.skipIf(!has("bsdtar") || !has("blkid"))(
     expect(read("VENDOR-DATA")).not.toContain("secret");
   },
 );
+
+describe.skipIf(!has("qemu-img") || !has("qemu-io"))("a root disk that an earlier placement has set aside", () => {
+  const signal = new AbortController().signal;
+  const firecracker = { ...linux, engine: "firecracker" } as const;
+  const volumes = [{ name: "root", path: "/", sizeBytes: 9 * MiB, driver: "qcow2" } as const];
+
+  function placed(id: string, template: Partial<Template>, changes: Partial<Task> = {}): Task {
+    mkdirSync(join(folder, id));
+    return { ...taskWith(template), id, folder: join(folder, id), ...changes };
+  }
+
+  it.each([
+    ["the next machine, which has a larger disk", {}, { resources: { cpuMillis: 0, memoryBytes: 0, diskBytes: 9 * MiB } }],
+    ["a machine under Firecracker", {}, { vm: firecracker }],
+    ["a machine that has left Firecracker", { vm: firecracker }, {}],
+    ["a new volume", {}, { volumes }],
+  ])("goes to %s, with UEFI's variables", async (_title, before, after) => {
+    writeFileSync(join(folder, "image"), "raw");
+    const first = placed("first", before);
+    await prepareDisks(first, signal);
+    const written = rootDisk(first) as DiskFile;
+    tool("qemu-io", "-f", written.format, "-c", "write -P 7 4096 512", written.file);
+    writeFileSync(variablesFile(first), "variables");
+    await setRootAside(first, written);
+
+    const second = placed("second", after, { takesFilesOf: ["first"], volumes: { root: { type: "folder", path: folder } } });
+    await prepareDisks(second, signal);
+    rmSync(first.folder, { recursive: true });
+    await refuseChangedDisks(second);
+    const taken = rootDisk(second) as DiskFile;
+    tool("qemu-io", "-f", taken.format, "-c", "read -P 7 4096 512", "-c", "read -P 114 0 1", taken.file);
+    expect(readFileSync(variablesFile(second), "utf8")).toBe("variables");
+  });
+});

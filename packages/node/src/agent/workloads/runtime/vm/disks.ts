@@ -18,12 +18,14 @@ import { growImage, imageIn, monitorNoteIn, type MonitorNote } from "../../../st
 import type { Disk, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 import { artifactPath, MiB } from "./hardware.ts";
+import { copyKeptFirmware, findKeptRoot, type KeptRoot } from "./kept-root.ts";
 
 export interface DiskFile {
   readonly file: string;
   readonly format: "raw" | "qcow2";
 }
-type Image = DiskFile & { readonly sizeBytes: number };
+/** `isKept`: it is the machine's former root disk, which is about to be deleted. */
+type Image = DiskFile & { readonly name: string; readonly sizeBytes: number; readonly isKept?: true };
 
 const otherFormats = {
   gzip: "1f8b08",
@@ -82,17 +84,15 @@ export async function prepareDisks(task: Task, signal: AbortSignal): Promise<voi
   await prepareRoot(task, signal);
   for (const disk of dataDisks(task)) {
     if (disk.path !== "") await prepareMounted(disk, signal);
-    else if (await isNew(disk)) await makeDisk(task, disk, disk, disk.image, signal);
+    else if (await isNew(disk)) await makeDisk(task, disk, disk, disk.image && (await inspectImage(task, disk.image)), signal);
   }
   for (const disk of listVolumes(task)) if (!disk.isDevice) await grow(disk, disk.sizeBytes);
 }
 
 /** Before each start. The backing file of the task's own root disk is its image, and that of a linked clone its base. */
 export async function refuseChangedDisks(task: Task): Promise<void> {
-  const { image } = task.template;
   const root = rootDisk(task);
-  if (rootVolume(task) === undefined && root?.format === "qcow2")
-    await refuseChangedHeader(root.file, image !== undefined && "digest" in image ? task.artifacts[image.digest] : undefined);
+  if (rootVolume(task) === undefined && root?.format === "qcow2") await refuseChangedHeader(root.file, imagePath(task));
   for (const disk of listVolumes(task)) if (disk.format === "qcow2") await refuseChangedImage(disk.file);
 }
 
@@ -149,11 +149,30 @@ async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
   const root = rootDisk(task);
   const volume = rootVolume(task);
   if (root === null || (volume === undefined ? await isFile(root.file) : !(await isNew(volume)))) return;
+  const kept = findKeptRoot(task);
+  if (kept !== undefined) return takeKeptRoot(task, kept, root, signal);
   if (image === undefined && vm?.cdrom === undefined)
     throw new Error(`the volume ${volume?.name} at "/" needs an image to copy, or a cdrom to install from: name one`);
   if (image !== undefined && !("digest" in image))
     throw new Error("a machine cannot boot from a registry: name a raw or qcow2 file as its image");
-  await makeDisk(task, root, volume, image, signal);
+  await makeDisk(task, root, volume, image && (await inspectImage(task, image)), signal);
+}
+
+/** A volume, or an engine with another format, gets a copy. The kept disk then stays until the machine has run. */
+async function takeKeptRoot(task: Task, kept: KeptRoot, root: DiskFile, signal: AbortSignal): Promise<void> {
+  const volume = rootVolume(task);
+  if (kept.format === "qcow2") await refuseChangedHeader(kept.file, imagePath(task));
+  await copyKeptFirmware(task, kept);
+  const sizeBytes = kept.format === "raw" ? (await stat(kept.file)).size : parseQcow2Header(await readHead(kept.file)).sizeBytes;
+  if (volume !== undefined || kept.format !== root.format)
+    return makeDisk(task, root, volume, { ...kept, name: "its former root disk", sizeBytes, isKept: true }, signal);
+  const wantedBytes = Math.ceil(task.template.resources.diskBytes / MiB) * MiB;
+  if (wantedBytes > sizeBytes) await runTool("qemu-img", ["resize", "-f", kept.format, kept.file, `${wantedBytes}`]);
+  await move(kept.file, root.file);
+}
+
+function imagePath({ template: { image }, artifacts }: Task): string | undefined {
+  return image !== undefined && "digest" in image ? artifacts[image.digest] : undefined;
 }
 
 /** A disk with btrfs or ZFS begins with zeros, so a blank head alone does not show that a device is new. */
@@ -165,17 +184,16 @@ async function makeDisk(
   task: Task,
   disk: DiskFile,
   volume: Volume | undefined,
-  named: Volume["image"],
+  image: Image | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  if (named === undefined && volume?.isDevice === true) return;
-  const image = named && (await inspectImage(artifactPath(task, named), named.name));
+  if (image === undefined && volume?.isDevice === true) return;
   const imageBytes = image?.sizeBytes ?? 0;
   if (volume !== undefined && imageBytes > volume.sizeBytes)
-    throw new Error(`${named?.name} does not fit the volume ${volume.name}: give it ${Math.ceil(imageBytes / MiB)} MiB or more`);
+    throw new Error(`${image?.name} does not fit the volume ${volume.name}: give it ${Math.ceil(imageBytes / MiB)} MiB or more`);
   const sizeBytes = Math.ceil(Math.max(imageBytes, volume?.sizeBytes ?? task.template.resources.diskBytes) / MiB) * MiB;
   const temporary = `${volume?.isDevice === true ? scratchDisk(task) : disk.file}.new`;
-  const isOverlay = volume === undefined && disk.format === "qcow2";
+  const isOverlay = volume === undefined && disk.format === "qcow2" && image?.isKept !== true;
   const qemuImg = (...words: readonly string[]) => runTool("qemu-img", words, { signal, timeout: 0 });
   try {
     if (image === undefined) await qemuImg("create", "-f", disk.format, temporary, `${sizeBytes}`);
@@ -200,15 +218,17 @@ async function copyToDevice(file: string, device: string, signal: AbortSignal): 
 }
 
 /** A qcow2 header can name any file of the node, so QEMU opens none that is unchecked. */
-async function inspectImage(file: string, name: string): Promise<Image> {
+async function inspectImage(task: Task, named: NonNullable<Volume["image"]>): Promise<Image> {
+  const { name } = named;
+  const file = artifactPath(task, named);
   const head = await readHead(file);
   const [other] = Object.entries(otherFormats).find(([, magic]) => head.toString("hex", 0, 8).startsWith(magic)) ?? [];
   if (other !== undefined) throw new Error(`${name} has the format ${other}: unpack or convert it to raw or qcow2`);
   const { isQcow2, sizeBytes } = parseQcow2Header(head);
-  if (!isQcow2) return { file, format: "raw", sizeBytes: (await stat(file)).size };
+  if (!isQcow2) return { name, file, format: "raw", sizeBytes: (await stat(file)).size };
   const kind = findNamedFile(head);
   if (kind !== undefined) throw new Error(`${name} names a ${kind} file: make one file of both with qemu-img convert -O qcow2`);
-  return { file, format: "qcow2", sizeBytes };
+  return { name, file, format: "qcow2", sizeBytes };
 }
 
 /** The UUID in an ext4 superblock. */

@@ -71,7 +71,7 @@ export const probeTpm = (): Promise<string | null> =>
   );
 
 /** The state lasts as long as the root disk: with its volume, or else with the task. */
-const stateFolder = (task: Task): string => task.volumes[stateVolume(task)?.name ?? ""]?.path ?? task.folder;
+export const stateFolder = (task: Task): string => task.volumes[stateVolume(task)?.name ?? ""]?.path ?? task.folder;
 const stateVolume = ({ template }: Task) =>
   [firmwarePath, "/"].flatMap((wanted) => template.volumes.filter(({ path }) => path === wanted)).at(0);
 

@@ -15,7 +15,7 @@ import { lastWords, failureMessage, runTool, toolEnvironment } from "../tool.ts"
 import { attachTap, makeTap, removeTap, tapName } from "../vlan.ts";
 import { attachFurtherTaps, attachPort, deleteTaps, furtherTaps, portOf, removePort } from "./bridge/port.ts";
 import type { Channel } from "./channel.ts";
-import { prepareDisks, refuseChangedDisks, scratchDisk } from "./disks.ts";
+import { prepareDisks, refuseChangedDisks, rootDisk, scratchDisk } from "./disks.ts";
 import { claimEngineUid, findEngineUser, type EngineUser } from "./engine-user.ts";
 import { guestExit, lastRun, startLine } from "./exit.ts";
 import { explainTpmFault, removeScratchFirmware, writeTpmKey } from "./firmware.ts";
@@ -25,6 +25,7 @@ import { prepareEmptyDisks, writeEmptySeed } from "./incoming.ts";
 import { writeSeed, type GuestCommands } from "./seed.ts";
 import { setCpuWeight } from "../cgroups.ts";
 import { precedenceOf } from "../contention.ts";
+import { setRootAside } from "./kept-root.ts";
 
 /** An engine runs in the task's run folder, and writes the serial console to its standard output. */
 export interface Engine {
@@ -178,6 +179,13 @@ export class MachineRuntime implements Runtime {
       grace.abort();
     }
     await this.#launcher.stop(task, "SIGKILL", 0);
+  }
+
+  hasOwnFiles = async (task: Task): Promise<boolean> => existsSync(scratchDisk(task));
+
+  async setAside(task: Task): Promise<void> {
+    const root = rootDisk(task);
+    if (root?.file === scratchDisk(task)) await setRootAside(task, root);
   }
 
   async remove(task: Task): Promise<void> {

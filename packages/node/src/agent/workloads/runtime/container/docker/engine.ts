@@ -16,7 +16,7 @@ import { startMsMax, type Engine } from "../engine.ts";
 import { hasSecretVariables } from "../environment.ts";
 import { expectIpv4, natName } from "../networks.ts";
 import { containerName } from "../podman.ts";
-import { docker, dockerCommand, ifStatus, inspect } from "./api.ts";
+import { docker, dockerCommand, inspect } from "./api.ts";
 import { attachCommand } from "./attach.ts";
 import { endWholeAtOom, findFirstProcess, hasEmptied, makeCgroup, removeSlice } from "./cgroup.ts";
 import { buildConfig, listPlainVariables } from "./config.ts";
@@ -29,6 +29,8 @@ import { createHolder, removeHolder, startHolder } from "./holder.ts";
 import { bindEngineSocket } from "../engine-socket.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { textIn } from "@aether/system/internal/read-or-empty";
+import { takeKeptFiles } from "../kept-container.ts";
+import { dockerContainers } from "./containers.ts";
 
 interface Daemon {
   readonly CgroupDriver: string;
@@ -57,6 +59,7 @@ const describe = (task: Task) => inspect<Container>(`/containers/${containerName
 
 export class DockerEngine implements Engine {
   readonly images = dockerImages;
+  readonly containers = dockerContainers;
   readonly #dataDir: string;
   readonly #launcher: Launcher;
 
@@ -107,6 +110,7 @@ export class DockerEngine implements Engine {
       if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups: [cgroup] });
       const json = buildConfig(task, inputs, { imageId, image, binds, cgroupParent });
       await docker("POST", `/containers/create?name=${name}`, { json });
+      await takeKeptFiles(this.containers, task);
       await giveToUser(name, task.template.user ?? image.User ?? "", binds);
       await joining;
       return { cgroup, command: attachCommand(name, cgroup), environment: toolEnvironment(), cwd: task.folder };
@@ -144,7 +148,7 @@ export class DockerEngine implements Engine {
 
   /** The container goes first: its cgroup is sealed, and so stands in the way of a start that the daemon has yet to carry out. */
   async remove(task: Task): Promise<void> {
-    await docker("DELETE", `/containers/${containerName(task)}?force=1&v=1`).catch(ifStatus(404));
+    await this.containers.remove(containerName(task));
     if (task.network !== undefined) await removeHolder(task);
     await removeSlice(this.#dataDir, task);
   }

@@ -41,7 +41,7 @@ export async function declaredVolumes(): Promise<void> {
   const artifacts = { [image.digest]: "/tmp/keeper.tar" };
   await assert.rejects(
     launch(taskNamed("forgetful", template, { artifacts })),
-    /its image keeps data in \/data, which each restart/,
+    /its image keeps data in \/data, which each update/,
   );
   const volumes = [{ name: "data", path: "/data/", sizeBytes: 2 ** 20, driver: "folder" }] as const;
   const task = taskNamed(

@@ -1,0 +1,83 @@
+/** What a container writes outside its volumes, under each real engine. */
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import { hasRegistry } from "@aether/node/internal/testing/image-registry";
+import { ProbeMachine } from "./testing/probe/machine.ts";
+import { formCluster } from "./testing/probe/under-aether.ts";
+import { eventually, forgetNetworkScript } from "./testing/rented/compose-cluster.ts";
+
+const obstacle = labObstacle() ?? (hasRegistry() ? null : "it needs docker-registry");
+const inTurn = { concurrent: false, timeout: 300_000 };
+
+/** Each start adds a line to a file of the container's own layer, and to one in the image's VOLUME. */
+const program = `for file in /starts /data/starts; do echo $WORD >>$file; done
+trap 'exit 0' TERM; trap 'exit 1' USR1; while :; do busybox sleep 600 & wait $!; done`;
+
+const fileWith = (memory: string): string => `name = "notes"
+image = "docker.io/library/probe:settings"
+command = ["sh", "-c", ${JSON.stringify(program)}]
+user = "0"
+cpu = 0.1
+memory = "${memory}"
+environment = { WORD = "\${secrets:notes/word}" }
+ports = [{ name = "http", to = 8000 }]`;
+
+describe.skipIf(obstacle !== null).concurrent.each(["podman", "docker"] as const)("a container under %s", (engine) => {
+  let machine: ProbeMachine;
+  const aether = (line: string): Promise<string> => machine.rented.aether(line);
+  const run = (memory: string): Promise<string> => aether(`run ${machine.rented.writeFile("notes.toml", fileWith(memory))}`);
+  const setWord = (word: string): Promise<string> => aether(`secret set notes/word @${machine.rented.writeFile("word", word)}`);
+  const listContainers = () => machine.run(`${engine} ps --all --format '{{.Names}}' | grep notes | grep -v -- '-network$' || :`);
+
+  async function expectStarts(...words: readonly string[]): Promise<void> {
+    const read = async () => (await aether("exec notes -- busybox cat /starts /data/starts")).trim().split("\n");
+    await eventually(async () => expect(await read()).toEqual([...words, ...words]), 60_000);
+    expect((await listContainers()).trim().split("\n")).toHaveLength(1);
+  }
+
+  beforeAll(async () => {
+    machine = await ProbeMachine.open(engine);
+    await formCluster(machine, engine);
+    await setWord("one");
+    await run("32MiB");
+    await expectStarts("one");
+  }, 900_000);
+  afterAll(() => machine.rented.close());
+
+  it("keeps its files over a crash", inTurn, async () => {
+    await machine.rented.operator.run("exec", "notes", "--", "busybox", "kill", "-USR1", "1");
+    await expectStarts("one", "one");
+  });
+
+  it("keeps them over the restart that gives it a changed secret", inTurn, async () => {
+    await setWord("two");
+    await expectStarts("one", "one", "two");
+  });
+
+  it("keeps them over a stop, while the agent restarts", inTurn, async () => {
+    await aether("workload stop notes");
+    await machine.run("systemctl restart aetherd-agent");
+    await aether("workload start notes");
+    await expectStarts("one", "one", "two", "two");
+  });
+
+  it("keeps them over a power cut", inTurn, async () => {
+    const { lab } = machine.rented;
+    await lab.powerOff("alpha");
+    await lab.sh(forgetNetworkScript("alpha"));
+    await lab.powerOn("alpha");
+    await expectStarts("one", "one", "two", "two", "two");
+  });
+
+  it("begins from its image when its spec changes", inTurn, async () => {
+    await run("48MiB");
+    await expectStarts("two");
+  });
+
+  it("leaves nothing when it is removed, also if it was stopped", inTurn, async () => {
+    await aether("workload stop notes");
+    await aether("workload remove notes");
+    await eventually(async () => expect(await listContainers()).toBe(""), 30_000);
+    expect(await machine.run(`${engine} volume ls --quiet`)).toBe("");
+  });
+});
