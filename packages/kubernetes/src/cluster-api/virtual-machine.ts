@@ -105,7 +105,6 @@ async function create({ pass, machine, prepare }: MachineWork): Promise<Outcome>
   const { rootVolume, volumes = [], constraints, cloudInit, ...keys } = pass.object.spec.virtualMachine ?? {};
   const spec: DeploymentSpec = {
     ...keys,
-    // A root disk that is no volume would be lost at each stop.
     volumes: [{ name: "root", path: "/", size: "20GiB", ...rootVolume }, ...volumes],
     constraints: { ...constraints, labels: labelsWithin(domain, constraints?.labels, machine) },
     cloudInit: { ...cloudInit, userDataSecretRef: { name: secretName } },

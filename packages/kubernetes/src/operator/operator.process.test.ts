@@ -161,7 +161,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("says why a node has refused the machine, and why Aether refuses a change, also while it is stopped", async () => {
-    const withRoot = (size: string) => ({ image: "blank@shop", volumes: [{ name: "root", path: "/", size }] });
+    const withRoot = (size: string) => ({ image: "blank@shop", rootDisk: "kept", volumes: [{ name: "root", path: "/", size }] });
     await stage.create(avds, "tight", { spec: { ...idleMachine, ...withRoot("1Mi"), deletionPolicy: "DeleteVolumes" } });
     await until("tight").toMatch(/^False StartRefused: n1 has refused it: .* does not fit the volume root: give it 2 MiB/);
     await expect.poll(() => eventsOf("tight"), patience).toMatch(/Warning +StartRefused/);

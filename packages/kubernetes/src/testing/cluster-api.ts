@@ -9,7 +9,7 @@ export const definitions: Resource = {
   kind: "CustomResourceDefinition",
   plural: "customresourcedefinitions",
 };
-export const virtualMachine = { ...idleMachine, rootVolume: { size: "4Mi" } };
+export const virtualMachine = { ...idleMachine, rootDisk: "kept", rootVolume: { size: "4Mi" } };
 export const bootstrapData = "## template: jinja\n#cloud-config\nruncmd: ['echo ${HOME} the-join-token']\n";
 
 /** Substitutes variables as clusterctl does. One without a value or a default becomes 1. */

@@ -23,7 +23,7 @@ const clusterFile = (size: number): string =>
   `[cluster]\nname = "{name}"\nsize = ${size}\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n`;
 
 /** A machine whose disk is blank: QEMU runs, and nothing boots, so it costs next to nothing. */
-export const idleMachine = { image: "blank", cpu: "100m", memory: "32Mi", stop: { grace: "0s" } };
+export const idleMachine = { image: "blank", rootDisk: "temporary", cpu: "100m", memory: "32Mi", stop: { grace: "0s" } };
 
 interface Container {
   readonly args: readonly string[];

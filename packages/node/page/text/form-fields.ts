@@ -124,7 +124,7 @@ export function rootDiskField(tree: Table): FormField {
   const volumePath = ["volumes", rootIndex < 0 ? volumes.length : rootIndex];
   const field = fieldMaker(tree, volumePath);
   return field("Root disk size", ["size"], {
-    hint: "Empty: the disk is lost at each stop or update.",
+    hint: "Empty: 10 GiB.",
     write: (edited, answer) => writeVolumeSize(edited, volumePath, answer, { name: "root", path: "/" }),
   });
 }

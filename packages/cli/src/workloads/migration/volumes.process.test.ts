@@ -35,6 +35,7 @@ const machine = `name = "vm"
 kernel = "${imageFiles["vmlinuz"]}"
 initrd = "${imageFiles["initrd"]}"
 image = "${imageFiles["disk.raw"]}"
+root_disk = "temporary"
 memory = "160MiB"
 singleton = true
 command = "yes | head -c 4000000 >/data/ballast; n=$(tail -1 /data/log); while n=$((n + 1)); do echo $n >>/data/log; sync; sleep 0.3; done"

@@ -28,7 +28,7 @@ const defaultsByKind = {
 
 export function withDependentDefaults(file: WorkloadFile): FilledFile {
   const kind = inferKind(file);
-  const type = file.type ?? (file.schedule === undefined ? "service" : "job");
+  const type = inferType(file);
   const volumes = file.volumes?.map((volume) => withReplicationDefaults(withFailoverDefaults(volume, file.failover)));
   // An instance whose volume is shared, replicated or on DRBD can go on at another node, so it is a singleton by default.
   const singleton = file.singleton ?? volumes?.some(isPortableEntry) ?? false;
@@ -53,6 +53,12 @@ export function withDependentDefaults(file: WorkloadFile): FilledFile {
   const ofMachine = hasMachineSettings(file) ? machineDefaults(file) : undefined;
   return Object.assign({}, file, defaults, spreadKeys(file), ofMachine);
 }
+
+const inferType = (file: WorkloadFile) => file.type ?? (file.schedule === undefined ? "service" : "job");
+
+/** Each run of a job begins from its image, unless its file says otherwise. */
+export const wantsKeptRootDisk = (file: WorkloadFile): boolean =>
+  file.root_disk === undefined ? inferType(file) !== "job" : file.root_disk === "kept";
 
 export const machineStopGraceMs = defaultsByKind.vm.stopGraceMs;
 

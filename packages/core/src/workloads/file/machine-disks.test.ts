@@ -4,6 +4,8 @@ import { specFaults } from "../spec/rules.ts";
 import { fitToCluster } from "./machine-disks.ts";
 import { parseWorkloadFile, type ParsedWorkload } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
+import { levelFor } from "../../kernel/features.ts";
+import { isTiedToNode } from "../spec/lease.ts";
 
 const image = { digest: `sha256:${"ab".repeat(32)}`, name: "pc.qcow2" };
 const root = '{ name = "root", path = "/", size = "1GiB" }';
@@ -94,8 +96,8 @@ describe("an image that is gone", () => {
     expect([unneeded(["pc.0.root"]), unneeded([]), unneeded(["pc.0.root"], "replicas = 2")]).toEqual([[image.digest], [], []]);
   });
 
-  it("is a fault for a root disk that is no volume", () => {
-    expect(() => parse(data)).toThrow("there is no file ./pc.qcow2");
+  it("is a fault for a temporary root disk", () => {
+    expect(() => parse(data, 'root_disk = "temporary"')).toThrow("there is no file ./pc.qcow2");
   });
 });
 
@@ -108,4 +110,42 @@ it("a machine keeps the volume of its firmware when its root disk becomes a fold
   expect(specFaults(after)).toEqual([]);
   expect(fit(withDriver("folder"), after)).toEqual(after);
   expect(fit(withDriver("qcow2"), after)).toEqual(before);
+});
+
+describe("a root disk that the file does not declare", () => {
+  const GiB = 2 ** 30;
+  const fitNow = (more = "", volumes = "", existing?: WorkloadSpec) =>
+    fit(parse(volumes, more, "pc"), existing, levelFor("keptRootDisks"));
+
+  it("is a volume of the size `disk`, which is reserved once", () => {
+    expect(fitNow().template.volumes).toEqual([{ name: "root", path: "/", sizeBytes: 10 * GiB, driver: "qcow2" }]);
+    const spec = fitNow('disk = "2GiB"\nreplicas = 3');
+    expect(spec.template).toMatchObject({ resources: { diskBytes: 0 }, volumes: [{ sizeBytes: 2 * GiB }] });
+    expect(fitNow('disk = "2GiB"\nreplicas = 3', "", spec)).toEqual(spec);
+  });
+
+  it("is raw under Firecracker", () => {
+    const parsed = parse("", 'engine = "firecracker"\nkernel = "linux"');
+    const { file } = fitToCluster(parsed, { featureLevel: levelFor("keptRootDisks"), existing: undefined });
+    expect(driversOf(toSpec(file, { image }))).toEqual(["folder"]);
+  });
+
+  it.each(['driver = "shared"', 'replicate_every = "1m"'])("can follow the machine as its other disks do: %s", (keys) => {
+    const spec = fitNow("", data.replace(" }", `, ${keys} }`));
+    expect([spec.template.volumes.length, isTiedToNode(spec.template), specFaults(spec)]).toEqual([2, false, []]);
+  });
+
+  it("is temporary if the file says so, and for a job unless that says otherwise", () => {
+    expect(fitNow('root_disk = "temporary"')).toMatchObject({ rootDisk: "temporary", template: { volumes: [] } });
+    expect(driversOf(fitNow('type = "job"'))).toEqual([]);
+    expect(driversOf(fitNow('type = "job"\nroot_disk = "kept"'))).toEqual(["qcow2"]);
+    expect(() => parse(root, 'root_disk = "temporary"')).toThrow("a root disk that is kept");
+  });
+
+  it("does not restart a machine that runs without the volume, until the file asks for it", () => {
+    const existing = toSpec(parse("").file, { image });
+    expect(fitNow("", "", existing)).toEqual(existing);
+    expect(fitNow('root_disk = "temporary"', "", existing).template).toEqual(existing.template);
+    expect(driversOf(fitNow('root_disk = "kept"', "", existing))).toEqual(["qcow2"]);
+  });
 });

@@ -1,6 +1,7 @@
 /**
- * What a machine's file leaves to the cluster that it is run in: the driver of its disks, the grace of a singleton, and images whose files
- * are gone. The file alone still gives the spec that it always gave, so everything that pins a workload's file calls `fitToCluster` first.
+ * What a machine's file leaves to the cluster that it is run in: its root volume, the driver of its disks, the grace of a singleton, and
+ * images whose files are gone.
+ * The file alone still gives the spec that it always gave, so everything that pins a workload's file calls `fitToCluster` first.
  */
 import { withoutUndefined } from "../../config/toml/defaults.ts";
 import { levelSupports } from "../../kernel/features.ts";
@@ -9,10 +10,12 @@ import { artifactsOfInstances } from "../spec/artifacts.ts";
 import { firmwarePath } from "../spec/firmware.ts";
 import { leasedStopGraceMs } from "../spec/lease.ts";
 import { specFaults } from "../spec/rules.ts";
-import { hasShortMachineGrace, machineStopGraceMs } from "./dependent-defaults.ts";
+import { hasShortMachineGrace, machineStopGraceMs, wantsKeptRootDisk } from "./dependent-defaults.ts";
 import { isDiskImage, type ParsedWorkload, type Source } from "./parse.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { inferKind, toSpec } from "./to-spec.ts";
+import { hasScratchRoot } from "../spec/scratch-root.ts";
+import { isShared } from "../spec/storage.ts";
 
 export interface ClusterFacts {
   readonly featureLevel: number;
@@ -23,10 +26,13 @@ export interface ClusterFacts {
   readonly usedVolumes?: readonly string[];
 }
 
+/** Of a root disk without `disk`. The file takes space only as the guest writes. */
+const rootDiskBytes = 10 * 2 ** 30;
+
 const hasMachineDisks = (file: WorkloadFile): boolean => inferKind(file) === "vm" && (file.volumes ?? []).length > 0;
 
 /** Only then does the caller have to ask the cluster. */
-export const dependsOnCluster = (file: WorkloadFile): boolean => hasMachineDisks(file) || hasShortMachineGrace(file);
+export const dependsOnCluster = (file: WorkloadFile): boolean => inferKind(file) === "vm";
 
 const shortGraceWarning = 'the guest gets only 8s to shut down before its power is cut; for more, write grace = "3m" in [stop]';
 
@@ -54,7 +60,34 @@ export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): Par
 
 /** The one rule for workload files, blueprints and Kubernetes. `mounted` are the volumes of the machine's application. */
 export const withMachineDefaults = (file: WorkloadFile, facts: ClusterFacts, mounted: readonly string[] = []): WorkloadFile =>
-  withUsualGrace(withKeptFirmware(withDiskDrivers(file, facts, mounted), facts), facts);
+  withUsualGrace(withKeptFirmware(withDiskDrivers(withRootVolume(file, facts), facts, mounted), facts), facts);
+
+/**
+ * A root disk is a volume unless the file calls it temporary, or is a job's. A machine that exists without that volume stays as it is, so
+ * that its unchanged file restarts nothing. Its node keeps that disk too (../placement/own-files.ts).
+ */
+function withRootVolume(file: WorkloadFile, { featureLevel, existing }: ClusterFacts): WorkloadFile {
+  const { disk = 0, volumes = [], ...rest } = file;
+  const hasRootDisk = file.image !== undefined || (file.cdrom !== undefined && disk > 0);
+  if (inferKind(file) !== "vm" || !hasRootDisk || volumes.some(({ path }) => path === "/")) return file;
+  if (!levelSupports(featureLevel, "keptRootDisks") || !wantsKeptRootDisk(file)) return file;
+  const runsWithoutVolume = existing !== undefined && hasScratchRoot(existing.template) && existing.rootDisk === undefined;
+  if (runsWithoutVolume && file.root_disk === undefined) return file;
+
+  const present = existing?.template.volumes.find(({ path }) => path === "/");
+  const name = present?.name ?? (volumes.some((entry) => entry.name === "root") ? "root-disk" : "root");
+  const size = disk > 0 ? disk : (present?.sizeBytes ?? rootDiskBytes);
+  return { ...rest, volumes: [...volumes, { name, path: "/", size, ...findPortableStorage(volumes) }] };
+}
+
+/** A machine whose disks are shared or replicated is meant to go on at another node, so its root disk must get there in the same way. */
+function findPortableStorage(volumes: NonNullable<WorkloadFile["volumes"]>) {
+  const shared = volumes.find(({ driver }) => driver !== undefined && isShared(driver));
+  if (shared !== undefined && volumes.every(({ driver }) => driver === shared.driver))
+    return withoutUndefined({ driver: shared.driver, location: shared.location, options: shared.options });
+  const { replicate_every, max_loss, max_pause } = volumes[0] ?? {};
+  return withoutUndefined({ replicate_every, max_loss, max_pause });
+}
 
 /** UEFI's variables and the TPM's state stay in their own volume when the root disk has migrated to a folder, and the file follows. */
 function withKeptFirmware(file: WorkloadFile, { existing }: ClusterFacts): WorkloadFile {

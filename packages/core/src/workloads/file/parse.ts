@@ -13,6 +13,7 @@ import { WorkloadReader, type FileEnvironment } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { slippedKeyWarnings } from "./slipped-keys.ts";
 import { inferKind, toSpec, type Pinned } from "./to-spec.ts";
+import { wantsKeptRootDisk } from "./dependent-defaults.ts";
 
 /** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
 export interface Source {
@@ -174,7 +175,7 @@ function checkFile({ name, file, sources }: ParsedWorkload, around: FileEnvironm
 /** Whether the key names an image that is only copied into a new volume of a machine. */
 export const isDiskImage = (file: WorkloadFile, key: Source["key"]): boolean =>
   inferKind(file) === "vm" &&
-  (key === "image" ? file.volumes?.some(({ path }) => path === "/") === true : key.endsWith(".image"));
+  (key === "image" ? wantsKeptRootDisk(file) || file.volumes?.some(({ path }) => path === "/") === true : key.endsWith(".image"));
 
 /** An argument such as "--port=$PORT", as opposed to a script. */
 const needsShell = /^[\w=:/.-]{0,200}\$[{(]?(?:PORT\b|AETHER_)\S*$/;

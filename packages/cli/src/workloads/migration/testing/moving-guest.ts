@@ -34,6 +34,7 @@ const workloadFile = `name = "db"
 kernel = "${imageFiles["vmlinuz"]}"
 initrd = "${imageFiles["initrd"]}"
 image = "${imageFiles["disk.raw"]}"
+root_disk = "temporary"
 memory = "160MiB"
 command = "[ -e /data/ballast ] || yes | head -c 8000000 >/data/ballast; exec socat TCP-LISTEN:7,fork,reuseaddr 'EXEC:sh /serve'"
 cloud_init = { user_data = ${JSON.stringify(dhcpClient)} }
