@@ -279,6 +279,16 @@ describe.skipIf(!canMount || !hasRestic)("a restored copy of data with absolute 
     await writeToCopy(node, await backUpWithLink(node), node);
   });
 
+  it("does so too under an agent that is not root", async () => {
+    const node = new TestNode();
+    node.orderVolume({ processPaths: { path: node.folderOf(), folder: "/gone" } });
+    await node.job(await backUpWithLink(node), { volume: "test.0.data" });
+    pretendNotRoot();
+    await node.run({}, "test");
+    await node.sh("echo test >>site/uploads/current/log", "test");
+    expect([node.read("wal/log"), node.read("wal/log", "test.0.data")]).toEqual(["first\n", "first\ntest\n"]);
+  });
+
   it.each(["the same agent", "another agent of the host"])(
     "does so too if the original has its real path, under %s",
     async (where) => {
