@@ -81,8 +81,8 @@ export class ZfsDriver implements DiskDriver {
 
   async refuseMounts(id: string): Promise<void> {
     const dataset = this.datasetOf(id);
-    if ((await this.#exists(dataset)) && (await property("mounted", dataset)) === "yes")
-      await refuseMountsInside(await mountPoint(dataset));
+    if (!(await this.#exists(dataset)) || (await readDiskType(dataset)) === "device") return;
+    if ((await property("mounted", dataset)) === "yes") await refuseMountsInside(await mountPoint(dataset));
   }
 
   async setAside(id: string, time: string): Promise<void> {
