@@ -86,6 +86,8 @@ class Node {
   async start(): Promise<void> {
     const task = {
       id: "db.0.1",
+      folder: join(this.folder, "tasks/db.0.1"),
+      volumes: {},
       workload: "db",
       slot: "0",
       template: templateOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder" }] }),

@@ -35,7 +35,16 @@ async function startNode(maxPauseMs: number, mounted = names) {
     log: { info: () => undefined, warn: () => undefined },
     launcher: { locate: () => ({ cgroups: [], mark: "", pid: writer.pid, start: 0 }) },
     driver: () => Promise.resolve(folderDriver(folder)),
-    tasks: () => [{ id: "db.0.1", workload: "db", slot: "0", template: templateOf({ volumes }) } as Task],
+    tasks: () => [
+      {
+        id: "db.0.1",
+        folder: join(folder, "tasks/db.0.1"),
+        volumes: {},
+        workload: "db",
+        slot: "0",
+        template: templateOf({ volumes }),
+      } as Task,
+    ],
     exec: () => Promise.reject(new Error("there are no hooks")),
     logFile: () => undefined,
     artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },

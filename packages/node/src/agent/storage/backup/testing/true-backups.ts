@@ -105,6 +105,8 @@ for (let record = 1; process.ppid === parent; record++) {
 
 export const processTask = {
   id: "story.0.1",
+  folder: "/nonexistent",
+  volumes: {},
   workload: "story",
   slot: "0",
   template: templateOf({ volumes: [{ name: "data", path: "data", sizeBytes, driver: "folder" }] }),
