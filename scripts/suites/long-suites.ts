@@ -23,7 +23,7 @@ export const longSuites: readonly Suite[] = [
   },
   {
     name: "released-manuals",
-    about: "the tutorials and runbooks of all earlier releases, typed into this build",
+    about: "the tutorials and runbooks of the last release, typed into this build",
     when: "by-hand",
     cost: "alone",
     process: ["packages/cli/src/testing/released-manuals"],

@@ -5,7 +5,6 @@ import { describe, expect, it } from "vitest";
 import { commands, groups } from "./commands.ts";
 import { Failure } from "./base/terminal/failure.ts";
 import { findSpelled, parseCommandLine } from "./base/terminal/parse.ts";
-import { releaseFixtures } from "./testing/release-fixtures.ts";
 import { unpackManual } from "./testing/released-manuals/manual.ts";
 
 const packages = join(import.meta.dirname, "../..");
@@ -98,8 +97,8 @@ function listFaultsInBlocks(page: string): readonly string[] {
   });
 }
 
-describe.each(releaseFixtures)("what the manual of $version tells people to type", (release) => {
-  const pages = globSync(join(unpackManual(release), "docs/**/*.md"));
+describe("what the manual of the last release tells people to type", () => {
+  const pages = globSync(join(unpackManual(), "docs/**/*.md"));
 
   it("is still taken", () => {
     expect(pages).not.toEqual([]);

@@ -42,9 +42,6 @@ async function loseAndRebuild({ install }: (typeof writers)[number]): Promise<vo
 
   operator.command = install(join(operator.folder, "previous"));
   await useHost("alpha");
-  // The previous release installs no packages by itself.
-  if (operator.command !== builtCommand)
-    await lab.on("alpha", "apt-get update; apt-get install --yes --no-install-recommends restic");
   await operator.succeed("cluster", "bootstrap", operator.file);
   await deployNotes(operator, "/opt/aether/bin/node", repository);
   expect(await curl("--request POST http://192.0.2.11/order")).toBe("rows: /order");

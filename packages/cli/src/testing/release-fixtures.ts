@@ -15,7 +15,8 @@ export const thirdFixture: ReleaseFixture = { version: "0.3.0", commit: "83724f1
 export const fourthFixture: ReleaseFixture = { version: "0.4.0", commit: "e76f995", featureLevel: 4, basePort: 19_461 };
 export const fifthFixture: ReleaseFixture = { version: "0.5.0", commit: "8eb0704", featureLevel: 5, basePort: 19_471 };
 export const sixthFixture: ReleaseFixture = { version: "0.6.0", commit: "9414806", featureLevel: 6, basePort: 19_481 };
-export const previousFixture: ReleaseFixture = { version: "0.7.0", commit: "b16d00e", featureLevel: 7, basePort: 19_491 };
+export const seventhFixture: ReleaseFixture = { version: "0.7.0", commit: "b16d00e", featureLevel: 7, basePort: 19_491 };
+export const previousFixture: ReleaseFixture = { version: "0.8.0", commit: "711b12f", featureLevel: 8, basePort: 19_501 };
 export const releaseFixtures = [
   firstFixture,
   secondFixture,
@@ -23,6 +24,7 @@ export const releaseFixtures = [
   fourthFixture,
   fifthFixture,
   sixthFixture,
+  seventhFixture,
   previousFixture,
 ];
 

@@ -1,4 +1,4 @@
-/** The log takes a cluster's hosts over from a journal that the real previous release has written. */
+/** The log takes a cluster's hosts over from a journal that the real 0.7.0 has written. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -6,7 +6,7 @@ import { labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import { attachByLogin, newComputer } from "../../journey/testing/rented/lost-laptop.ts";
 import { RentedServers } from "../../journey/testing/rented/servers.ts";
 import { builtCommand } from "../../testing/built-command.ts";
-import { previousFixture } from "../../testing/release-fixtures.ts";
+import { seventhFixture } from "../../testing/release-fixtures.ts";
 import { installRelease } from "../../testing/releases.ts";
 
 const hosts = ["alpha", "beta", "gamma"];
@@ -20,7 +20,7 @@ it.skipIf(labObstacle() !== null)(
     const { operator, lab } = rented;
     const laptop = newComputer(rented, "home");
     const colleague = newComputer(rented, "colleague");
-    operator.command = installRelease(previousFixture, join(operator.folder, "previous")).command;
+    operator.command = installRelease(seventhFixture, join(operator.folder, "previous")).command;
     await laptop.aether("cluster init --host admin@192.0.2.11");
     await laptop.aether("cluster bootstrap cluster.toml");
     await laptop.aether("cluster scale --agents 1 --host admin@192.0.2.12");

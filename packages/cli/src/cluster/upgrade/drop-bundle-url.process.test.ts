@@ -7,7 +7,7 @@ import { builtCommand } from "../../testing/built-command.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
 import { aws } from "../../testing/cloud-vendors.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
-import { previousFixture } from "../../testing/release-fixtures.ts";
+import { seventhFixture } from "../../testing/release-fixtures.ts";
 import { installRelease, makeFirstBundle, makeTestBundle } from "../../testing/releases.ts";
 import { version } from "../../version.ts";
 
@@ -17,7 +17,7 @@ it(
   async () => {
     const folder = mkdtempSync(join(tmpdir(), "aether-drop-"));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    const released = installRelease(previousFixture, join(folder, "released"));
+    const released = installRelease(seventhFixture, join(folder, "released"));
     const stage = await CloudStage.open("prod", 1, aws, undefined, await makeFirstBundle(folder, released.daemon));
     onTestFinished(() => stage.dispose());
     const { operator } = stage;

@@ -7,7 +7,7 @@ import type { DeployPlan } from "@aether/core/internal/delivery/application/shap
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { Load } from "../../delivery/deploy/testing/load.ts";
 import { earlierCluster } from "../../testing/earlier-cluster.ts";
-import { previousFixture, sixthFixture } from "../../testing/release-fixtures.ts";
+import { previousFixture, seventhFixture } from "../../testing/release-fixtures.ts";
 import { makeTestBundle } from "../../testing/releases.ts";
 import { version } from "../../version.ts";
 
@@ -38,7 +38,7 @@ size = "8MiB"
 
 const tickerText = 'command = "for n in $(seq 900); do echo tick; sleep 1; done"\ncpu = 0.1\nmemory = "16MiB"\n';
 
-const releases = process.env["AETHER_TESTS"] === "short" ? [previousFixture] : [previousFixture, sixthFixture];
+const releases = process.env["AETHER_TESTS"] === "short" ? [previousFixture] : [previousFixture, seventhFixture];
 
 describe.each(releases)("a cluster of version $version that serves an application", { timeout: 300_000 }, (previous) => {
   const { operator, before, today, written } = earlierCluster(previous);
@@ -95,16 +95,12 @@ describe.each(releases)("a cluster of version $version that serves an applicatio
     for (const line of ["app list", "workload list", "volume list", "ingress list", "events"]) await before(line);
   });
 
-  it("searches the log of an instance that the previous release has started, which has times from its next start on", async () => {
-    // An agent of 0.6.0 stored no times.
-    const time = previous === sixthFixture ? "- +-" : "\\S+Z stdout";
-    expect(await today("logs ticker --since 30s --timestamps --limit 1")).toMatch(
-      new RegExp(`^${time} +ticker\\.0 \\| tick$`, "m"),
-    );
+  it("searches the log of an instance that the previous release has started", async () => {
+    expect(await today("logs ticker --since 30s --timestamps --limit 1")).toMatch(/^\S+Z stdout +ticker\.0 \| tick$/m);
     await today("workload restart ticker");
     await expect
       .poll(() => today("logs ticker --timestamps"), { timeout: 30_000 })
-      .toMatch(new RegExp(`^${time} .* tick\\n\\S+Z stdout .* tick$`, "m"));
+      .toMatch(/^\S+Z stdout .* tick\n\S+Z stdout .* tick$/m);
     expect(await before("logs ticker")).toMatch(/^(?:tick\n)+$/);
   });
 

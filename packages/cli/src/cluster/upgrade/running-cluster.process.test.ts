@@ -1,6 +1,6 @@
 /**
- * Three members of 0.7.0 follow a git repository with an application and a virtual machine, and reach the present version while both have
- * visitors. The tests build on each other.
+ * Three members of the previous release follow a git repository with an application and a virtual machine, and reach the present version
+ * while both have visitors. The tests build on each other.
  */
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";

@@ -8,10 +8,10 @@ import { makeTestClient } from "@aether/node/internal/testing/test-client";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { earlierCluster } from "../../testing/earlier-cluster.ts";
-import { previousFixture } from "../../testing/release-fixtures.ts";
+import { seventhFixture } from "../../testing/release-fixtures.ts";
 
 describe("a member of 0.7.0", { timeout: 180_000 }, () => {
-  const { operator, before, today } = earlierCluster(previousFixture);
+  const { operator, before, today } = earlierCluster(seventhFixture);
   beforeAll(() => before(`cluster bootstrap --config ${operator.file}`), 180_000);
 
   it("is asked for no access that it would widen", async () => {

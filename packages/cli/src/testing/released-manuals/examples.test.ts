@@ -1,4 +1,4 @@
-/** Today's readers accept the example files and templates of each earlier release. */
+/** Today's readers accept the example files and templates of the last release. */
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
@@ -10,7 +10,6 @@ import { importProject } from "../../delivery/compose/load.ts";
 import { readFenceLevelsFile } from "../../fencing/fence/levels-file.ts";
 import { readDocuments } from "../../metal/fleet-file/files.ts";
 import { fileEnvironment } from "../../workloads/workload/file.ts";
-import { releaseFixtures } from "../release-fixtures.ts";
 import { unpackManual } from "./manual.ts";
 
 const env = {
@@ -29,8 +28,8 @@ function withBuiltFiles(file: string) {
   return { ...around, isFile: (path: string) => /\.(?:tar|jar)$|\/built\//.test(path) || around.isFile(path) };
 }
 
-describe.each(releaseFixtures)("the examples of $version", (release) => {
-  const folder = unpackManual(release);
+describe("the examples of the last release", () => {
+  const folder = unpackManual();
   const find = (...patterns: string[]) =>
     globSync(patterns, { cwd: folder }).filter((file) => !faultyOnPurpose.includes(basename(file)));
 

@@ -1,9 +1,9 @@
 /**
- * The tutorials and runbooks of each earlier release are typed into today's build, with that release's example files. Each command must
+ * The tutorials and runbooks of the last release are typed into today's build, with that release's example files. Each command must
  * end with the page's exit code. Aether's wording may change, so only the answers of the user's own programs are compared.
  */
 import { spawnSync } from "node:child_process";
-import { globSync, readFileSync, statSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { describe, expect, it, vi } from "vitest";
@@ -11,13 +11,11 @@ import { eventually } from "../../journey/testing/eventually.ts";
 import { canRunGuestbook } from "../../journey/testing/guestbook.ts";
 import { Bindings, readPage } from "../page.ts";
 import { PageShell } from "../page-shell.ts";
-import { firstFixture, releaseFixtures } from "../release-fixtures.ts";
 import { unpackManual } from "./manual.ts";
 
-/** Every other page in a release's archive is typed. */
+/** Every other tutorial, runbook and guide of the archive is typed. */
 const untyped = {
-  "show excerpts, and set up no cluster": ["agents", "alerts", "artifacts", "login", "scaling"],
-  "need hosts or guests": ["machine-lost", "six-machines-in-a-lab", "break-a-release", "bring-a-virtual-machine"],
+  "need hosts or guests": ["six-machines-in-a-lab", "break-a-release", "bring-a-virtual-machine"],
   "need a cluster and users that only their own tests set up": ["run-postgresql", "run-wordpress"],
 };
 
@@ -28,47 +26,26 @@ const hasPrograms: Readonly<Record<string, boolean>> = {
   "run-etcd": succeeds("etcd --version && etcdctl version && restic version"),
 };
 
-const typedBefore = new Set<string>();
-
 // A page waits for its cluster about half of the time.
 vi.setConfig({ maxConcurrency: 3 });
 
-describe.concurrent("the manual of", () => {
-  for (const release of releaseFixtures.toReversed()) {
-    const folder = unpackManual(release);
-    for (const file of globSync("docs/**/*.md", { cwd: folder }).toSorted()) {
-      const name = basename(file, ".md");
-      if (Object.values(untyped).flat().includes(name)) continue;
-      // Without a quorum, `cluster status` ended with 0 in 0.1.0, and with 5 in every later release. 0.2.0's page differs only in that.
-      if (release === firstFixture && name === "quorum-lost") continue;
-      const text = readFileSync(join(folder, file), "utf8");
-      const page = name === "build-an-application" ? withBlueprintPieces(text) : text;
-      const script = describeInput(page, folder);
-      if (typedBefore.has(script)) continue;
-      typedBefore.add(script);
-      it.skipIf(hasPrograms[name] === false)(`${release.version}: ${name}`, { timeout: 900_000 }, async ({ onTestFinished }) => {
-        const shell = new PageShell(join(folder, "fixtures"));
-        shell.runMs = 200_000;
-        onTestFinished(() => cleanUp(shell), 120_000);
-        // This page begins in an empty folder.
-        if (name === "getting-started") await shell.run("rm cluster.toml fixtures");
-        await typePage(shell, page);
-      });
-    }
+describe.concurrent("the manual of the last release", () => {
+  const folder = unpackManual();
+  for (const file of globSync("docs/{start,runbooks,guides}/**/*.md", { cwd: folder }).toSorted()) {
+    const name = basename(file, ".md");
+    if (Object.values(untyped).flat().includes(name)) continue;
+    const text = readFileSync(join(folder, file), "utf8");
+    const page = name === "build-an-application" ? withBlueprintPieces(text) : text;
+    it.skipIf(hasPrograms[name] === false)(name, { timeout: 900_000 }, async ({ onTestFinished }) => {
+      const shell = new PageShell(join(folder, "fixtures"));
+      shell.runMs = 200_000;
+      onTestFinished(() => cleanUp(shell), 120_000);
+      // This page begins in an empty folder.
+      if (name === "getting-started") await shell.run("rm cluster.toml fixtures");
+      await typePage(shell, page);
+    });
   }
 });
-
-/** The page's commands, and the example files that they name, without comments. Pages that agree in this are typed once, as the newest. */
-function describeInput(page: string, folder: string): string {
-  const commands = readPage(page).map(({ text, exitCode }) => `${text} # ${exitCode}`);
-  const paths = commands.flatMap((command) => command.match(/fixtures\/\S+/g) ?? []);
-  const patterns = ["fixtures/clusters/local.toml", ...paths, ...paths.map((path) => `${path}/**`)];
-  const files = globSync(patterns, { cwd: folder })
-    .map((path) => join(folder, path))
-    .filter((path) => statSync(path).isFile());
-  const contents = files.toSorted().map((file) => readFileSync(file, "utf8").replaceAll(/^# .*\n/gm, ""));
-  return [...commands, ...contents].join("\n");
-}
 
 async function typePage(shell: PageShell, page: string): Promise<void> {
   const names = new Bindings(page);

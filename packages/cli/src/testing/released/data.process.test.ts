@@ -25,12 +25,14 @@ function withoutPurged({ digest: _digest, unchanged: _unchanged, kept, ...plan }
   return { ...plan, kept: (kept as Fields[]).filter(({ noun }) => noun !== "artifact") };
 }
 
+/** How much of a volume is used is unknown until its agent has measured it again. */
+const withoutUsage = (answer: Fields): Fields =>
+  JSON.parse(JSON.stringify(answer, (key, value: unknown) => (key === "usedBytes" ? undefined : value))) as Fields;
+
 describe.each(releaseFixtures)("a cluster that version $version has written", (release) => {
-  const recorded = new Map(
-    (JSON.parse(readFileSync(join(folderOf(release), "recorded.json"), "utf8")) as { command: string; answer: Fields }[]).map(
-      ({ command, answer }) => [command, answer],
-    ),
-  );
+  const recordedText = readFileSync(join(folderOf(release), "recorded.json"), "utf8");
+  const answers = JSON.parse(recordedText) as { command: string; answer: Fields }[];
+  const recorded = new Map(answers.map(({ command, answer }) => [command, answer]));
   const commands = [...recorded.keys()];
   const [first = ""] = commands.flatMap((command) => /^backup show (\w+)$/.exec(command)?.[1] ?? []);
   const recordedOf = (command: string): Fields => recorded.get(command) ?? {};
@@ -86,13 +88,14 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     for (const command of others) {
       const lasting = (answer: Fields) =>
         settled(isAged && command.startsWith("backup restore") ? withoutPurged(answer) : answer);
-      expect(lasting(await now(command)), command).toMatchObject(lasting(recordedOf(command)));
+      expect(lasting(await now(command)), command).toMatchObject(withoutUsage(lasting(recordedOf(command))));
     }
   });
 
   it("knows who was added and who was revoked", async () => {
     const people = [
       { name: "auditor", role: "viewer", renews: false, revoked: null },
+      ...(release.featureLevel >= 8 ? [{ name: "ci", program: true, scope: { applications: ["wiki"] } }] : []),
       { name: "oncall", revoked: { by: "admin", reason: "laptop lost" } },
     ];
     const added = ((await now("operator list"))["operators"] as Fields[]).filter(({ addedBy }) => addedBy === "admin");

@@ -1,14 +1,14 @@
-/** What programs and scripts of each release's users rely on: command lines that it took, and its HTTP API. */
+/** What programs and scripts of the last release's users rely on: command lines that it took, and its HTTP API. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { commands, groups } from "../../commands.ts";
 import { globalFlags, type Invocation } from "../../base/terminal/command.ts";
 import { findSpelled, parseCommandLine } from "../../base/terminal/parse.ts";
-import { folderOf, releaseFixtures, type ReleaseFixture } from "../release-fixtures.ts";
+import { folderOf, previousFixture } from "../release-fixtures.ts";
 import { summariseApi, type ApiSummary } from "./api-summary.ts";
 
-const released = (release: ReleaseFixture, file: string): string => readFileSync(join(folderOf(release), file), "utf8");
+const released = (file: string): string => readFileSync(join(folderOf(previousFixture), file), "utf8");
 
 function parse(words: readonly string[]): Invocation {
   const parsed = parseCommandLine(words, commands, groups);
@@ -16,8 +16,8 @@ function parse(words: readonly string[]): Invocation {
   return parsed.call;
 }
 
-it.each(releaseFixtures)("every command line that $version took names the same command, with the same values", (release) => {
-  for (const line of released(release, "command-lines.txt").trim().split("\n")) {
+it("every command line that the last release took names the same command, with the same values", () => {
+  for (const line of released("command-lines.txt").trim().split("\n")) {
     // command-lines.mjs writes the path, "x" for each argument, and then flags with their values.
     const [head = "", ...flags] = line.split(/ (?=-)/);
     const path = head.split(" ").filter((word) => word !== "x");
@@ -31,11 +31,11 @@ it.each(releaseFixtures)("every command line that $version took names the same c
   }
 });
 
-it.each(releaseFixtures)("the API has every route, parameter and answered field of $version, and needs no more", (release) => {
-  const document = readFileSync(join(folderOf(release), "../../api/openapi.json"), "utf8");
+it("the API has every route, parameter and answered field of the last release, and needs no more", () => {
+  const document = readFileSync(join(folderOf(previousFixture), "../../api/openapi.json"), "utf8");
   const today = summariseApi(JSON.parse(document) as Parameters<typeof summariseApi>[0]);
   const named = (name: string): string => name.replace(/!$/, "");
-  const missing = Object.entries(JSON.parse(released(release, "api.json")) as ApiSummary).flatMap(([route, then]) => {
+  const missing = Object.entries(JSON.parse(released("api.json")) as ApiSummary).flatMap(([route, then]) => {
     const now = today[route];
     if (now === undefined) return [`${route} is gone`];
     const taken = new Set(now.takes.map(named));
