@@ -325,8 +325,8 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
   interrupt: {
     deploy: interrupted(deploy),
     stop: interrupted(stop("all")),
-    // The first attempt may have gone through too. It then takes the place of an older backup, or of the replaced data.
-    backup: interrupted(backUpApplication, (application) => (application.backups = application.backups.slice(-1))),
+    // The first attempt may have gone through too. It then counts as a further backup, or takes the place of the replaced data.
+    backup: interrupted(backUpApplication, expected.countBackup),
     restore: interrupted(restoreApplication(-1), forgetReplaced),
     "add-node": interrupted(addNode),
   },

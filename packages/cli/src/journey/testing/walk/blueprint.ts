@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "smol-toml";
 import { postgresPrograms } from "../guestbook.ts";
-import { keptBackups, type Application, type Service, type Store } from "./model.ts";
+import { type Application, type Service, type Store } from "./model.ts";
 import type { Site } from "./site.ts";
 
 export interface Variation {
@@ -65,7 +65,7 @@ export function formatBlueprint(application: Application, site: Site, { fault, i
       PGCONNECT_TIMEOUT: 5,
     },
     deployment: { healthy_for: "0s" },
-    backup: { repository, password: "${secrets:backup/password}", method: "snapshot", max_pause: "30s", keep_last: keptBackups },
+    backup: { repository, password: "${secrets:backup/password}", time_zone: backupTimeZone },
     volumes: [{ name: "uploads", size: "16MiB" }],
     services: [
       {
@@ -89,3 +89,12 @@ export function formatBlueprint(application: Application, site: Site, { fault, i
 
 /** An hour before the walk began, so that the job runs only when a step asks for it. */
 const nightlySchedule = `0 ${(new Date().getUTCHours() + 23) % 24} * * *`;
+
+/** The zone in which the default schedule's 02:30 has just passed, so that backups too are made only when a step asks for them. */
+const backupTimeZone = zoneWithHour(3, new Date());
+
+/** The sign of such a zone's name is that of the hours which it is behind UTC. */
+function zoneWithHour(hour: number, now: Date): string {
+  const behind = ((now.getUTCHours() - hour + 36) % 24) - 12;
+  return behind < 0 ? `Etc/GMT${behind}` : `Etc/GMT+${behind}`;
+}

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { exit } from "../../../base/terminal/failure.ts";
 import { eventually } from "../eventually.ts";
+import { BackupChecks } from "./backup-checks.ts";
 import { volumeOf } from "./blueprint.ts";
 import { Fault } from "./fault.ts";
 import {
@@ -9,13 +10,12 @@ import {
   formatKey,
   listDeployed,
   shouldServe,
-  stores,
   type Application,
   type Model,
   type Service,
   type Store,
 } from "./model.ts";
-import { type Nodes, pollMs } from "./nodes.ts";
+import { type Nodes, patienceMs, pollMs } from "./nodes.ts";
 import type { Site } from "./site.ts";
 import type { Step } from "./steps.ts";
 import type { Terminal } from "./terminal.ts";
@@ -26,16 +26,10 @@ interface Target {
   readonly service: Service;
 }
 
-interface BackupList {
-  readonly backups: readonly { readonly id: string; readonly madeFor?: string }[];
-  readonly undo?: unknown;
-}
-
 const storesOf: Readonly<Record<Service, readonly Store[]>> = { web: ["postgres"], worker: ["sqlite", "uploads"] };
 const listTargets = (applications: readonly Application[]): readonly Target[] =>
   applications.flatMap((application) => (["web", "worker"] as const).map((service) => ({ application, service })));
 
-const patienceMs = 45_000;
 /** Instances leave a dead node only when it is lost and its fence has been tried. */
 const failoverMs = 150_000;
 /** These alerts are about the computer that runs the walk. */
@@ -45,13 +39,13 @@ export class Checks {
   readonly #terminal: Terminal;
   readonly #nodes: Nodes;
   readonly #visitor: Visitor;
-  /** For each backup, the application that listed it first. */
-  readonly #backupOwners = new Map<string, string>();
+  readonly #backups: BackupChecks;
 
   constructor(site: Site, nodes: Nodes) {
     this.#terminal = site.terminal;
     this.#nodes = nodes;
     this.#visitor = new Visitor(site, nodes);
+    this.#backups = new BackupChecks(site.terminal, nodes);
   }
 
   /** Writes rows while a step runs. Only the releases before and after the step may answer, and bystanders must go on serving. */
@@ -99,8 +93,9 @@ export class Checks {
   /** The checks of what the cluster reports. A fault that they find leaves the model true, so the episode can go on. */
   reports(step: Step, model: Model, startedAt: Date): readonly Promise<void>[] {
     const application = model.applications[step.slot];
-    if (application.presence !== "deployed" || model.away === "dead") return [this.#health(model)];
-    const checks = [this.#health(model), this.#backups(application, step.act === "create")];
+    if (model.away === "dead") return [this.#health(model)];
+    const checks = [this.#health(model), this.#backups.check(model, application, step.act === "create")];
+    if (application.presence !== "deployed") return checks;
     if (/^(start|restart|scale)$/.test(step.act)) checks.push(this.#starts(application, startedAt));
     // Only a change of names or ids can mix up logs, and a search of logs needs the command.
     return /^(create|rename|stage|restore-cluster)$/.test(step.act) ? [...checks, this.#logs(application)] : checks;
@@ -188,35 +183,6 @@ export class Checks {
     const releases = [...stdout.matchAll(/ starts (\d+)/g)].map(([, release]) => Number(release));
     if (releases.some((release) => release !== settings.release))
       throw new Fault("a release that was replaced starts again", stdout);
-  }
-
-  async #backups(application: Application, isNew: boolean): Promise<void> {
-    const { owner, settings, backups, replaced } = application;
-    // A new volume knows of earlier backups only when its node has read the repository.
-    if (isNew) await this.#terminal.run({ line: `app backup list ${settings.name} --refresh` });
-    const whole = await this.#nodes.get<BackupList>(`applications/${settings.name}/backups`);
-    const volume = (await this.#nodes.listVolumes()).find(({ fullName }) => fullName === volumeOf(application, "postgres"));
-    const single = await this.#nodes.get<BackupList>(`volume-backups/${volume?.id}`);
-    for (const { id } of [...whole.backups, ...single.backups].filter(({ madeFor }) => madeFor === undefined)) {
-      const firstOwner = this.#backupOwners.get(id) ?? owner;
-      this.#backupOwners.set(id, firstOwner);
-      if (firstOwner !== owner)
-        throw new Fault("a backup of another application is listed", `${id} of ${firstOwner}, at ${owner}`);
-    }
-    for (const { period } of backups) {
-      const id = this.#terminal.variables.get(`backup${period}`);
-      if (!whole.backups.some((backup) => backup.id === id)) throw new Fault("a backup is no longer listed", `${id} of ${owner}`);
-    }
-    if (!stores.every((store) => store in replaced)) return;
-    // A node that has just returned must first report the data that it has set aside.
-    await eventually(patienceMs, pollMs, async () => {
-      const { undo } = await this.#nodes.get<BackupList>(`applications/${settings.name}/backups`);
-      if (undo === null)
-        throw new Fault(
-          "the data that a restore has replaced cannot be brought back",
-          `$ aether app restore ${settings.name} --undo`,
-        );
-    });
   }
 }
 

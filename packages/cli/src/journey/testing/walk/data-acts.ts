@@ -10,6 +10,7 @@ const backUpVolume = (store: Store): Move => ({
   when: isDeployed,
   worksWhile: ["drained"],
   expect(application, { period }) {
+    expected.countBackup(application);
     application.newestBackups = { ...application.newestBackups, [store]: expected.cutDuring(application.data[store], period) };
   },
   run: ({ aether, before }) => aether(`volume backup create ${volumeOf(before, store)}`),

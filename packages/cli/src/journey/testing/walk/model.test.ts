@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { compareRows, newModel, shouldServe, type Store } from "./model.ts";
+import { compareRows, listLostBackups, newModel, shouldServe, type Store } from "./model.ts";
 import { applyStep, parseStep } from "./steps.ts";
 
 /** The first step has the period 1. */
@@ -86,6 +86,20 @@ describe("the walk's model", () => {
   it("a secret that one restore of the cluster has removed gets its value from the next", () => {
     const steps = ["back-up-cluster:now", "create:same", "back-up-cluster:now", "change-secret:key"];
     expect(shopAfter(...steps, "restore-cluster:oldest", "restore-cluster:newest").settings.key).toBe(0);
+  });
+
+  it("expects the ten newest backups, and always the application's last", () => {
+    const backUp = (count: number, move: string) => Array.from({ length: count }, () => move);
+    expect(shopAfter("create:same", ...backUp(12, "back-up-app:all")).backups).toHaveLength(10);
+    const steps = ["create:same", ...backUp(2, "back-up-app:all"), ...backUp(12, "back-up-volume:sqlite")];
+    expect(shopAfter(...steps).backups).toMatchObject([{ period: 3 }]);
+  });
+
+  it("misses a backup unless ten others have followed it, or a restore has made it", () => {
+    const listed = (...ids: readonly number[]) => ids.map((id) => ({ id: String(id) }));
+    expect(listLostBackups(listed(1, 2), listed(2, 3))).toEqual(["1"]);
+    expect(listLostBackups(listed(1, 2, 3, 4, 5, 6, 7, 8, 9, 10), listed(2, 3, 4, 5, 6, 7, 8, 9, 10, 11))).toEqual([]);
+    expect(listLostBackups([...listed(1), { id: "2", isAfterRestore: true }], listed(1, 3))).toEqual([]);
   });
 
   it("allows a row that got no answer, and never another application's", () => {

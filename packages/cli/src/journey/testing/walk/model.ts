@@ -28,6 +28,8 @@ export interface Backup {
   readonly period: number;
   readonly data: Data;
   readonly hasReports: boolean;
+  /** How many backups of its volumes may have followed it. */
+  successors: number;
   isProven: boolean;
 }
 
@@ -58,7 +60,7 @@ export interface Application {
   newestBackups: Partial<Data>;
   snapshot: { readonly period: number; readonly content: Content } | null;
   /** Of the whole application. */
-  wholeSnapshot: Omit<Backup, "isProven"> | null;
+  wholeSnapshot: Omit<Backup, "successors" | "isProven"> | null;
   /** What the last restore has replaced. */
   replaced: Partial<Data>;
 }
@@ -84,8 +86,15 @@ export interface Model {
   clusterBackups: readonly ClusterBackup[];
 }
 
-/** The blueprint's `keep_last`. */
-export const keptBackups = 2;
+/** A backup of a volume, as the cluster lists it. */
+export interface ListedBackup {
+  readonly id: string;
+  /** A restore has made it. Retention does not count it, and removes it once others have followed. */
+  readonly isAfterRestore?: boolean;
+}
+
+/** By default a volume keeps so many backups of the last 24 hours. An episode is shorter, so no other rule matters. */
+const keptBackups = 10;
 
 const noRows: Content = { whole: [], partial: [] };
 const mapStores = (make: (store: Store) => Content): Data => ({
@@ -189,9 +198,25 @@ const recordsVolumesOf = ({ settings, keptSettings }: ClusterBackup, { owner }: 
 
 export function backUp(application: Application, { period }: Model): void {
   const data = mapStores((store) => cutDuring(application.data[store], period));
-  const backup = { period, data, hasReports: application.hasReports, isProven: false };
-  application.backups = [...application.backups, backup].slice(-keptBackups);
+  countBackup(application);
+  const backup = { period, data, hasReports: application.hasReports, successors: 0, isProven: false };
+  application.backups = [...application.backups.filter(isRecent), backup];
   application.newestBackups = data;
+}
+
+const isRecent = ({ successors }: Backup): boolean => successors < keptBackups;
+
+/** Any backup of one of its volumes brings the application's backups nearer to their end. The last of them always stays. */
+export function countBackup(application: Application): void {
+  for (const backup of application.backups) backup.successors += 1;
+  application.backups = application.backups.filter((backup, index, all) => isRecent(backup) || index === all.length - 1);
+}
+
+/** The ids of the backups that are no longer listed, although retention keeps them. Both lists are oldest first. */
+export function listLostBackups(before: readonly ListedBackup[], now: readonly ListedBackup[]): readonly string[] {
+  const idsOf = (backups: readonly ListedBackup[]) => backups.filter((each) => each.isAfterRestore !== true).map(({ id }) => id);
+  const kept = [...new Set([...idsOf(before), ...idsOf(now)])].slice(-keptBackups);
+  return kept.filter((id) => !idsOf(now).includes(id));
 }
 
 export function takeSnapshot(application: Application, { period }: Model): void {

@@ -26,6 +26,8 @@ interface Entrance {
 
 /** The pause before a check is made again. */
 export const pollMs = 150;
+/** So long a check is made again before it fails. */
+export const patienceMs = 45_000;
 
 export class Nodes {
   /** The URL of each member's entrance, as in the operator's DNS records. */
