@@ -119,6 +119,14 @@ export const rentedSuites: readonly Suite[] = [
     covers: ["attach", "dead-node", "rebuild", "recovery-file"].map((name) => `packages/cli/src/cluster/${name}`),
   },
   {
+    name: "rented-rows",
+    about: "PostgreSQL keeps its rows through its own backup policy, a new password, a restore, a dead server and a rebuild",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/rented-rows.process.test.ts"],
+    covers: [...domains("storage"), "packages/core/src/workloads/secret", "packages/cli/src/cluster/rebuild"],
+  },
+  {
     name: "way-home",
     about: "only the printed first remedies are followed from bad states, on own hosts and in a cloud",
     cost: "alone",

@@ -1,0 +1,131 @@
+/**
+ * A Compose project with PostgreSQL on rented servers, with the default cluster file. It gets its own backup policy and a new password, is
+ * restored, and loses a server and then all of them. The steps build on each other.
+ */
+import { appendFileSync, copyFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
+import { followChecklist, recoveryFileOf } from "./testing/checklist.ts";
+import { buildNotesProject } from "./testing/notes-project.ts";
+import { fileServer, openOffSite } from "./testing/rented/off-site.ts";
+import { rentedObstacle, RentedServers } from "./testing/rented/servers.ts";
+import { NotesVisitor } from "./testing/rented/visitor.ts";
+import { patiently } from "./testing/way-home.ts";
+
+/** They have the addresses 192.0.2.11 to 17, and the first three become n1 to n3. */
+const hosts = ["alpha", "beta", "gamma", "delta", "epsilon", "zeta", "eta"];
+const ownPolicy = `
+x-aether:
+  backup: { repository: ${fileServer}/notes, password: "$\${secrets:notes/repository}" }
+`;
+/** The row that a mistake leaves in place of all others. */
+const ruin = -1;
+
+let rented: RentedServers;
+let visitor: NotesVisitor;
+let goodBackup: string;
+/** The rows that were acknowledged before {@link goodBackup} began. */
+let goodRows: readonly number[];
+
+const deploy = (): Promise<string> => rented.aether(`deploy ${rented.composeFile} --wait`);
+const writePassword = (password: string): void =>
+  writeFileSync(join(dirname(rented.composeFile), ".env"), `DB_PASS=${password}\n`);
+const backUp = async (): Promise<string> => (await rented.operator.json<{ id: string }>("app", "backup", "create", "notes")).id;
+
+async function runSql(statement: string): Promise<void> {
+  await rented.operator.succeed("exec", "notes/db", "--", "psql", "--host", "/tmp", "--command", statement);
+}
+
+/** As the handbook says: inside the database first, and then in `.env`. */
+async function changePassword(password: string): Promise<void> {
+  await runSql(`alter role postgres password '${password}'`);
+  writePassword(password);
+  await deploy();
+}
+
+async function whileVisited(entrance: string, act?: () => Promise<unknown>): Promise<void> {
+  visitor.begin([entrance]);
+  try {
+    await visitor.untilServed();
+    await act?.();
+  } finally {
+    await visitor.leave();
+  }
+}
+
+/** A write succeeds only if the database and its client agree on the password. */
+async function expectGoodRows(entrance: string): Promise<void> {
+  await whileVisited(entrance);
+  const shown = await visitor.readNotes(entrance);
+  expect(shown).toEqual(expect.arrayContaining([...goodRows]));
+  expect(shown).not.toContain(ruin);
+}
+
+async function deployOnFirstDay(): Promise<void> {
+  rented = await RentedServers.rentBare(hosts.map((name) => ({ name, engine: name === "beta" ? "docker" : "podman" })));
+  const { lab, operator, composeFile } = rented;
+  visitor = await NotesVisitor.arrive(lab);
+  await buildNotesProject(dirname(composeFile));
+  copyFileSync(join(dirname(composeFile), "password.compose.yaml"), composeFile);
+  writePassword("first-password");
+  await rented.typeFromReadme("cluster init", operator.file);
+  await rented.typeFromReadme("cluster bootstrap", operator.file);
+  await deploy();
+  await followChecklist(operator, await openOffSite(rented));
+}
+
+describe.skipIf(rentedObstacle() !== null)("a database on rented servers", { timeout: 900_000 }, () => {
+  beforeAll(deployOnFirstDay, 900_000);
+  afterAll(() => rented.close(), 120_000);
+
+  it("is still backed up at one moment and on a schedule once it names its own repository", async () => {
+    makeQuickRepository(join(rented.lab.folder, "shared/notes"), "haddock");
+    await rented.aether(`secret set notes/repository @${rented.writeFile("repository-password", "haddock")}`);
+    appendFileSync(rented.composeFile, ownPolicy);
+    await deploy();
+    await whileVisited("192.0.2.12", async () => {
+      goodRows = [...visitor.acknowledged];
+      goodBackup = await backUp();
+    });
+    expect(await rented.aether("volume show notes/db.0.db-data")).toContain("the next is due");
+    expect(await rented.aether("volume backup list notes/db.0.db-data")).not.toContain("live files");
+  });
+
+  it("takes writes with a new password", async () => {
+    await changePassword("second-password");
+    await expectGoodRows("192.0.2.12");
+  });
+
+  it("gets its rows and their password back from the backup before a mistake", async () => {
+    await runSql(`delete from notes; insert into notes values (${ruin})`);
+    await backUp();
+    await rented.aether(`app restore notes --backup ${goodBackup} --yes`);
+    await expectGoodRows("192.0.2.12");
+  });
+
+  it("keeps the restored rows when its server dies after another change of the password", async () => {
+    await changePassword("third-password");
+    const { node } = await rented.operator.json<{ node: string }>("volume", "show", "notes/db.0.db-data");
+    await rented.lab.powerOff(hosts[Number(node.slice(1)) - 1]!);
+    await expect.poll(async () => (await rented.operator.run("health")).stdout, patiently).toContain(`node recover ${node}`);
+    expect(await rented.aether(`node recover ${node} --host admin@192.0.2.14 --yes`)).toContain("and all serves");
+    await expectGoodRows("192.0.2.14");
+  });
+
+  it("keeps them when all servers are lost", async () => {
+    await rented.aether("backup create");
+    await rented.aether("backup push");
+    await Promise.all(hosts.slice(0, 4).map((name) => rented.lab.powerOff(name)));
+    const newHosts = "--host admin@192.0.2.15 --host admin@192.0.2.16 --host admin@192.0.2.17";
+    expect(await rented.aether(`cluster rebuild ${recoveryFileOf(rented.operator)} ${newHosts} --yes`)).toContain(
+      "and all serves",
+    );
+    await expectGoodRows("192.0.2.15");
+  });
+
+  it("goes on serving after a deployment whose .env has the password that was taken back", async () => {
+    await rented.operator.run("deploy", rented.composeFile, "--wait");
+    await expectGoodRows("192.0.2.15");
+  });
+});
