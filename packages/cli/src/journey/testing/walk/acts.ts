@@ -1,7 +1,7 @@
 /** The table of acts. Coverage counts pairs of acts; each act has one or more moves. See docs/internals/testing/walk.md. */
 import { volumeOf } from "./blueprint.ts";
 import { followMovedTag, serveComposeProject } from "./compose-procedures.ts";
-import { backUpApplication, dataActs, fillStage, restoreApplication } from "./data-acts.ts";
+import { backUpApplication, dataActs, fillStage, newestBackup, restoreApplication } from "./data-acts.ts";
 import { fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
 import { attachNewComputer, changeAddress } from "./loss-procedures.ts";
 import * as expected from "./model.ts";
@@ -327,7 +327,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     stop: interrupted(stop("all")),
     // The first attempt may have gone through too. It then counts as a further backup, or takes the place of the replaced data.
     backup: interrupted(backUpApplication, expected.countBackup),
-    restore: interrupted(restoreApplication(-1), forgetReplaced),
+    restore: interrupted(restoreApplication(newestBackup), forgetReplaced),
     "add-node": interrupted(addNode),
   },
   overlap: {
@@ -336,8 +336,8 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     "deploy+leader": overlapping(deploy, killLeader),
     "backup+migrate": overlapping(backUpApplication, migrate("postgres")),
     "backup+leader": overlapping(backUpApplication, killLeader),
-    "restore+scale": overlapping(restoreApplication(-1), scale),
-    "restore+leader": overlapping(restoreApplication(-1), killLeader),
+    "restore+scale": overlapping(restoreApplication(newestBackup), scale),
+    "restore+leader": overlapping(restoreApplication(newestBackup), killLeader),
     "migrate+deploy": overlapping(migrate("uploads"), deploy),
   },
 };

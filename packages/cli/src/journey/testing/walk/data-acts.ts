@@ -2,7 +2,7 @@
 import { volumeOf } from "./blueprint.ts";
 import { removeSnapshot } from "./data-procedures.ts";
 import * as expected from "./model.ts";
-import { isDeployed, isSettled, type Store } from "./model.ts";
+import { isDeployed, isSettled, type Application, type Backup, type Store } from "./model.ts";
 import type { Move } from "./move.ts";
 import * as operator from "./procedures.ts";
 
@@ -30,17 +30,21 @@ export const backUpApplication: Move = {
     aether(`app backup create ${name}`, { keep: { field: "id", variable: `backup${model.period}` } }),
 };
 
-/** `index` counts as in `Array.at`. */
-export const restoreApplication = (index: number): Move => ({
-  when: (application) => isSettled(application) && application.backups.at(index) !== undefined,
+type BackupChoice = (application: Application) => Backup | undefined;
+
+export const newestBackup: BackupChoice = ({ backups }) => backups.at(-1);
+const unprovenBackup: BackupChoice = ({ backups }) => backups.find(({ isProven }) => !isProven);
+
+export const restoreApplication = (choose: BackupChoice): Move => ({
+  when: (application) => isSettled(application) && choose(application) !== undefined,
   expect(application, model) {
-    const backup = application.backups.at(index)!;
+    const backup = choose(application)!;
     backup.isProven = true;
     expected.restore(application, backup.data, model);
     if (!operator.fitsWhole(application, backup)) application.replaced = {};
     application.hasReports ||= backup.hasReports;
   },
-  run: (scene) => operator.restoreApplication(scene, scene.before, scene.before.backups.at(index)!),
+  run: (scene) => operator.restoreApplication(scene, scene.before, choose(scene.before)!),
 });
 
 /** The stage gets the application's database for a moment, and then its own again. */
@@ -95,8 +99,9 @@ export const dataActs: Readonly<Record<string, Readonly<Record<string, Move>>>> 
     },
   },
   "restore-app": {
-    newest: restoreApplication(-1),
-    older: restoreApplication(-2),
+    newest: restoreApplication(newestBackup),
+    older: restoreApplication(({ backups }) => backups.at(-2)),
+    unproven: restoreApplication(unprovenBackup),
     snapshot: {
       when: (application) =>
         isSettled(application) &&

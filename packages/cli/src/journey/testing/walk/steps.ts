@@ -53,8 +53,7 @@ export function findClosingStep(model: Model): Step | undefined {
     const { backups, presence } = model.applications[slot];
     const names = ["bring-back:node", "start:all"];
     if (presence !== "absent" || backups.length > 0) names.push("create:same");
-    if (backups.at(-2)?.isProven === false) names.push("restore-app:older");
-    if (backups.at(-1)?.isProven === false) names.push("restore-app:newest");
+    names.push("restore-app:unproven");
     return names.map((name) => parseStep(`${name}@${slot}`));
   });
   return steps.find((step) => isPossible(step, model));
