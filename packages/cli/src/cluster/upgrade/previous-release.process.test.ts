@@ -30,6 +30,7 @@ routes = [{ host = "web.test" }]
 const keeperText = (start: number): string => `command = "echo ${start} >>\${volumes:data}/starts; exec sleep 600"
 cpu = 0.1
 memory = "16MiB"
+backup = { repository = "/mnt/backups", password = "\${secrets:backup/password}" }
 [[volumes]]
 name = "data"
 path = "data"
@@ -62,6 +63,7 @@ describe.each(releases)("a cluster of version $version that serves an applicatio
     await before(`cluster bootstrap --config ${operator.file}`);
     await before(`ingress open n1 --address 127.0.0.1 --http-port ${port} --https-port ${await freePort()} --proxy builtin`);
     await before(deploy(1));
+    await before(`secret set backup/password @${written("password", "tuna")}`);
     await before(runKeeper(1));
     await before(`run ${written("ticker.toml", tickerText)}`);
     load = new Load("web", [{ node: "n1", proxy: "builtin", port }], { perSecond: 10, longMs: 1_000 });
@@ -72,7 +74,10 @@ describe.each(releases)("a cluster of version $version that serves an applicatio
 
   it("is upgraded, releases, and writes nothing that the previous release cannot read", async () => {
     bundle = (await makeTestBundle(operator.folder, version)).file;
-    await today(`cluster upgrade --yes --to ${bundle}`);
+    const plan = await today(`cluster upgrade --yes --to ${bundle}`);
+    expect(plan).toMatch(
+      /behave differently.*\n  keeper: backups run nightly.*\n  keeper: backups freeze.*\n  keeper: all backups are kept/,
+    );
     await today(deploy(2));
     await today(runKeeper(3));
     await today("backup trigger");

@@ -44,6 +44,7 @@ import {
   type AgentUpgrade,
 } from "./agents.ts";
 import { Bundles, type Bundle } from "./bundles.ts";
+import { readChangedDefaults, renderChangedDefaults, type ChangedDefault } from "./changed-defaults.ts";
 import { finalize } from "./finalize.ts";
 import { finishRestarts, onThisComputer, withLocalLock } from "./first-release-local.ts";
 import { overSsh } from "./first-release-ssh.ts";
@@ -81,6 +82,7 @@ interface Plan {
   /** The members that answer and run another release, in the order of their restarts: the leader is last. */
   readonly members: readonly MemberView[];
   readonly warnings: readonly string[];
+  readonly changedDefaults: readonly ChangedDefault[];
   readonly agentUpgrade: AgentUpgrade;
   readonly agentSteps: AgentSteps;
   /** The names of the agents that will restart. */
@@ -124,7 +126,8 @@ async function upgrade(upgrading: Upgrading): Promise<void> {
   const { call, shell, connection, progress, view } = upgrading;
   const plan = await planUpgrade(upgrading, await chooseTarget(upgrading));
   progress.end();
-  if (call.output !== "json") shell.out(renderMemberSteps(upgrading, plan) + renderAgentSteps(plan.agentSteps));
+  const steps = renderMemberSteps(upgrading, plan) + renderAgentSteps(plan.agentSteps);
+  if (call.output !== "json") shell.out(steps + renderChangedDefaults(plan.changedDefaults));
   if (call.switched("dry-run")) return printDryRun(upgrading, plan);
   if (restartsAnything(plan)) await confirmRestarts(upgrading, plan);
   await fetchForeignBundles(plan);
@@ -205,7 +208,9 @@ async function planUpgrade(upgrading: Upgrading, target: Target): Promise<Plan> 
   };
   const agentSteps = await findAgentSteps(agentUpgrade);
   const agentNames = [...agentSteps.reinstalled.map(({ node }) => node), ...agentSteps.ordered].map(({ name }) => name);
-  return { target, members, warnings, agentUpgrade, agentSteps, agentNames };
+  const changedDefaults =
+    members.length === 0 ? [] : await readChangedDefaults(connection.api, agentUpgrade.featureLevel, release.levels.newest);
+  return { target, members, warnings, changedDefaults, agentUpgrade, agentSteps, agentNames };
 }
 
 /** Every member must answer, even one that runs the release already. States that could not be compared are no obstacle. */
@@ -389,7 +394,7 @@ function printOutcome(
   printResult(call, shell, result, `${headline}\n${renderUpgrade(status)}${renderLeftAgents(agentOutcome.left)}`.trimEnd());
 }
 
-function planAsJson({ call, view }: Upgrading, { target, members, warnings, agentSteps, agentNames }: Plan) {
+function planAsJson({ call, view }: Upgrading, { target, members, warnings, changedDefaults, agentSteps, agentNames }: Plan) {
   return {
     cluster: view.name,
     to: target.release.id,
@@ -398,6 +403,7 @@ function planAsJson({ call, view }: Upgrading, { target, members, warnings, agen
     dryRun: call.switched("dry-run"),
     steps: members.map((member) => ({ node: member.name, from: runningId(member) })),
     warnings,
+    changedDefaults,
     agents: { nodes: agentNames, left: agentSteps.left, operation: null },
   };
 }
