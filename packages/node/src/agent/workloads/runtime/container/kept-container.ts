@@ -57,7 +57,7 @@ async function moveFiles(store: ContainerStore, from: string, task: Task): Promi
   const sources = await store.listFolders(from);
   const targets = await store.listFolders(containerName(task));
   if (!targets.has("/"))
-    appendNote(join(task.folder, logName), "it starts from its image, because its engine's storage driver is not overlay");
+    appendNote(join(task.folder, logName), "it starts from its image, because its engine does not show where its files are");
   for (const [path, target] of targets) {
     const source = sources.get(path);
     if (source === undefined || !existsSync(source)) continue;

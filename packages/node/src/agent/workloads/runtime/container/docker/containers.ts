@@ -1,6 +1,6 @@
 /** Docker's containers that do not run. */
 import { existsSync } from "node:fs";
-import { runTool } from "../../tool.ts";
+import { ifNotInstalled, runTool } from "../../tool.ts";
 import { mapFolders, type ContainerStore, type Mount } from "../kept-container.ts";
 import { docker, ifStatus, inspect } from "./api.ts";
 
@@ -34,14 +34,7 @@ export const dockerContainers: ContainerStore = {
 /** With containerd's store Docker does not name the layer. `ctr snapshots mounts` prints the command that would mount it. */
 async function findSnapshotLayer(id: string): Promise<string | undefined> {
   const address = existsSync(ownContainerdSocket) ? [`--address=${ownContainerdSocket}`] : [];
-  const command = await runTool("ctr", [
-    ...address,
-    "--namespace=moby",
-    "snapshots",
-    "--snapshotter=overlayfs",
-    "mounts",
-    "/",
-    id,
-  ]);
-  return /upperdir=([^,\s]+)/.exec(command)?.[1];
+  const words = [...address, "--namespace=moby", "snapshots", "--snapshotter=overlayfs", "mounts", "/", id];
+  const command = await runTool("ctr", words).catch(ifNotInstalled);
+  return /upperdir=([^,\s]+)/.exec(command ?? "")?.[1];
 }
