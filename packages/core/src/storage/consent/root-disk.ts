@@ -1,6 +1,7 @@
 /** What the list of stakes says about a machine's root disk that is no volume. It stands under the name that a volume would have. */
 import type { World } from "../../kernel/world.ts";
-import type { Placement } from "../../workloads/placement/state.ts";
+import { artifacts } from "../../workloads/artifact/state.ts";
+import type { Placement, PlacementRow } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { VolumeAtStake } from "./shapes.ts";
 
@@ -9,9 +10,16 @@ export const describeRootDisk = (world: World, { row }: Placement): VolumeAtStak
   effect: "deleted",
   needsConsent: true,
   node: row.node,
-  sizeBytes: world.get(workloads, row.workload)?.row.spec.template.resources.diskBytes ?? 0,
+  sizeBytes: estimateSize(world, row),
   usedBytes: null,
   lastBackupAt: null,
   owner: null,
   renameHint: 'a machine gives its root disk up when its file says root_disk = "temporary"',
 });
+
+/** Without `disk`, the disk is at least as large as its image. */
+function estimateSize(world: World, { workload, reservation }: PlacementRow): number {
+  const image = world.get(workloads, workload)?.row.spec.template.image;
+  const imageBytes = image !== undefined && "digest" in image ? world.get(artifacts, image.digest)?.row.bytes : undefined;
+  return Math.max(reservation.diskBytes, imageBytes ?? 0);
+}

@@ -145,6 +145,26 @@ describe("a root disk that is no volume", () => {
     expect(refusalOf(m, "DeclareWorkload", { spec: specOf(), confirmVolumes: ["pc.0.root"] })).toBe("accepted");
   });
 
+  it("is data at stake when its service gets a new release, or is removed", async () => {
+    const m = siteAtLevel(level);
+    m.reportsOwnFiles = true;
+    m.apply([imageUploaded]);
+    m.box("edge").lacks = { qemu: "it only routes" };
+    const deployment = (release: number) => {
+      const command = m.command(serviceText(release).replace("instances = 4", "instances = 1"));
+      const [service] = command["services"] as readonly [{ readonly content: { readonly spec: WorkloadSpec } }];
+      const { content } = service;
+      const spec = { ...content.spec, template: { ...content.spec.template, ...machineTemplate } };
+      return { ...command, services: [{ ...service, content: { ...content, spec } }] };
+    };
+    expect(m.refusal(deployment(1))).toBe("accepted");
+    await m.pass(12_000);
+    const atStake = /data is at stake: volume web-r1.0.root is deleted \(1 GiB on a\d, no backup/;
+    expect(m.refusal(deployment(2))).toMatch(atStake);
+    expect(m.refusal({ type: "RemoveService", id: "web" })).toMatch(atStake);
+    expect(m.refusal({ ...deployment(2), confirmVolumes: ["web-r1.0.root"] })).toBe("accepted");
+  });
+
   it("is not left behind by a cold migration of the machine's volume", async () => {
     const m = await site({ ...machineTemplate, volumes: [localVolume] });
     for (const node of ["a1", "a2"]) m.reportAgent(node, { level });
