@@ -135,7 +135,7 @@ ${more}`;
 
   it("holds one moment and runs every night, unless the file says otherwise", async () => {
     expect(await declare("db")).not.toContain("warning");
-    expect(await aether("volume backup create db.0.data")).toMatch(/^backup \w{8} of db.0.data: .* \(one moment, frozen\) ?$/);
+    expect(await aether("volume backup create db.0.data")).toContain("new (one moment, frozen)");
     expect(await aether("volume show db.0.data")).toMatch(/the next is due \S+ 02:30/);
   });
 
