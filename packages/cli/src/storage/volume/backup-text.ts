@@ -16,13 +16,13 @@ export const consistencyText: Readonly<Record<Consistency, string>> = {
 export const backupText = (backup: Backup): string => `${backup.id} of ${momentText(backup.at)} (${holdsText(backup)})`;
 
 export function holdsText({ consistency, madeFor, isOwnerUnknown, isAfterRestore, isLeftBehind, isIncomplete }: Backup): string {
-  const moment = consistencyText[consistency];
-  if (isIncomplete === true) return `${moment}, its dump has failed`;
-  if (isLeftBehind === true) return `${moment}, left behind by a restore`;
-  if (isAfterRestore === true) return `${moment}, after a restore`;
-  if (isOwnerUnknown === true) return `${moment}, owner not recorded`;
-  if (madeFor === undefined) return moment;
-  return `${moment}, of ${ownerText(madeFor)}`;
+  const facts = [consistencyText[consistency]];
+  if (isIncomplete === true) facts.push("its dump has failed");
+  if (isAfterRestore === true) facts.push("after a restore");
+  if (isLeftBehind === true) facts.push("left behind by a restore");
+  if (isOwnerUnknown === true) facts.push("owner not recorded");
+  if (madeFor !== undefined) facts.push(`of ${ownerText(madeFor)}`);
+  return facts.join(", ");
 }
 
 export const describeSnapshot = ({ consistency, keptUntil }: Snapshot): string =>

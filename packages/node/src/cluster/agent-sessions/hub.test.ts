@@ -127,7 +127,7 @@ describe("mixed versions", () => {
   });
 
   it("a newer agent is served at the member's level, and its unknown frames and fields are ignored", async () => {
-    const line = await impersonate(box.certificate, { ...hello, level: 9 });
+    const line = await impersonate(box.certificate, { ...hello, level: agentFeatureLevel + 1 });
     await line.say({ t: "later" });
     await line.say({ t: "beat", n: 1, later: true });
     await pass(1_000);
