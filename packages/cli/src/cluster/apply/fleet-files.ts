@@ -80,8 +80,8 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
 }
 
 /** `--revision` answers the plan's warnings, but starts no rollout: it stands for the files, and not for the moment at which hosts reboot. */
-export const isAgreedTo = ({ rollouts }: { readonly rollouts?: readonly string[] }, call: Invocation): boolean =>
-  call.switched("yes") || (call.text("revision") !== undefined && rollouts === undefined);
+export const isAgreedTo = ({ rollouts = [] }: { readonly rollouts?: readonly string[] }, call: Invocation): boolean =>
+  call.switched("yes") || (call.text("revision") !== undefined && rollouts.length === 0);
 
 async function fetchPlan(
   { documents }: Files,

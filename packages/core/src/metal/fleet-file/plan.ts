@@ -39,8 +39,7 @@ export interface FleetPlan {
   /** What a person should agree to first. */
   readonly warnings: readonly string[];
   /**
-   * The warnings for applying with `rollOut`, if that would start anything. They are not in `warnings`, because existing scripts stop at
-   * any of those.
+   * The warnings for applying with `rollOut`. Absent if that would start nothing, and empty if it would reach no node yet.
    */
   readonly rollouts?: readonly string[];
   /** How many declared objects the files do not have. */
