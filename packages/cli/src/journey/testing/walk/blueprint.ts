@@ -45,8 +45,10 @@ export function formatBlueprint(application: Application, site: Site, { fault, i
   const password = { PGPASSWORD: `\${secrets:${owner}/db}` };
   const client = { ...password, PGHOST: `\${services:${databaseName}.host}`, PGPORT: `\${services:${databaseName}.port}` };
   const listener = { LISTEN: "${instance:host}:${ports:main}" };
+  // By its name this is another party's key, so no restore of data takes it back. The database's password is one that does go back.
+  const apiKey = { API_KEY: `\${secrets:${owner}/key}` };
   const server = (service: Service, environment: Record<string, string>) => ({
-    ...workload(service, { ...environment, ...listener, RELEASE: String(settings.release), KEY: `\${secrets:${owner}/key}` }),
+    ...workload(service, { ...environment, ...listener, ...apiKey, RELEASE: String(settings.release) }),
     ports: [{ name: "main" }],
     routes: [{ host: hostOf(owner, service) }],
   });
