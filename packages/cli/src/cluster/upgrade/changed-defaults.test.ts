@@ -34,6 +34,12 @@ it("names a machine whose root disk is no volume, unless it is a job", () => {
   expect(changesOf(specOf({ type: "job" }, machine))).toEqual([]);
 });
 
+it("names a workload that writes to a folder of its node, and none that only reads one", () => {
+  const mounting = (readOnly: boolean) => specOf({}, { mounts: [{ source: "/srv/files", path: "files", readOnly }] });
+  expect(changesOf(mounting(false))).toEqual(["it keeps the"]);
+  expect(changesOf(mounting(true))).toEqual([]);
+});
+
 it("prints a few names of a long list, and counts the rest", () => {
   const workloads = Array.from({ length: 30 }, (_, index) => ({ name: `db${index}`, spec: withPolicy({ repository }) }));
   expect(renderChangedDefaults(listChangedDefaults(workloads))).toContain("db6, db7 and 22 more: backups run nightly");

@@ -1,12 +1,13 @@
 /** What behaves differently after an upgrade to feature level 9, although no file has changed. The plan of the upgrade lists it. */
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { impliesKeepAll } from "@aether/core/internal/old-data/backup-retention";
+import { findDataFolder } from "@aether/core/internal/workloads/spec/node-folders";
 import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { WorkloadSummary } from "@aether/core/internal/workloads/workload/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { nullIfNotFound, readWorkload, workloadsRoute } from "../../base/placement/read.ts";
-import { volumesRoute } from "../../base/placement/volumes.ts";
 
 export interface ChangedDefault {
   readonly change: string;
@@ -23,6 +24,7 @@ const ofCluster = [
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart",
+  "a service's next instance restarts only when the one before has been ready for healthy_for",
 ];
 
 const hasRepository = ({ backup }: WorkloadSpec): boolean => backup?.repository !== undefined;
@@ -53,14 +55,24 @@ const ofWorkloads: readonly { readonly change: string; readonly appliesTo: (spec
     change: 'the root disk is kept, and the machine stays on its node; to discard the disk, write root_disk = "temporary"',
     appliesTo: ({ type, template }) => type !== "job" && hasScratchRoot(template),
   },
+  {
+    change:
+      "it keeps the node whose folder it writes to, also in an outage; if all nodes share the folder, write shared_mounts = true",
+    appliesTo: (spec) => findDataFolder(spec) !== undefined,
+  },
+  {
+    change: "from its next start the process cannot remove the links to its volumes, and a new volume's path is only its own",
+    appliesTo: ({ template }) => template.kind === "process" && template.volumes.length > 0,
+  },
 ];
 
 /** So many names of workloads are printed for each change. JSON has all. */
 const namesShownMax = 8;
+const readsAtOnce = 8;
 
 export async function readChangedDefaults(api: Api, fromLevel: number, toLevel: number): Promise<readonly ChangedDefault[]> {
   if (levelSupports(fromLevel, "oneBackupPolicy") || !levelSupports(toLevel, "oneBackupPolicy")) return [];
-  return listChangedDefaults(levelSupports(fromLevel, "workloads") ? await readWorkloadsWithData(api) : []);
+  return listChangedDefaults(levelSupports(fromLevel, "workloads") ? await readWorkloads(api) : []);
 }
 
 export function listChangedDefaults(workloads: readonly Workload[]): readonly ChangedDefault[] {
@@ -71,17 +83,17 @@ export function listChangedDefaults(workloads: readonly Workload[]): readonly Ch
   return [...changes.filter((each) => each.workloads.length > 0), ...ofCluster.map((change) => ({ change, workloads: [] }))];
 }
 
-/** Each spec costs a request, so only those of machines and of workloads with volumes are read. */
-async function readWorkloadsWithData(api: Api): Promise<readonly Workload[]> {
-  const [summaries, volumes] = await Promise.all([allItems(api, workloadsRoute), allItems(api, volumesRoute)]);
-  const withVolumes = new Set(volumes.items.map(({ id, workload }) => workload ?? id.split(".")[0]));
-  const workloads: Workload[] = [];
-  for (const { name, fullName = name, kind } of summaries.items) {
-    if (kind !== "vm" && !withVolumes.has(name)) continue;
+/** The list has no specs, so each costs a request. */
+async function readWorkloads(api: Api): Promise<readonly Workload[]> {
+  const { items } = await allItems(api, workloadsRoute);
+  const read = async ({ name, fullName = name }: WorkloadSummary): Promise<Workload | null> => {
     const shown = await readWorkload(api, name).catch(nullIfNotFound);
-    if (shown !== null) workloads.push({ name: fullName, spec: shown.spec });
-  }
-  return workloads;
+    return shown && { name: fullName, spec: shown.spec };
+  };
+  const workloads: (Workload | null)[] = [];
+  for (let first = 0; first < items.length; first += readsAtOnce)
+    workloads.push(...(await Promise.all(items.slice(first, first + readsAtOnce).map(read))));
+  return workloads.filter((workload) => workload !== null);
 }
 
 export function renderChangedDefaults(changes: readonly ChangedDefault[]): string {
