@@ -54,6 +54,13 @@ export const rentedSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "container-files",
+    about: "a container keeps its own files over crashes, restarts and reboots, under podman and Docker",
+    image: "rented",
+    process: ["packages/cli/src/journey/container-files.process.test.ts"],
+    covers: ["packages/node/src/agent/workloads/runtime/container", "packages/node/src/agent/workloads/tasks"],
+  },
+  {
     name: "compose-behaviour",
     about: "what a program sees in small Compose projects, under Compose itself and under Aether with podman and with Docker",
     cost: "alone",

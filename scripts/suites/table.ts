@@ -279,6 +279,7 @@ export const suites: readonly Suite[] = [
       "packages/cli/src/workloads/console/devices.process.test.ts",
       "packages/cli/src/storage/volume/attach.process.test.ts",
       "packages/cli/src/workloads/workload/vm.process.test.ts",
+      "packages/cli/src/workloads/workload/root-disk.process.test.ts",
       "packages/cli/src/storage/vm-snapshot/vm-snapshot.process.test.ts",
       "packages/node/src/agent/workloads/runtime/vm/qemu.process.test.ts",
       "packages/node/src/agent/workloads/runtime/vm/hot-plug.process.test.ts",

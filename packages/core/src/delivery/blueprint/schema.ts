@@ -251,7 +251,8 @@ export const deploymentKeys = {
     time(0),
     '"2m"',
     "5m; rolling 1m; blue-green 10m; immediate 0s",
-    "For so long after the last step, failing requests still roll the release back. The old instances run on meanwhile, unless they were replaced in place.",
+    "For so long after the last step, failing requests still roll the release back. " +
+      "The old instances run on meanwhile, unless they were replaced in place.",
   ),
   gate: key(
     is.truth,

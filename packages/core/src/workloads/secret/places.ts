@@ -16,8 +16,9 @@ const firstPassword =
   /^(?:POSTGRES_PASSWORD|(?:MYSQL|MARIADB)(?:_ROOT)?_PASSWORD|MONGO_INITDB_ROOT_PASSWORD|RABBITMQ_DEFAULT_PASS)(?:_FILE)?$/;
 const ofDatabase = /(?<![a-z])(?:DB|PG)|DATABASE|SQL|POSTGRES|MARIADB|MONGO/i;
 const address = /(?:HOST|HOSTNAME|SERVER|ADDR|URL|URI|DSN)$/i;
-const ofOtherParty =
-  /SMTP|MAIL|WEBHOOK|STRIPE|LICEN[CS]E|API[_.-]?(?:KEY|TOKEN|SECRET)|(?:ACCESS|AUTH|BOT)[_.-]?(?:KEY|TOKEN)|CLIENT[_.-]?SECRET|(?<![a-z])(?:TLS|SSL|CERT|CRT)/i;
+const ofMailOrVendor = /SMTP|MAIL|WEBHOOK|STRIPE|LICEN[CS]E/i;
+const ofApi = /API[_.-]?(?:KEY|TOKEN|SECRET)|(?:ACCESS|AUTH|BOT)[_.-]?(?:KEY|TOKEN)|CLIENT[_.-]?SECRET/i;
+const ofCertificate = /(?<![a-z])(?:TLS|SSL|CERT|CRT)/i;
 const ofStoredData = /CRYPT|SALT|INIT/i;
 
 export function listPlaces({ template, tenant }: WorkloadSpec, path: string): readonly Place[] {
@@ -50,5 +51,6 @@ export function isDatabaseLogin(spec: WorkloadSpec, path: string): boolean {
 export function isIssuedElsewhere(spec: WorkloadSpec, path: string): boolean {
   // A file's folders, such as /etc/mail, say little about the file.
   const names = listPlaces(spec, path).map(({ name }) => name.slice(name.lastIndexOf("/") + 1));
-  return names.every((name) => ofOtherParty.test(name) && !ofDatabase.test(name) && !ofStoredData.test(name));
+  const isOfOtherParty = (name: string): boolean => [ofMailOrVendor, ofApi, ofCertificate].some((kind) => kind.test(name));
+  return names.every((name) => isOfOtherParty(name) && !ofDatabase.test(name) && !ofStoredData.test(name));
 }
