@@ -3,6 +3,7 @@
  * and stops.ts gives each its turn. That of one service begins at once, unless the service takes a deployment first.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
@@ -149,7 +150,10 @@ const uses = ({ row: { stable } }: Service, used: Service): boolean =>
 /** Other instances are restarted by a second placement, so that none is missing. */
 export function restartWarnings(world: World, service: Service): readonly string[] {
   const spec = service.row.stable?.spec;
-  const cannotOverlap = spec !== undefined && (isExclusive(spec) || spec.template.ports.length === 0);
+  if (spec === undefined) return [];
+  const { kind, container, ports } = spec.template;
+  const keepsFiles = kind === "container" && container?.readOnlyRoot !== true && supports(world, "keptRootDisks");
+  const cannotOverlap = isExclusive(spec) || ports.length === 0 || keepsFiles;
   if (!cannotOverlap) return [];
   const warnings = belowMinimum(world, service, countUnstopped(service.row, service.row.total) - 1);
   return warnings.map((warning) => `while an instance restarts, ${warning}`);

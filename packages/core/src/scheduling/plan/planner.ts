@@ -356,8 +356,11 @@ export class Planner {
   #restartsBySecondPlacement(placement: Placement): boolean {
     const { id, row } = this.#workload;
     if (row.spec.type !== "service" || !this.#budget.wouldTakeDownLastReady) return false;
-    // A second container could not have the files that the first one still writes.
-    if (keptFilesOf(placement.row) === "container" && row.spec.template.container?.readOnlyRoot !== true) return false;
+    // A second container could not have the files that the first one still writes. A changed secret gives them up, as a release does,
+    // because the program may fail with the new value.
+    const hasFiles = keptFilesOf(placement.row) === "container" && row.spec.template.container?.readOnlyRoot !== true;
+    const hasOldSecret = placement.row.run < (row.secretRun ?? 0);
+    if (hasFiles && !hasOldSecret) return false;
     const takesTraffic = row.spec.template.ports.length > 0;
     // An instance with a fixed port keeps its node, where a second placement could not have that port.
     const hasFixedPort = placement.row.ports !== undefined;

@@ -1,6 +1,6 @@
 /** What a changed secret does to the workloads that name it. */
 import { agentSupports } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { featureLevelOf, supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { levelFor, levelSupports } from "../../kernel/features.ts";
@@ -71,7 +71,10 @@ export function planSecretChange(world: World, workload: Stored<WorkloadRow>, pa
   const behind = world
     .by(placements, "workload", workload.id)
     .filter(({ row }) => isActive(row) && row.placed.at < at && namesSecret(row.revision));
-  if (signal === "restart") return behind.length === 0 ? [] : [WorkloadRestarted.of(workload.id, {})];
+  if (signal === "restart") {
+    const cause = supports(world, "keptRootDisks") ? ({ forSecret: true } as const) : {};
+    return behind.length === 0 ? [] : [WorkloadRestarted.of(workload.id, cause)];
+  }
   return behind.flatMap(({ id, row }) => {
     const canFetch = agentSupports(world, row.node, "secrets");
     return canFetch && (row.secretsChanged?.at ?? 0) < at ? PlacementSecretsChanged.of(id, { at, signal }) : [];

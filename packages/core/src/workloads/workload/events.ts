@@ -10,7 +10,12 @@ const first = { v: 1, level: 3 } as const;
 export const WorkloadDeclared = defineEvent({ ...first, type: "WorkloadDeclared", fields: { spec: WorkloadSpec } });
 export const WorkloadStarted = defineEvent({ ...first, type: "WorkloadStarted", fields: {} });
 export const WorkloadStopped = defineEvent({ ...first, type: "WorkloadStopped", fields: {} });
-export const WorkloadRestarted = defineEvent({ ...first, type: "WorkloadRestarted", fields: {} });
+export const WorkloadRestarted = defineEvent({
+  ...first,
+  type: "WorkloadRestarted",
+  /** `forSecret`: a secret that its instances get has changed. Level 9. */
+  fields: { forSecret: Schema.optionalKey(Schema.Literal(true)) },
+});
 export const WorkloadRemoved = defineEvent({ ...first, type: "WorkloadRemoved", fields: {} });
 export const WorkloadRecovered = defineEvent({ ...first, type: "WorkloadRecovered", fields: {} });
 /** There is no way back: when nothing of it runs, its volumes and its row are deleted. */

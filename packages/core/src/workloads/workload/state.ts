@@ -31,6 +31,8 @@ export interface WorkloadRow {
   readonly earlier: readonly { readonly revision: number; readonly template: Template }[];
   /** Counts its reasons to run again: a new revision, a start, a restart or a due time. A finished instance stays so until the next run. */
   readonly run: number;
+  /** The last run that began because a secret had changed. Level 9. */
+  readonly secretRun?: number;
   /** Of a job whose run has ended. */
   readonly outcome: "succeeded" | "failed" | null;
   /** Of a scheduled job: the due time of its run, and the next. */
@@ -139,8 +141,10 @@ export function evolveWorkload(
   switch (event.type) {
     case "WorkloadStarted":
       return nextRun(step(row, event.type, at), null);
-    case "WorkloadRestarted":
-      return nextRun(step(row, event.type, at), row.spec.schedule === undefined ? null : at);
+    case "WorkloadRestarted": {
+      const restarted = nextRun(step(row, event.type, at), row.spec.schedule === undefined ? null : at);
+      return event.forSecret === true ? { ...restarted, secretRun: restarted.run } : restarted;
+    }
     case "WorkloadStopped":
     case "WorkloadRecovered":
     case "WorkloadPurgeOrdered":

@@ -4,10 +4,11 @@ import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { levelFor } from "@aether/core/internal/kernel/features";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { settleMs } from "@aether/core/internal/workloads/secret/state";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
-import { serviceText, servingSite, type Site } from "./testing/site.ts";
+import { serviceText, servingSite, siteAtLevel, type Site } from "./testing/site.ts";
 
 const listed = (site: Site) => site.routing()?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];
 
@@ -140,6 +141,36 @@ describe("a changed secret", () => {
 
   it("leaves an only instance running for as long as its successor fails", async () => {
     expect(await crashWithIt(await changeSecret(1), 6)).toBe(1);
+  });
+
+  describe("of an only container, which has files of its own", () => {
+    async function changeSecretOfContainer(): Promise<Site> {
+      const site = siteAtLevel(levelFor("keptRootDisks"));
+      site.reportsOwnFiles = true;
+      site.must("SetSecret", "key", { sealed: sealedSample("A") });
+      const text = serviceText(1, `image = "registry.example/web@sha256:${"a".repeat(64)}"`);
+      await site.deploy(
+        text.replace("instances = 4", "instances = 1").replace("environment = {", 'environment = { KEY = "${secrets:key}",'),
+      );
+      await site.pass(30_000);
+      await setKey(site, "B");
+      return site;
+    }
+
+    it("leaves it running for as long as its successor fails", async () => {
+      expect(await crashWithIt(await changeSecretOfContainer(), 6)).toBe(1);
+    });
+
+    it("replaces it by a second one, which a later restart keeps", async () => {
+      const site = await changeSecretOfContainer();
+      const [first] = listed(site);
+      await site.pass(60_000);
+      const second = listed(site);
+      expect([second.length, second.includes(first ?? ""), countRestarted(site)]).toEqual([1, false, 0]);
+      await site.order("RestartService", "web");
+      await site.pass(60_000);
+      expect([listed(site), countRestarted(site)]).toEqual([second, 1]);
+    });
   });
 });
 
