@@ -2,12 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { levelFor } from "@aether/core/internal/kernel/features";
 import { afterAll, expect, it } from "vitest";
 import type { Connection } from "../../base/context/connection.ts";
 import { refused } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readWorkloadFile } from "./file.ts";
-import { pinnedSpec, type Pins } from "./pin.ts";
+import { fitFile, pinnedSpec, type Pins } from "./pin.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-pin-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -50,4 +51,22 @@ it("a command keeps to the feature level that it has read first", async () => {
   level = 8;
   expect(await readProcessorsKey("second", ofOneCommand)).toBeUndefined();
   expect(await readProcessorsKey("second", new Map())).toEqual(["amd64"]);
+});
+
+it.each([
+  { imageGiB: 2, keys: "", rootGiB: 10 },
+  { imageGiB: 20.5, keys: "", rootGiB: 21 },
+  { imageGiB: 20.5, keys: 'disk = "15GiB"', rootGiB: 15 },
+])("an image of $imageGiB GiB gets a root volume of $rootGiB GiB", async ({ imageGiB, keys, rootGiB }) => {
+  // The start of a qcow2 header: its magic, its version, and at byte 24 the size of its disk.
+  const image = Buffer.alloc(512);
+  image.write("QFI\u00FB", "latin1");
+  image.writeUInt32BE(3, 4);
+  image.writeBigUInt64BE(BigInt(imageGiB * 2 ** 30), 24);
+  writeFileSync(join(folder, "disk.qcow2"), image);
+  writeFileSync(join(folder, "pc.toml"), `kind = "vm"\nimage = "./disk.qcow2"\n${keys}\n`);
+  const connection = mixedCluster(() => levelFor("keptRootDisks"));
+  const workload = await fitFile(await readWorkloadFile(join(folder, "pc.toml"), "pc", {}), connection, {} as Shell);
+  const { template } = await pinnedSpec(workload, connection, {} as Shell, false);
+  expect(template.volumes).toMatchObject([{ path: "/", sizeBytes: rootGiB * 2 ** 30 }]);
 });

@@ -25,6 +25,7 @@ import { Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { noteIfSlow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { withRoomForImage } from "./root-size.ts";
 import { chooseProcessors, findId, readRunningForm } from "./running-form.ts";
 import { warn } from "./warnings.ts";
 
@@ -36,15 +37,17 @@ interface Pin {
   readonly onlyOn?: OnlyOn;
 }
 
-/** `asCommit`: a folder counts without what git ignores, as for a git source. */
+/** `asCommit`: as for a git source, a folder counts without what git ignores, and the size of a machine's image is not read. */
 export async function pinnedSpec(
-  { name: fullName, file, sources, knownImages = {}, unneededImages = [] }: ParsedWorkload,
+  workload: ParsedWorkload,
   connection: Connection,
   shell: Shell,
   uploads: boolean,
   known: Pins = new Map(),
   asCommit = false,
 ): Promise<WorkloadSpec> {
+  const { name: fullName, sources, knownImages = {}, unneededImages = [] } = workload;
+  const file = asCommit ? workload.file : await withRoomForImage(workload);
   const remembered = rememberIn(known);
   const tenant = await remembered("tenant", () => ownTenant(connection.context));
   const pinFile = async (path: string) =>

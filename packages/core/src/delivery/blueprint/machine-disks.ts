@@ -1,5 +1,10 @@
 /** Gives a blueprint's machines their drivers and their grace, by the rule of workloads/file/machine-disks.ts. */
-import { dependsOnCluster, withMachineDefaults, type ClusterFacts } from "../../workloads/file/machine-disks.ts";
+import {
+  dependsOnCluster,
+  hasDefaultRootSize,
+  withMachineDefaults,
+  type ClusterFacts,
+} from "../../workloads/file/machine-disks.ts";
 import type { ParsedWorkload } from "../../workloads/file/parse.ts";
 import { joinFullName } from "../../workloads/names/names.ts";
 import type { Blueprint } from "./parse.ts";
@@ -16,7 +21,8 @@ export async function fitPart(blueprint: Blueprint, part: Part, readCluster: Rea
   const workload = { ...part.workload, name: joinFullName(blueprint.name, part.name) };
   if (!dependsOnCluster(workload.file)) return workload;
   const mounted = mounts.map(({ name }) => name);
-  return { ...workload, file: withMachineDefaults(workload.file, await findPart(blueprint, part, readCluster), mounted) };
+  const file = withMachineDefaults(workload.file, await findPart(blueprint, part, readCluster), mounted);
+  return { ...workload, file, hasDefaultRootSize: hasDefaultRootSize(workload.file, file) };
 }
 
 /** The machine may still have the names from before a rename. */

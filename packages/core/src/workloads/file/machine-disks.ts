@@ -53,7 +53,7 @@ export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): Par
     (id) => levelSupports(featureLevel, "releasedImages") && usedVolumes.includes(id),
   );
   const unneededImages = known.flatMap(([, { digest }]) => (needed.some((each) => each.digest === digest) ? [] : digest));
-  const fitted = { ...workload, file, knownImages, unneededImages };
+  const fitted = { ...workload, file, knownImages, unneededImages, hasDefaultRootSize: hasDefaultRootSize(workload.file, file) };
   if (!levelSupports(featureLevel, "vmDefaults") || !hasShortMachineGrace(file)) return fitted;
   return { ...fitted, warnings: [...(workload.warnings ?? []), shortGraceWarning] };
 }
@@ -69,7 +69,7 @@ export const withMachineDefaults = (file: WorkloadFile, facts: ClusterFacts, mou
 function withRootVolume(file: WorkloadFile, { featureLevel, existing }: ClusterFacts): WorkloadFile {
   const { disk = 0, volumes = [], ...rest } = file;
   const hasRootDisk = file.image !== undefined || (file.cdrom !== undefined && disk > 0);
-  if (inferKind(file) !== "vm" || !hasRootDisk || volumes.some(({ path }) => path === "/")) return file;
+  if (inferKind(file) !== "vm" || !hasRootDisk || hasRootVolume(file)) return file;
   if (!levelSupports(featureLevel, "keptRootDisks") || !wantsKeptRootDisk(file)) return file;
   const runsWithoutVolume = existing !== undefined && hasScratchRoot(existing.template) && existing.rootDisk === undefined;
   if (runsWithoutVolume && file.root_disk === undefined) return file;
@@ -79,6 +79,12 @@ function withRootVolume(file: WorkloadFile, { featureLevel, existing }: ClusterF
   const size = disk > 0 ? disk : (present?.sizeBytes ?? rootDiskBytes);
   return { ...rest, volumes: [...volumes, { name, path: "/", size, ...findPortableStorage(volumes) }] };
 }
+
+const hasRootVolume = ({ volumes = [] }: WorkloadFile): boolean => volumes.some(({ path }) => path === "/");
+
+/** `fitted` is the file with its defaults. */
+export const hasDefaultRootSize = (written: WorkloadFile, fitted: WorkloadFile): boolean =>
+  (written.disk ?? 0) === 0 && !hasRootVolume(written) && hasRootVolume(fitted);
 
 /** A machine whose disks are shared or replicated is meant to go on at another node, so its root disk must get there in the same way. */
 function findPortableStorage(volumes: NonNullable<WorkloadFile["volumes"]>) {

@@ -31,6 +31,8 @@ export interface ParsedWorkload {
   readonly knownImages?: Pinned;
   /** The digests of those that no volume needs any more. They are not uploaded again. */
   readonly unneededImages?: readonly string[];
+  /** The file gives its root volume no size, so whoever can read the image may make the volume larger. */
+  readonly hasDefaultRootSize?: boolean;
   /** What is valid, and probably not meant. */
   readonly warnings?: readonly string[];
 }

@@ -77,7 +77,7 @@ describe.skipIf(!has("qemu-img"))("a root disk", () => {
     const onVolume = (sizeBytes: number) => prepare({ volumes: [{ name: "root", path: "/", sizeBytes, driver: "lvm" }] });
     writeFileSync(join(folder, "image"), image);
     writeFileSync(join(folder, "device"), Buffer.alloc(2 * MiB));
-    await expect(onVolume(MiB)).rejects.toThrow("give it 2 MiB or more");
+    await expect(onVolume(MiB)).rejects.toThrow(/give it 2 MiB or more; .* write disk = "2MiB"/);
     await onVolume(2 * MiB);
     writeFileSync(join(folder, "image"), "a newer image");
     await onVolume(2 * MiB);

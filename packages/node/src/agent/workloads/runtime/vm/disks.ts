@@ -189,8 +189,11 @@ async function makeDisk(
 ): Promise<void> {
   if (image === undefined && volume?.isDevice === true) return;
   const imageBytes = image?.sizeBytes ?? 0;
-  if (volume !== undefined && imageBytes > volume.sizeBytes)
-    throw new Error(`${image?.name} does not fit the volume ${volume.name}: give it ${Math.ceil(imageBytes / MiB)} MiB or more`);
+  if (volume !== undefined && imageBytes > volume.sizeBytes) {
+    const neededMiB = Math.ceil(imageBytes / MiB);
+    const ofDefault = volume.path === "/" ? `; if the file does not declare that volume, write disk = "${neededMiB}MiB"` : "";
+    throw new Error(`${image?.name} does not fit the volume ${volume.name}: give it ${neededMiB} MiB or more${ofDefault}`);
+  }
   const sizeBytes = Math.ceil(Math.max(imageBytes, volume?.sizeBytes ?? task.template.resources.diskBytes) / MiB) * MiB;
   const temporary = `${volume?.isDevice === true ? scratchDisk(task) : disk.file}.new`;
   const isOverlay = volume === undefined && disk.format === "qcow2" && image?.isKept !== true;
