@@ -85,28 +85,41 @@ describe("the list is passed by", () => {
     const site = new Site();
     const asked = recordGuards();
     expect(site.declare(database("other"))).toMatchObject(refusedWith("db.0.data"));
-    expect(asked).toEqual({ DeclareWorkload: [...ofEachStep, "guardOwners", "guardData"] });
+    expect(asked).toEqual({ DeclareWorkload: [...ofEachStep, "guardOwners", "guardUnkeptRootDisks", "guardData"] });
   });
 
   it("an apply, step by step and then as a whole", () => {
     const site = new Site();
     const asked = recordGuards();
     expect(site.tryFiles(database("other"))).toMatchObject(refusedWith("db.0.data"));
-    expect(asked).toEqual({ DeclareWorkload: ofEachStep, ApplyObjects: ["guardScope", "guardData"] });
+    expect(asked).toEqual({
+      DeclareWorkload: [...ofEachStep, "guardUnkeptRootDisks"],
+      ApplyObjects: ["guardScope", "guardData"],
+    });
   });
 
   it("a git source, in the same way", () => {
     const site = new Site();
     const asked = recordGuards();
     expect(site.commit(newFile)).toBe("GitCommitApplied");
-    expect(asked).toEqual({ DeclareWorkload: ofEachStep, ApplyGitCommit: ["guardScope", "guardData"] });
+    expect(asked).toEqual({
+      DeclareWorkload: [...ofEachStep, "guardUnkeptRootDisks"],
+      ApplyGitCommit: ["guardScope", "guardData"],
+    });
   });
 
   it("a restore", () => {
     const site = new Site();
     const asked = recordGuards();
     site.restore(database("other"));
-    expect(asked["ApplyRestore"]).toEqual([...ofEachStep, "guardOwners", "guardRestoreFromGit", "guardHandovers", "guardData"]);
+    expect(asked["ApplyRestore"]).toEqual([
+      ...ofEachStep,
+      "guardOwners",
+      "guardRestoreFromGit",
+      "guardHandovers",
+      "guardUnkeptRootDisks",
+      "guardData",
+    ]);
   });
 
   it("a changed cluster file, whose own guards come first", () => {
@@ -120,6 +133,7 @@ describe("the list is passed by", () => {
       "guardDefaultBackups",
       ...ofEachStep.slice(1),
       "guardOwners",
+      "guardUnkeptRootDisks",
       "guardData",
     ]);
   });

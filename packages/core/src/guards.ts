@@ -31,6 +31,7 @@ import { RemoveTrustRule, SetTrustRule } from "./identity/pipeline/commands.ts";
 import { RevokeOperator } from "./identity/operator/commands.ts";
 import { AdvanceRotation } from "./identity/rotation/commands.ts";
 import { ReconcileWorkload } from "./workloads/workload/commands.ts";
+import { guardUnkeptRootDisks } from "./sources/data-guard/unkept-root-disks.ts";
 
 export const guards: readonly Guard[] = [
   // Is it within the caller's applications? This is first, because the later refusals may name what lies outside them.
@@ -62,7 +63,8 @@ export const guards: readonly Guard[] = [
   // Would a deployment blame its release for it? This too only adds events.
   { check: guardStages, covers: only(ReconcileWorkload, ReportVolumeMigration, ReviewVolumeMigration) },
 
-  // Is data lost? This is last, so that it sees all events, and a person consents only to a command that nothing else refuses.
+  // Is data lost? These are last, so that they see all events, and a person consents only to a command that nothing else refuses.
+  { check: guardUnkeptRootDisks, covers: peoplesCommands },
   { check: guardData, covers: () => true, skipsPlanSteps: true },
 ];
 

@@ -12,7 +12,7 @@ import { VmSnapshotTaken } from "../../storage/vm-snapshot/events.ts";
 import { VolumeCopied, VolumeDeletionOrdered, VolumeReplicaAssigned } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { incomingAt, migrationPeer, migrations } from "./state.ts";
-import { imageUploaded, localVolume, machineTemplate } from "./testing/machine.ts";
+import { disklessTemplate, imageUploaded, localVolume, machineTemplate } from "./testing/machine.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { GiB, specOf } from "../../workloads/spec/testing/specs.ts";
@@ -46,7 +46,7 @@ it("a machine with a private port asks for the same level of agent on its target
   const bench = new MigrationBench();
   bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
   const ports = [{ name: "sql", protocol: "tcp", to: 5432, private: true }] as const;
-  bench.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...machineTemplate, ports }) });
+  bench.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...disklessTemplate, ports }) });
   bench.settle();
   bench.migrate("a2");
   bench.settle("transfer");
@@ -196,7 +196,7 @@ it.each([
   ["any other has none until the target reports", {}, []],
 ])("at the commit %s", (_name, network, nodes) => {
   const ports = [{ name: "http", protocol: "http", to: 80 }];
-  const { bench, row } = handedOver({ ports, vm: { ...machineTemplate.vm, ...network } });
+  const { bench, row } = handedOver({ ports, vm: { ...disklessTemplate.vm, ...network } });
   const ids = () => [row()?.source.placement ?? "", row()?.target.placement ?? ""];
   const named = () => ids().flatMap((id) => reportedEndpoint(bench.world, id)?.node ?? []);
   const routed = () => servingInstances(bench.world, "db").map(({ id }) => bench.world.get(placements, id)?.row.node);
@@ -234,7 +234,7 @@ it("below feature level 7 a machine does not leave its snapshots behind", () => 
 
 it("an instance that is not under QEMU points to its volume", () => {
   const vm = { engine: "firecracker", machine: "q35", balloon: false, kernel: { digest: imageUploaded.id, name: "k" } } as const;
-  const bench = new MigrationBench({ vm, volumes: [localVolume] });
+  const bench = new MigrationBench({ ...machineTemplate, vm, volumes: [localVolume] });
   const source = bench.world.by(placements, "workload", "db").find(({ row }) => row.ended === null);
   expect(bench.try({ type: "MigrateInstance", id: "0000000a", placement: source?.id ?? "" })).toMatchObject({
     hint: "it follows its volumes: aether volume migrate db.0.data",
@@ -287,7 +287,7 @@ it("a source keeps the last copy of a volume whose target is gone, until that vo
 it.each([{}, { network: { name: "lan" } }])(
   "a lost commit is made again after the source has reported its guest's end",
   (nic) => {
-    const { bench, row } = handedOver({ vm: { ...machineTemplate.vm, ...nic } });
+    const { bench, row } = handedOver({ vm: { ...disklessTemplate.vm, ...nic } });
     bench.report("a2");
     for (const node of ["a1", "a2"] as const) bench.deliver(node);
     bench.recover(1);

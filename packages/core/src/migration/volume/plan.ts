@@ -61,7 +61,7 @@ import {
 } from "../../storage/claim/volume-group.ts";
 import { validateConversion, validateFirmware, whyNotReceiver } from "./conversion.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
-import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
+import { rootDiskRefusal } from "./root-disk.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -130,16 +130,7 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
 
   const chosen = request.cold === true ? ({ mode: "cold" } as const) : chooseMode(world, plan, destination);
   if ("rejected" in chosen) return chosen;
-  const partsFromRootDisk = chosen.mode === "cold" && to !== row.node;
-  return (partsFromRootDisk ? rootDiskRefusal(world, owner, to) : null) ?? { ...plan, mode: chosen.mode };
-}
-
-/** Only a live migration takes along a root disk that is no volume. */
-function rootDiskRefusal(world: World, { workload, slot }: Owner, to: string | null): Rejection | null {
-  const kept = listKeptRootDisks(world, workload).find(({ row }) => row.slot === slot && row.node !== to);
-  if (kept === undefined) return null;
-  const message = `the root disk of ${workload}.${slot} is no volume, and would stay on ${kept.row.node}`;
-  return reject("conflict", message, 'first run its file with root_disk = "kept" or "temporary"');
+  return (chosen.mode === "cold" ? rootDiskRefusal(world, owner, row.node, to) : null) ?? { ...plan, mode: chosen.mode };
 }
 
 /** A request that names no node goes to the best bidder. If it names a storage, the volume stays on its node instead. */

@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Bidder } from "./bidders.ts";
+import { hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
 
 /** A victim's priority is at least this much lower, as in Nomad, so that workloads of like rank do not displace each other. */
 const priorityGap = 10;
@@ -41,6 +42,7 @@ function evictionOn(world: World, bidder: Bidder, { reservation, priority, rules
     if (row.stop === null && !stopped.has(id)) {
       const rank = world.get(workloads, row.workload)?.row.spec.priority ?? Infinity;
       if (row.workloadType === "daemon" || row.stay === true || rank > priority - priorityGap) continue;
+      if (hasUnkeptRootDisk(world, row)) continue;
       weaker.push({ placement, rank });
     }
     staying = plus(staying, row.reservation, -1);

@@ -8,7 +8,7 @@ import { charged, sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
-import { keepsRootDisk } from "../../workloads/placement/own-files.ts";
+import { hasLastingRootDisk } from "../../workloads/placement/own-files.ts";
 
 /** Reasons for a failed auction that the next one may not have. */
 const transientReasons: ReadonlySet<string> = new Set(["late", "not-asked", "preemption"]);
@@ -19,7 +19,7 @@ const transientReasons: ReadonlySet<string> = new Set(["late", "not-asked", "pre
  */
 export function mayOverlap(world: World, placement: Placement): boolean {
   const { exclusive, tenant, reservation } = placement.row;
-  if (exclusive === true || keepsRootDisk(world, placement.row) || !isReady(world, placement)) return false;
+  if (exclusive === true || hasLastingRootDisk(world, placement.row) || !isReady(world, placement)) return false;
   // A side container can be in only one network, and two of them would want the same ports there.
   if (hasSharedNetwork(templateOf(world, placement.row) ?? {})) return false;
   if (tenant === undefined) return true;

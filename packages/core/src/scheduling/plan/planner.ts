@@ -63,6 +63,7 @@ import { templateOf } from "../../workloads/placement/decide.ts";
 import { findBlockingStop } from "../../workloads/workload/stopped-instances.ts";
 import { hostAccessRefusal } from "../../workloads/host-grant/refusal.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
+import { adviseOnUnkeptRootDisk, explainUnkeptRootDisk, hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
 
 /** Why a placement that is to be replaced still runs on. */
 type Wait =
@@ -218,7 +219,10 @@ export class Planner {
     const { revision, run } = this.#workload.row;
     if (takesWhileRunning(this.#world, this.#workload, current, this.#workload.row.spec.template))
       return this.#changeWhileRunning(instance, current);
-    if (current.row.revision !== revision || this.#hasOutdatedCutOffChoice(current)) return this.#update(instance, current);
+    const isOutdated = current.row.revision !== revision || this.#hasOutdatedCutOffChoice(current);
+    // Nobody is asked when a secret restarts a machine, so a change that only waits for a restart must not cost its root disk.
+    const isOnlyRestarted = current.row.revision + (current.row.deferredRevisions ?? 0) === revision;
+    if (isOutdated && !(isOnlyRestarted && hasUnkeptRootDisk(this.#world, current.row))) return this.#update(instance, current);
     if (this.#restartsBySecondPlacement(current)) {
       const isMoving = instance.active.length > 1;
       if (!isMoving && this.#budget.trySurgeForRestart()) this.#seekNode(instance);
@@ -232,7 +236,10 @@ export class Planner {
     const grows = growsDisks(this.#world, this.#workload, instance.slot);
     if (grows && this.#waitForSuccessor(instance, current) !== "none") return;
     // A drain gives up the search for a successor, and the instance then leaves with the new sizes.
-    if (grows && findSuccessor(this.#world, this.#workload, instance) === undefined) return this.#update(instance, current);
+    if (grows && findSuccessor(this.#world, this.#workload, instance) === undefined) {
+      if (!this.#waitsForRootDisk(current)) this.#update(instance, current);
+      return;
+    }
     const events = planLiveChange(this.#world, this.#workload, current);
     if (events === null) this.#planAgainAt(this.#now + clientsPollMs);
     else this.events.push(...events);
@@ -332,7 +339,18 @@ export class Planner {
     }
   }
 
+  /** Lists the instance as an obstacle, if a stop would cost a root disk that its node cannot keep yet. */
+  #waitsForRootDisk({ row }: Placement): boolean {
+    if (!hasUnkeptRootDisk(this.#world, row)) return false;
+    this.obstacles.push({
+      reason: "volume",
+      detail: `${explainUnkeptRootDisk(row)}; ${adviseOnUnkeptRootDisk(this.#world, row)}`,
+    });
+    return true;
+  }
+
   #moveCold(instance: Instance, current: Placement): void {
+    if (this.#waitsForRootDisk(current)) return;
     const isMoving = instance.active.length > 1;
     if (!isMoving && mayOverlap(this.#world, current)) {
       // The placement runs on until the second one is ready, however long the search for a node takes.

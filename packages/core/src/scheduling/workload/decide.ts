@@ -39,7 +39,7 @@ import { readerRefusal } from "../../storage/claim/volume-claims.ts";
 import { blockedRestartRefusal } from "../../workloads/workload/stopped-instances.ts";
 import { declareWorkload } from "../../workloads/workload/declare.ts";
 import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
-import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
+import { listLastingRootDisks } from "../../workloads/placement/own-files.ts";
 
 /** The rule of a command, once its workload is found and the caller may command it. */
 type WorkloadRule<C extends Command> = (workload: Workload, command: C, world: World, actor: Identity) => Decision;
@@ -126,7 +126,7 @@ function purgeWorkload(world: World, workload: Workload, deletesVolumes: boolean
   const { id, row } = workload;
   if (row.wanted === "purged") return nothing;
   const hasVolumes = world.countBy(volumes, "workload", id) > 0;
-  if (!deletesVolumes && (hasVolumes || listKeptRootDisks(world, id).length > 0)) {
+  if (!deletesVolumes && (hasVolumes || listLastingRootDisks(world, id).length > 0)) {
     const hint = `to delete their data too: aether workload remove ${id} --purge --volumes`;
     return reject("conflict", `workload ${id} has ${hasVolumes ? "volumes" : "root disks"}`, hint);
   }

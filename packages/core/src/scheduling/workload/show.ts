@@ -62,6 +62,7 @@ import { listSnapshots } from "../../storage/backup/target.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
 import { faultField } from "../../storage/volume/fault.ts";
 import { keepsRootDisk, showRootDisks } from "../../workloads/placement/own-files.ts";
+import { hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -394,7 +395,7 @@ function showMigration(world: World, workload: Workload, placement: Placement): 
   const { id, row } = placement;
   const { template } = workload.row.spec;
   if (template.kind !== "vm" || row.ended !== null) return {};
-  const drainWaits = holdsUpDrain(world, workload, row);
+  const drainWaits = holdsUpDrain(world, workload, row) || hasUnkeptRootDisk(world, row);
   const rootDisk = drainWaits || keepsRootDisk(world, row) ? "kept" : "lost";
   return {
     migration: {

@@ -11,7 +11,7 @@ import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
 import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { VolumeBound, VolumeOriginSet } from "../../storage/volume/events.ts";
 import { operator } from "../../testing/rules-bench.ts";
-import { localVolume, machineTemplate } from "../../migration/vm/testing/machine.ts";
+import { localVolume, disklessTemplate } from "../../migration/vm/testing/machine.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { defaultBackupPolicy } from "../../workloads/spec/backup.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
@@ -35,7 +35,7 @@ class Shop extends MigrationBench {
     super({ volumes: [localVolume] });
     for (const name of ["shop", "bank"]) this.try({ type: "SetTenant", id: name, tenant: { quota: {}, vlan: null } });
     const backup = { ...defaultBackupPolicy, repository: { location: "/backups", password: "${secrets:restic}" } };
-    const spec = specOf({ tenant: "shop", backup }, { ...machineTemplate, volumes: [localVolume] });
+    const spec = specOf({ tenant: "shop", backup }, { ...disklessTemplate, volumes: [localVolume] });
     this.apply([WorkloadDeclared.of("db", { spec })]);
     if (classes !== undefined) this.apply([adopted(`[operations]\n${classes}`)]);
   }

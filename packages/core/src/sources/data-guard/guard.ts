@@ -28,6 +28,7 @@ import { renameRemovedServices, renameRestoredRecords } from "./renames.ts";
 import { findEmptiedVolumes } from "../../storage/backup/emptying.ts";
 import type { Proposal } from "../../kernel/guard.ts";
 import { placements } from "../../workloads/placement/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 
 /** The events that can end a volume. Controllers and agents write many entries, and theirs are compared only if they have one of these. */
 export const deletingEvents: ReadonlySet<string> = new Set(
@@ -35,8 +36,8 @@ export const deletingEvents: ReadonlySet<string> = new Set(
 );
 
 export function guardData({ world, command, context, decision, registry }: Proposal): Decision {
-  if (decision.events.length === 0 || world.count(volumes) + world.countBy(placements, "ownFiles", "root-disk") === 0)
-    return decision;
+  const rootDiskCount = world.countBy(placements, "ownFiles", "root-disk") + world.countBy(workloads, "has", "scratch-root");
+  if (decision.events.length === 0 || world.count(volumes) + rootDiskCount === 0) return decision;
   const events = withRestored(registry, world, decision.events);
   if (context.actor.role !== "operator") return clusterRefusal(registry, world, command, events, context) ?? decision;
   const stakes = findStakesOfCommand(registry, world, command, events, context);

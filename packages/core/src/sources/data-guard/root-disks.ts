@@ -2,10 +2,14 @@
 import type { World } from "../../kernel/world.ts";
 import { describeRootDisk } from "../../storage/consent/root-disk.ts";
 import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
-import { listKeptRootDisks, takesRootDisk } from "../../workloads/placement/own-files.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { listLastingRootDisks, takesRootDisk } from "../../workloads/placement/own-files.ts";
+import { templateAt, wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { claimOf } from "./claims.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { takesWhileRunning } from "../../scheduling/plan/machine-changes.ts";
+import type { Placement } from "../../workloads/placement/state.ts";
+import { listUnkeptRootDisks } from "../../workloads/placement/unkept-root-disk.ts";
 
 /** `name` is that of a workload or service. */
 export function findDeletedRootDisks(before: World, after: World, name: string): readonly VolumeAtStake[] {
@@ -13,9 +17,28 @@ export function findDeletedRootDisks(before: World, after: World, name: string):
   const workload = isService ? claimOf(before, name)?.workload : name;
   // A release counts through its service, when the person is asked. Its own purge follows from that.
   if (workload === undefined || (!isService && before.get(workloads, name)?.row.spec.service !== undefined)) return [];
-  const disks = listKeptRootDisks(before, workload);
-  if (disks.length === 0 || !losesRootDisks(after, name, workload, isService)) return [];
-  return disks.map((placement) => describeRootDisk(before, placement));
+  const disks = listLastingRootDisks(before, workload);
+  if (disks.length === 0) return [];
+  const lost = losesRootDisks(after, name, workload, isService)
+    ? disks
+    : listUnkeptRootDisks(before, workload).filter((placement) => endsPlacement(before, after, name, placement));
+  return lost.map((placement) => describeRootDisk(before, placement));
+}
+
+/** Whether the change stops or replaces the placement, although its machine is not given up. */
+function endsPlacement(before: World, after: World, name: string, placement: Placement): boolean {
+  const { row } = placement;
+  const workload = before.get(workloads, row.workload);
+  const old = claimOf(before, name);
+  const next = claimOf(after, name);
+  if (workload === undefined || old === undefined || next?.spec.rootDisk === "temporary") return false;
+  if (next === undefined) return true;
+  const wanted = after.get(workloads, row.workload)?.row;
+  if (wantsInstance(workload.row, row.slot) && wanted !== undefined && !wantsInstance(wanted, row.slot)) return true;
+  if (next.spec.type !== "daemon" && next.instances < old.instances && Number(row.slot) >= next.instances) return true;
+  const { template } = next.spec;
+  const isKnown = [old.spec.template, templateAt(workload.row, row.revision)].some((each) => isSameJson(each, template));
+  return !isKnown && !takesWhileRunning(before, workload, placement, template);
 }
 
 function losesRootDisks(after: World, name: string, workload: string, isService: boolean): boolean {

@@ -4,6 +4,7 @@ import { artifacts } from "../../workloads/artifact/state.ts";
 import type { Placement, PlacementRow } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { VolumeAtStake } from "./shapes.ts";
+import { adviseOnUnkeptRootDisk, hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
 
 export const describeRootDisk = (world: World, { row }: Placement): VolumeAtStake => ({
   volume: `${row.workload}.${row.slot}.root`,
@@ -14,7 +15,9 @@ export const describeRootDisk = (world: World, { row }: Placement): VolumeAtStak
   usedBytes: null,
   lastBackupAt: null,
   owner: null,
-  renameHint: 'a machine gives its root disk up when its file says root_disk = "temporary"',
+  renameHint: hasUnkeptRootDisk(world, row)
+    ? adviseOnUnkeptRootDisk(world, row)
+    : 'a machine gives its root disk up when its file says root_disk = "temporary"',
 });
 
 /** Without `disk`, the disk is at least as large as its image. */

@@ -15,7 +15,7 @@ import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
 import { usedBytesOf } from "../volume/usage.ts";
 import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
 import { typableVolumeNames } from "../../workloads/names/resolve.ts";
-import { keepsRootDisk } from "../../workloads/placement/own-files.ts";
+import { hasLastingRootDisk } from "../../workloads/placement/own-files.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { describeRootDisk } from "./root-disk.ts";
 
@@ -93,8 +93,8 @@ export function findStakesOfDisk(world: World, node: string): Stakes {
     .filter(({ row }) => row.node !== node)
     .map((volume) => ({ ...describeVolume(world, volume, "deleted", nameVolume), node }));
   const rootDisks = world
-    .by(placements, "ownFiles", "root-disk")
-    .filter(({ row }) => row.node === node && keepsRootDisk(world, row))
+    .by(placements, "view", node)
+    .filter(({ row }) => hasLastingRootDisk(world, row))
     .map((placement) => describeRootDisk(world, placement));
   const whole = [...atStake, ...lastCopies, ...rootDisks];
   const setAside = failedOverVolumesOn(world, node)

@@ -1,13 +1,13 @@
 import { expect, it } from "vitest";
 import { MigrationBench } from "../../migration/vm/testing/migration-bench.ts";
-import { imageUploaded, localVolume } from "../../migration/vm/testing/machine.ts";
+import { imageUploaded, localVolume, machineTemplate } from "../../migration/vm/testing/machine.ts";
 import { needsIn } from "../secret/needs.ts";
 import { workloads } from "../workload/state.ts";
 import { DeleteArtifact } from "./commands.ts";
 import { isInUse } from "./state.ts";
 
 it("a machine lets go of its image when its root volume has data, and needs it again for another instance", () => {
-  const bench = new MigrationBench({ volumes: [{ ...localVolume, path: "/" }] });
+  const bench = new MigrationBench({ ...machineTemplate, volumes: [{ ...localVolume, path: "/" }] });
   const { spec } = bench.world.get(workloads, "db")!.row;
   expect(isInUse(bench.world, imageUploaded.id)).toBe(true);
   bench.upgrade("a1");
@@ -19,7 +19,7 @@ it("a machine lets go of its image when its root volume has data, and needs it a
 });
 
 it("a root disk that is no volume needs its image for ever", () => {
-  const bench = new MigrationBench({ volumes: [localVolume] });
+  const bench = new MigrationBench({ ...machineTemplate, volumes: [localVolume] });
   bench.upgrade("a1");
   expect(isInUse(bench.world, imageUploaded.id)).toBe(true);
 });

@@ -21,7 +21,7 @@ import { isActive, placements, runKey, withRebound, type PlacementRow } from "./
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
-import { keepsRootDisk } from "./own-files.ts";
+import { hasLastingRootDisk, keepsRootDisk } from "./own-files.ts";
 
 export const placementReportRule = ReportPlacement.decidedBy(
   (world, { id, stamp, state: { paths = [], lastLines = [], ...reported } }, { actor }) => {
@@ -66,7 +66,7 @@ export const isMovable = (world: World, row: PlacementRow): boolean =>
   row.stay !== true &&
   templateOf(world, row)?.volumes.length === 0 &&
   !hasDataFolder(world, row.workload) &&
-  !keepsRootDisk(world, row);
+  !hasLastingRootDisk(world, row);
 
 export function isTiedByData(world: World, row: PlacementRow): boolean {
   if (hasDataFolder(world, row.workload)) return true;

@@ -12,7 +12,8 @@ import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { findCandidate, mismatch, placementPresence } from "./eligibility.ts";
 import type { Instance, Workload } from "./instances.ts";
-import { keptFilesOf, placements, type Placement, type PlacementRow } from "./state.ts";
+import { hasRun, keptFilesOf, placements, type Placement, type PlacementRow } from "./state.ts";
+import { hasUnkeptRootDisk } from "./unkept-root-disk.ts";
 
 /** Each heir takes the files of all before it, so an older one matters only if that was interrupted. */
 const heirsMax = 3;
@@ -46,8 +47,15 @@ export const takesRootDisk = ({ rootDisk, template }: WorkloadSpec): boolean =>
 export const listKeptRootDisks = (world: World, workload: string): readonly Placement[] =>
   world.by(placements, "workload", workload).filter(({ row }) => keepsRootDisk(world, row));
 
+/** Whether the placement has a root disk that is no volume and is meant to last, whether or not its node can keep it yet. */
+export const hasLastingRootDisk = (world: World, row: PlacementRow): boolean =>
+  keepsRootDisk(world, row) || hasUnkeptRootDisk(world, row);
+
+export const listLastingRootDisks = (world: World, workload: string): readonly Placement[] =>
+  world.by(placements, "workload", workload).filter(({ row }) => hasLastingRootDisk(world, row));
+
 export function showRootDisks(world: World, workload: string) {
-  const rootDisks = listKeptRootDisks(world, workload).map(({ row }) => ({
+  const rootDisks = listLastingRootDisks(world, workload).map(({ row }) => ({
     instance: `${workload}.${row.slot}`,
     node: row.node,
   }));
@@ -63,11 +71,6 @@ export function findRootDiskNode({ template }: WorkloadSpec, holders: readonly P
   if (row === undefined || keptFilesOf(row) !== "root-disk") return undefined;
   const failsOver = (row.ended === "fenced" || row.ended === "abandoned") && template.volumes.some(isPortable);
   return failsOver ? undefined : row.node;
-}
-
-function hasRun({ arrival, report }: PlacementRow): boolean {
-  if (arrival !== undefined) return true;
-  return report !== null && (report.state.exit !== null || ["running", "restarting", "stopping"].includes(report.state.phase));
 }
 
 /** A root disk lasts as a volume does, until the purge. A container's files last until its spec changes, or its instance is removed. */

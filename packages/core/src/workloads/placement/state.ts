@@ -43,6 +43,11 @@ export type Placement = Stored<PlacementRow>;
 /** It is wanted running. */
 export const isActive = ({ ended, stop }: PlacementRow): boolean => ended === null && stop === null;
 
+export function hasRun({ arrival, report }: PlacementRow): boolean {
+  if (arrival !== undefined) return true;
+  return report !== null && (report.state.exit !== null || ["running", "restarting", "stopping"].includes(report.state.phase));
+}
+
 /** The own files that its node has for the instance, or will have when the placement ends. */
 export const keptFilesOf = ({ report, filesReleased }: PlacementRow): PlacementReport["ownFiles"] =>
   filesReleased === true ? undefined : report?.state.ownFiles;

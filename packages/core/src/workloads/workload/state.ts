@@ -17,6 +17,7 @@ import { allows, workloadTransitions, type Step, type Wanted } from "./transitio
 import { applicationVolumeIds } from "../spec/storage.ts";
 import { serviceOfUsed } from "../spec/roles.ts";
 import { publishedPortsOf } from "../spec/private-ports.ts";
+import { hasScratchRoot } from "../spec/scratch-root.ts";
 
 export interface WorkloadRow {
   readonly spec: WorkloadSpec;
@@ -99,6 +100,7 @@ export const workloads: Table<
     has: ({ spec, earlier }) => [
       ...([spec, ...earlier].some(({ template }) => hasMetricsPort(template)) ? ["metrics-port"] : []),
       ...([spec, ...earlier].some(({ template }) => publishedPortsOf(template).length > 0) ? ["published-port"] : []),
+      ...([spec, ...earlier].some(({ template }) => hasScratchRoot(template)) ? ["scratch-root"] : []),
     ],
     uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => listUsedServices(template)))],
     awaits: ({ spec, earlier }) => [

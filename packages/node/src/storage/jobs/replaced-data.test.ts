@@ -68,7 +68,7 @@ describe("the data that a restore replaces", () => {
     const migrate = (m: Market) => refusal(m, "MigrateVolume", "0000000a", { volume: id, to: "a2" });
     expect(migrate((await restored()).m)).toBe("ok");
     const m = raiseLevel(new MachineMarket("a1"));
-    await m.runMachine("db", { backup: policy }, { volumes: [{ ...plain, path: "/data", driver: "qcow2" }] });
+    await m.runMachine("db", { backup: policy }, { volumes: [{ ...plain, path: "/", driver: "qcow2" }] });
     m.add("a2");
     m.reportAgent("a1", { level: 7 });
     await finish(m, await ask(m, restore));

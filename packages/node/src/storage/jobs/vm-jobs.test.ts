@@ -13,7 +13,7 @@ import { findUsers } from "@aether/core/internal/workloads/artifact/state";
 import { imageUploaded, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
-import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
+import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
 import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
@@ -96,7 +96,8 @@ describe("a snapshot", () => {
     await m.run("web");
     expect(refusal(m, "TakeVmSnapshot", "pc.0.one")).toMatch(/root disk of pc is no volume.*path = "\/"/);
     expect(refusal(m, "TakeVmSnapshot", "web.0.one")).toContain("no virtual machine");
-    m.declare("pc", {}, { ...machineTemplate, volumes: [root, data] });
+    const spec = specOf({}, { ...machineTemplate, volumes: [root, data] });
+    m.must("DeclareWorkload", "pc", { spec, confirmVolumes: ["pc.0.root"] });
     expect(refusal(m, "TakeVmSnapshot", "pc.0.one")).toContain("being updated");
     await m.pass();
     expect(refusal(m, "TakeVmSnapshot", "pc.7.one")).toContain("has not run with the volume pc.7.root");

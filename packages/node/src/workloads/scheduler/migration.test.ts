@@ -11,7 +11,12 @@ import {
 } from "@aether/core/internal/migration/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { uncheckedLack } from "@aether/core/internal/workloads/bid/protocol";
-import { localVolume, machineRecord, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
+import {
+  disklessTemplate,
+  localVolume,
+  machineRecord,
+  machineTemplate,
+} from "@aether/core/internal/migration/vm/testing/machine";
 import { placements, type Placement } from "@aether/core/internal/workloads/placement/state";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
@@ -283,7 +288,9 @@ it("a tenant needs a grant to make a drain wait", () => {
 });
 
 it('with on_drain = "stop" a drain does not migrate', async () => {
-  const { m } = await withMachine({ onDrain: "stop" }, { singleton: true });
+  const m = new MachineMarket("a1");
+  await m.run("db", { onDrain: "stop" }, { ...disklessTemplate, singleton: true });
+  m.add("a2");
   await m.order("DrainAgent", "a1", { reason: "" });
   expect([m.where("db"), m.ends]).toEqual([["a2 running"], []]);
 });
@@ -301,7 +308,7 @@ it("a person who cancels a drain's migration does not get the machine stopped", 
 
 it("a switch in place replaces no machine, since it stops nothing", async () => {
   const { m, placement } = await withMachine();
-  const disposable = await m.runMachine("cache", { onDrain: "stop" });
+  const disposable = (await m.run("cache", { onDrain: "stop" }, disklessTemplate)).instances[0]?.placement ?? "";
   const leaves = (id: string) => leavesBeforeSwitch(m.world, m.world.get(placements, id) as Placement);
   expect([leaves(placement), leaves(disposable)]).toEqual([false, true]);
 });

@@ -9,6 +9,7 @@ import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { Market } from "./testing/market.ts";
 
 const digest = `sha256:${"ab".repeat(32)}`;
+const file = { digest, name: "disk" };
 const lan = {
   interface: "br0",
   subnet: "192.0.2.0/24",
@@ -23,8 +24,7 @@ const machine = (nic: Partial<WantedNic> = {}, spec: Partial<WorkloadSpec> = {})
     kind: "vm",
     command: [],
     ports: [],
-    image: { digest, name: "disk" },
-    vm: { engine: "qemu", machine: "q35", balloon: false, network: { name: "lan", ...nic } },
+    vm: { engine: "qemu", machine: "q35", balloon: false, kernel: file, initrd: file, network: { name: "lan", ...nic } },
   });
 const run = (name: string, ...wanted: Parameters<typeof machine>) =>
   m.order("DeclareWorkload", name, { spec: machine(...wanted) });

@@ -15,13 +15,14 @@ export const imageUploaded = ArtifactTagged.of(digest, {
   bytes: GiB,
 });
 
-export const machineTemplate: Partial<Template> = {
-  kind: "vm",
-  command: [],
-  image: { digest, name: "disk.qcow2" },
-  vm: { engine: "qemu", machine: "q35", balloon: false },
-  resources: { cpuMillis: 1_000, memoryBytes: 2 * GiB, diskBytes: GiB },
-};
+const image = { digest, name: "disk.qcow2" };
+const vm = { engine: "qemu", machine: "q35", balloon: false } as const;
+const machine = { kind: "vm", command: [], resources: { cpuMillis: 1_000, memoryBytes: 2 * GiB, diskBytes: GiB } } as const;
+
+export const machineTemplate: Partial<Template> = { ...machine, image, vm };
+
+/** It boots from an initrd, so a stop costs it nothing at any feature level. */
+export const disklessTemplate: Partial<Template> = { ...machine, vm: { ...vm, kernel: image, initrd: image } };
 
 export const localVolume = { name: "data", path: "/data", sizeBytes: 10 * GiB, driver: "folder" } as const;
 

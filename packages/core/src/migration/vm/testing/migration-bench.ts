@@ -12,7 +12,7 @@ import { registry } from "../../../registry.ts";
 import { clusterId, memberOf, operator, readyCluster } from "../../../testing/rules-bench.ts";
 import { bidVersion } from "../../../workloads/bid/protocol.ts";
 import { migrations } from "../state.ts";
-import { imageUploaded, machineRecord, machineTemplate } from "./machine.ts";
+import { imageUploaded, machineRecord, disklessTemplate } from "./machine.ts";
 import { isActive, placements } from "../../../workloads/placement/state.ts";
 import { requestMigration } from "../../../scheduling/mobility/migratable.ts";
 import { planWorkload } from "../../../scheduling/plan/plan.ts";
@@ -50,7 +50,7 @@ export class MigrationBench {
 
   /** `db` runs on a1. */
   constructor(template: Partial<Template> = {}) {
-    this.#template = { ...machineTemplate, ...template };
+    this.#template = { ...disklessTemplate, ...template };
     for (const events of readyCluster(1).entries) this.apply(events);
     const begun = GenerationBegun.of(generationId, { generation: 1, clusterId });
     this.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 }), begun, imageUploaded]);

@@ -8,7 +8,7 @@ import { fences } from "../../../fencing/fence/state.ts";
 import { MigrationBench, nodeNames, type NodeName } from "../../../migration/vm/testing/migration-bench.ts";
 import { memberOf } from "../../../testing/rules-bench.ts";
 import { bidVersion } from "../../../workloads/bid/protocol.ts";
-import { machineRecord, machineTemplate } from "../../../migration/vm/testing/machine.ts";
+import { machineRecord, disklessTemplate } from "../../../migration/vm/testing/machine.ts";
 import { pluggedDrive } from "../../../workloads/placement/machine-record.ts";
 import type { DiskReport } from "../../../workloads/placement/report.ts";
 import { placements } from "../../../workloads/placement/state.ts";
@@ -50,7 +50,7 @@ export class AttachmentBench extends MigrationBench {
   }
 
   redeclare(template: Partial<Template> = {}, spec: Partial<WorkloadSpec> = {}): string {
-    return this.ask("DeclareWorkload", "db", { spec: specOf({ replicas: 2, ...spec }, { ...machineTemplate, ...template }) });
+    return this.ask("DeclareWorkload", "db", { spec: specOf({ replicas: 2, ...spec }, { ...disklessTemplate, ...template }) });
   }
 
   /** "ok", "unchanged", or the refusal. */
