@@ -85,8 +85,7 @@ export async function pinnedSpec(
       // A name with a digest needs no answer from the registry.
       if (text.includes("@") && file.processors === undefined) return { content: { reference } };
       const readSettings = () => noteIfSlow(shell, waiting, readRegistrySettings(reference, shell));
-      const onlyOn = await expectProcessor(text, file, processors, readSettings);
-      return { content: { reference }, onlyOn };
+      return { content: { reference }, onlyOn: await expectProcessor(text, file, processors, readSettings) };
     }
     return { content: await pinStored(connection, file, { key, from, text }, knownImages[key]) };
   };

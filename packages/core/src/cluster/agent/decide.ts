@@ -19,7 +19,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { isAdmin, notAdmin } from "../cluster/access.ts";
 import { DrainNode } from "../member/commands.ts";
 import { decideDrain as decideMemberDrain } from "../member/decide.ts";
-import { volumeRefusal, volumesOn } from "../member/removal-risks.ts";
+import { rootDiskRefusal, volumeRefusal, volumesOn } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
 import { contactEvent, dutyWord } from "../member/transitions.ts";
 import * as commands from "./commands.ts";
@@ -183,7 +183,7 @@ function decideShutDown(row: AgentRow, command: typeof commands.ShutDownAgent.Ty
     if (row.duty !== "decommissioned")
       return illegalTransition(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
     // `volumeRefusal` gives `conflict` if only this node has the data of some volume.
-    const dataLoss = volumeRefusal(id, volumesOn(world, id));
+    const dataLoss = volumeRefusal(id, volumesOn(world, id)) ?? rootDiskRefusal(world, id);
     if (dataLoss !== null) return dataLoss;
   }
 

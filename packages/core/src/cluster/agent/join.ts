@@ -5,7 +5,14 @@ import { AgentTokenUsed } from "../agent-token/events.ts";
 import { tokens } from "../agent-token/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { hasSingleton, singletonRefusal, stayRefusal, volumeRefusal, volumesOn } from "../member/removal-risks.ts";
+import {
+  rootDiskRefusal,
+  hasSingleton,
+  singletonRefusal,
+  stayRefusal,
+  volumeRefusal,
+  volumesOn,
+} from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
 import { JoinAgent, ScaleAgents, type ScaleAgentsAnswer } from "./commands.ts";
 import { AgentExpected, AgentJoined, AgentLabelled, AgentLimitedToObserving } from "./events.ts";
@@ -58,7 +65,11 @@ export const joinRules = [
     if (replaced !== undefined)
       return reject("conflict", `${replaced.id} is being replaced`, `wait for that: aether node replace ${replaced.id}`);
     const all = agentsOfPool("staying")
-      .map(({ id, row }) => ({ id, row, bound: volumeRefusal(id, volumesOn(world, id)) ?? stayRefusal(world, id) }))
+      .map(({ id, row }) => ({
+        id,
+        row,
+        bound: volumeRefusal(id, volumesOn(world, id)) ?? rootDiskRefusal(world, id) ?? stayRefusal(world, id),
+      }))
       .toSorted(
         (a, b) => Number(b.bound !== null) - Number(a.bound !== null) || worth(b.row) - worth(a.row) || a.id.length - b.id.length,
       );

@@ -4,7 +4,7 @@ import type { World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
-import { hasDataFolder } from "../../workloads/workload/state.ts";
+import { hasDataFolder, workloads } from "../../workloads/workload/state.ts";
 import { isLastCurrent } from "../../storage/drbd/state.ts";
 
 /** The volumes whose data may be only on this node: its own, and its replicas of volumes whose primary is silent, has left or is behind. */
@@ -41,6 +41,19 @@ export function volumeRefusal(node: string, [first, ...more]: readonly string[])
     "conflict",
     `only ${node} has the data of ${first}${more.length > 0 ? ` and ${more.length} more` : ""}`,
     `move the data first: aether volume migrate ${first}; or give it up: aether node shutdown ${node} --force --reason TEXT`,
+  );
+}
+
+/** A drain leaves a root disk that is no volume on its node, and an agent that leaves deletes it. */
+export function rootDiskRefusal(world: World, node: string): Rejection | null {
+  const holder = world
+    .by(placements, "ownFiles", "root-disk")
+    .find(({ row }) => row.node === node && world.get(workloads, row.workload)?.row.spec.rootDisk !== "temporary")?.row;
+  if (holder === undefined) return null;
+  return reject(
+    "conflict",
+    `node ${node} has the root disk of ${holder.workload}.${holder.slot}`,
+    `undrain the node, and move the disk as a volume, with root_disk = "kept"; or give it up: aether node shutdown ${node} --force --reason TEXT`,
   );
 }
 

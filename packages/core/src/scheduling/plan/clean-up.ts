@@ -57,8 +57,11 @@ export function cleanUp(
   }
   for (const volume of isPurged && live.length === 0 ? world.by(volumes, "user", id) : [])
     events.push(VolumeDisowned.of(volume.id, {}));
-  if (row.purgeAt !== null && row.purgeAt <= now)
-    events.push((data.length + listKeptRootDisks(world, id).length > 0 ? WorkloadRetained : WorkloadPurgeOrdered).of(id, {}));
+  if (row.purgeAt !== null && row.purgeAt <= now) {
+    // A release's root disks were given up by name, when its service got another release or was removed.
+    const hasRootDisks = row.spec.service === undefined && listKeptRootDisks(world, id).length > 0;
+    events.push((data.length > 0 || hasRootDisks ? WorkloadRetained : WorkloadPurgeOrdered).of(id, {}));
+  }
   if (isPurged && live.length === 0 && data.length === 0) {
     const snapshots = world.by(vmSnapshots, "workload", id);
     events.push(...snapshots.map((each) => VmSnapshotForgotten.of(each.id, {})), WorkloadPurged.of(id, {}));

@@ -9,7 +9,9 @@ import { claimOf } from "./claims.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { takesWhileRunning } from "../../scheduling/plan/machine-changes.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
-import { listUnkeptRootDisks } from "../../workloads/placement/unkept-root-disk.ts";
+import { hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { volumeIdOf } from "../../workloads/spec/storage.ts";
 
 /** `name` is that of a workload or service. */
 export function findDeletedRootDisks(before: World, after: World, name: string): readonly VolumeAtStake[] {
@@ -18,11 +20,19 @@ export function findDeletedRootDisks(before: World, after: World, name: string):
   // A release counts through its service, when the person is asked. Its own purge follows from that.
   if (workload === undefined || (!isService && before.get(workloads, name)?.row.spec.service !== undefined)) return [];
   const disks = listLastingRootDisks(before, workload);
-  if (disks.length === 0) return [];
-  const lost = losesRootDisks(after, name, workload, isService)
-    ? disks
-    : listUnkeptRootDisks(before, workload).filter((placement) => endsPlacement(before, after, name, placement));
+  const lost = disks.filter(
+    (placement) =>
+      losesRootDisks(after, name, workload, isService) ||
+      (hasUsedRootVolume(after, name, placement) && !hasUsedRootVolume(before, name, placement)) ||
+      (hasUnkeptRootDisk(before, placement.row) && endsPlacement(before, after, name, placement)),
+  );
   return lost.map((placement) => describeRootDisk(before, placement));
+}
+
+/** Only a new volume at "/" begins as a copy of the root disk. */
+function hasUsedRootVolume(world: World, name: string, { row }: Placement): boolean {
+  const root = claimOf(world, name)?.spec.template.volumes.find(({ path }) => path === "/");
+  return root !== undefined && world.get(volumes, volumeIdOf(row.workload, row.slot, root))?.row.used === true;
 }
 
 /** Whether the change stops or replaces the placement, although its machine is not given up. */

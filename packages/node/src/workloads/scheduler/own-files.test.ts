@@ -1,4 +1,5 @@
 /** What the cluster does for the files that an instance has outside volumes: a container's, and a root disk that is no volume. */
+import { AgentDrained, AgentEvacuated } from "@aether/core/internal/cluster/agent/events";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { levelFor } from "@aether/core/internal/kernel/features";
 import { imageUploaded, localVolume, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
@@ -163,6 +164,27 @@ describe("a root disk that is no volume", () => {
     expect(m.refusal(deployment(2))).toMatch(atStake);
     expect(m.refusal({ type: "RemoveService", id: "web" })).toMatch(atStake);
     expect(m.refusal({ ...deployment(2), confirmVolumes: ["web-r1.0.root"] })).toBe("accepted");
+
+    await m.pass(3_600_000);
+    m.logTime = 40 * 86_400_000;
+    m.must("ReconcileWorkload", "web-r1", {}, memberOf("n1"));
+    await m.pass();
+    expect(listPlacements(m, "web-r1")).toEqual([]);
+  });
+
+  it("is data at stake when a volume that has data takes its place", async () => {
+    const m = await site({ ...machineTemplate, volumes: [localVolume] });
+    const spec = specOf({}, { ...machineTemplate, volumes: [{ ...localVolume, path: "/" }] });
+    expect(refusalOf(m, "DeclareWorkload", { spec })).toMatch(/^data is at stake: volume pc.0.root is deleted/);
+  });
+
+  it("keeps its drained node from leaving the cluster", async () => {
+    const m = await site(machineTemplate, { onDrain: "stop" });
+    await m.order("DrainAgent", "a2");
+    m.apply([AgentEvacuated.of("a2", {}), AgentDrained.of("a2", {})]);
+    expect(refusalOf(m, "ShutDownAgent", { id: "a2" })).toBe("node a2 has the root disk of pc.0");
+    await m.run("pc", { rootDisk: "temporary" }, machineTemplate);
+    expect(refusalOf(m, "ShutDownAgent", { id: "a2" })).toBe("accepted");
   });
 
   it("is not left behind by a cold migration of the machine's volume", async () => {
