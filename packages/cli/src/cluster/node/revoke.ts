@@ -56,7 +56,8 @@ export async function confirmRevocation(
   }
   if (data !== "") await confirmByName(shell, `revoking ${name} takes ${data} out of the cluster`, name, yes);
   else await confirmByName(shell, `revoking ${name} cannot be undone: its host needs a new token`, name, yes);
-  return [];
+  // The member asks for the root disks that are no volumes, which the agent deletes.
+  return confirmed;
 }
 
 async function hasMachine(api: Api, name: string): Promise<boolean> {

@@ -5,6 +5,7 @@
  * On other providers no event erases a disk: the command that does it looks at the disk first (docs/internals/cluster/hosts.md).
  * There a member that leaves strands its volumes, because no host can take its name again.
  * An agent strands nothing: its volumes are bound to its name, under which its host can join again.
+ * But a revoked agent deletes the root disks that are no volumes.
  */
 import { AgentRevoked, AgentShutdownStarted } from "../../cluster/agent/events.ts";
 import { carriesAgent } from "../../cluster/cloud-instance/agent-machine.ts";
@@ -15,6 +16,7 @@ import { NodeShutdownStarted } from "../../cluster/member/events.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { joinStakes, withDiskKept, type Stakes } from "../../storage/consent/shapes.ts";
+import { describeRootDisksOn } from "../../storage/consent/root-disk.ts";
 import { findStakesOfDisk } from "../../storage/consent/volume.ts";
 import { InstanceReplacementOrdered } from "../../cluster/cloud-instance/events.ts";
 
@@ -23,7 +25,9 @@ export function withLostDisks(stakes: Stakes, world: World, events: readonly Dom
   if (!supports(world, "dataProtection")) return stakes;
   const deleted = new Set(events.filter((event) => deletesMachine(world, event)).map(({ id }) => id));
   const stranded = events.filter(({ type, id }) => type === NodeShutdownStarted.type && !deleted.has(id));
+  const revoked = events.filter(({ type, id }) => type === AgentRevoked.type && !deleted.has(id));
   const ofDisks = [
+    ...revoked.map(({ id }) => ({ volumes: describeRootDisksOn(world, id), serving: [] })),
     ...[...deleted].map((node) => findStakesOfDisk(world, node)),
     ...stranded.map(({ id }) => withDiskKept(findStakesOfDisk(world, id))),
   ];

@@ -1,7 +1,8 @@
 /** What the list of stakes says about a machine's root disk that is no volume. It stands under the name that a volume would have. */
 import type { World } from "../../kernel/world.ts";
 import { artifacts } from "../../workloads/artifact/state.ts";
-import type { Placement, PlacementRow } from "../../workloads/placement/state.ts";
+import { hasLastingRootDisk } from "../../workloads/placement/own-files.ts";
+import { placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { VolumeAtStake } from "./shapes.ts";
 import { adviseOnUnkeptRootDisk, hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
@@ -19,6 +20,12 @@ export const describeRootDisk = (world: World, { row }: Placement): VolumeAtStak
     ? adviseOnUnkeptRootDisk(world, row)
     : 'a machine gives its root disk up when its file says root_disk = "temporary"',
 });
+
+export const describeRootDisksOn = (world: World, node: string): readonly VolumeAtStake[] =>
+  world
+    .by(placements, "view", node)
+    .filter(({ row }) => hasLastingRootDisk(world, row))
+    .map((placement) => describeRootDisk(world, placement));
 
 /** Without `disk`, the disk is at least as large as its image. */
 function estimateSize(world: World, { workload, reservation }: PlacementRow): number {

@@ -15,9 +15,7 @@ import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
 import { usedBytesOf } from "../volume/usage.ts";
 import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
 import { typableVolumeNames } from "../../workloads/names/resolve.ts";
-import { hasLastingRootDisk } from "../../workloads/placement/own-files.ts";
-import { placements } from "../../workloads/placement/state.ts";
-import { describeRootDisk } from "./root-disk.ts";
+import { describeRootDisksOn } from "./root-disk.ts";
 
 export const applicationOwner = (name: string): string => `application ${name}`;
 export const workloadOwner = (name: string): string => `workload ${name}`;
@@ -92,11 +90,7 @@ export function findStakesOfDisk(world: World, node: string): Stakes {
     .flatMap((id) => world.get(volumes, id) ?? [])
     .filter(({ row }) => row.node !== node)
     .map((volume) => ({ ...describeVolume(world, volume, "deleted", nameVolume), node }));
-  const rootDisks = world
-    .by(placements, "view", node)
-    .filter(({ row }) => hasLastingRootDisk(world, row))
-    .map((placement) => describeRootDisk(world, placement));
-  const whole = [...atStake, ...lastCopies, ...rootDisks];
+  const whole = [...atStake, ...lastCopies, ...describeRootDisksOn(world, node)];
   const setAside = failedOverVolumesOn(world, node)
     .filter((id) => whole.every(({ volume }) => volume !== id))
     .flatMap((id) => world.get(volumes, id) ?? [])

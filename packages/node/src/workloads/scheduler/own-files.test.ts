@@ -178,6 +178,12 @@ describe("a root disk that is no volume", () => {
     expect(refusalOf(m, "DeclareWorkload", { spec })).toMatch(/^data is at stake: volume pc.0.root is deleted/);
   });
 
+  it("is data at stake when its agent is revoked", async () => {
+    const m = await site(machineTemplate);
+    expect(refusalOf(m, "RevokeAgent", { id: "a2" })).toMatch(/^data is at stake: volume pc.0.root is deleted/);
+    expect(refusalOf(m, "RevokeAgent", { id: "a2", confirmVolumes: ["pc.0.root"] })).toBe("accepted");
+  });
+
   it("keeps its drained node from leaving the cluster", async () => {
     const m = await site(machineTemplate, { onDrain: "stop" });
     await m.order("DrainAgent", "a2");
