@@ -17,6 +17,7 @@ const fileWith = (memory: string): string => `name = "notes"
 image = "docker.io/library/probe:settings"
 command = ["sh", "-c", ${JSON.stringify(program)}]
 user = "0"
+require_volumes = false
 cpu = 0.1
 memory = "${memory}"
 environment = { WORD = "\${secrets:notes/word}" }

@@ -281,5 +281,7 @@ export const featureTable = {
 
   keptRootDisks: { level: 9, agents: true, title: "root disks of machines and files of containers that outlast a restart" },
 
+  requiredVolumes: { level: 9, agents: true, title: "checks of an image's volumes before a container is replaced" },
+
   sharedMounts: { level: 9, title: "mounted folders that all nodes share" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -15,6 +15,7 @@ import { fitBackupToLevel } from "@aether/core/internal/workloads/spec/backup-ke
 import { fitTagToLevel } from "@aether/core/internal/workloads/spec/image-tag";
 import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { withVolumesRequired } from "@aether/core/internal/workloads/spec/required-volumes";
 
 /** One part after the other, since pinning may build or upload. `at`: the workload's place in `workloads`. */
 export async function pinObject(
@@ -28,8 +29,8 @@ export async function pinObject(
   for (const [at, workload] of workloads.entries()) {
     const isMachine = kind === "workload" && dependsOnCluster(workload.file);
     const fitted = isMachine ? fitToCluster(workload, await readCluster(name)) : await fit?.(at, readCluster);
-    const pinned = await pinWorkload(fitted ?? workload, at);
     const readLevel = async () => (await readCluster(name)).featureLevel;
+    const pinned = await withVolumesRequired(await pinWorkload(fitted ?? workload, at), workload.file, readLevel);
     const withBackup = pinned.backup === undefined ? pinned : fitBackupToLevel(pinned, await readLevel());
     specs.set(workload, await fitSignalToLevel(await fitTagToLevel(withBackup, readLevel), readLevel));
   }

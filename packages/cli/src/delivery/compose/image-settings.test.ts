@@ -69,6 +69,16 @@ describe("VOLUME", () => {
     expect(listed(convert("x-aether: { require_volumes: false }", declaring("/data")))).toEqual([]);
   });
 
+  it.each([
+    ["postgres:17", "environment: { PGDATA: /pg }, volumes: [data:/pg]", false],
+    ["mongo:8", "", false],
+    ["postgres:17", "", undefined],
+  ])("that %s leaves unused with { %s } does not keep it from starting", (image, keys, required) => {
+    const file = projectWith({ "compose.yaml": `services:\n  app: { image: "${image}", ${keys} }\nvolumes: { data: {} }\n` });
+    const { blueprint } = importProject({ args: { file }, texts: () => [] } as unknown as Invocation, {}, {});
+    expect(blueprint.services[0]!.workload.file.require_volumes).toBe(required);
+  });
+
   it("stays mounted when the next image drops it, or cannot be read", () => {
     const { volumes: mounted } = convert("", declaring("/data"));
     expect(convert("", {}, { mounted }).volumes).toEqual(mounted);

@@ -28,6 +28,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { withRoomForImage } from "./root-size.ts";
 import { chooseProcessors, findId, readRunningForm } from "./running-form.ts";
 import { warn } from "./warnings.ts";
+import { withVolumesRequired } from "@aether/core/internal/workloads/spec/required-volumes";
 
 /** What has been asked or hashed for earlier workloads of the same command. So a name stands for one version in all of them. */
 export type Pins = Map<string, Promise<unknown>>;
@@ -108,7 +109,8 @@ export async function pinnedSpec(
   // The level may have risen since it was read. `running` knows nothing below it, so an unchanged workload would get the key and restart.
   const canChoose = isChosenHere && levelSupports(await level(), "processors");
   const chosen = canChoose ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
-  const spec = await fitToLevel(toSpec(await withProcessors(connection.api, file, pool, chosen), pinned), level);
+  const written = toSpec(await withProcessors(connection.api, file, pool, chosen), pinned);
+  const spec = await fitToLevel(await withVolumesRequired(written, file, level), level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);
   return { ...(tenant !== undefined && { tenant }), ...spec };

@@ -11,6 +11,7 @@ import { describeLimits } from "@aether/core/internal/workloads/spec/limits";
 import { listHostAccess } from "@aether/core/internal/workloads/spec/privileges";
 import { unlessOnlyTagIsMissing, withImageTag } from "@aether/core/internal/workloads/spec/image-tag";
 import { listUlimits } from "@aether/core/internal/workloads/spec/ulimits";
+import { unlessOnlyVolumesAreRequired } from "@aether/core/internal/workloads/spec/required-volumes";
 
 type Facts = Readonly<Record<string, string | undefined>>;
 
@@ -113,6 +114,6 @@ const fieldsOf = ({ template, ...others }: WorkloadSpec): Record<string, unknown
 
 export function changedFields(before: WorkloadSpec, after: WorkloadSpec): readonly string[] {
   const old = fieldsOf(before);
-  const now = fieldsOf(unlessOnlyTagIsMissing(after, before));
+  const now = fieldsOf(unlessOnlyTagIsMissing(unlessOnlyVolumesAreRequired(after, [before.template]), before));
   return Object.keys({ ...old, ...now }).filter((field) => !isDeepStrictEqual(old[field], now[field]));
 }

@@ -67,6 +67,7 @@ import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
 import { countWanted, perNodeChangeRefusal } from "./per-node.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
+import { unlessOnlyVolumesAreRequired } from "../../workloads/spec/required-volumes.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -208,7 +209,7 @@ function planChange(world: World, declared: BoundService, force: boolean | undef
 /** The leader adds a `checkRoute` to each release. That route is copied into the blueprint's content, so that it never counts as a difference. */
 function comparableTo({ spec }: ServiceRelease, content: Content): Content {
   const routed = withCheckRoute(content, spec.template.checkRoute);
-  return { ...routed, spec: unlessOnlyTagIsMissing(routed.spec, spec) };
+  return { ...routed, spec: unlessOnlyTagIsMissing(unlessOnlyVolumesAreRequired(routed.spec, [spec.template]), spec) };
 }
 
 function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined): Change {

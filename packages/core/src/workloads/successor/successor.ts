@@ -8,6 +8,9 @@ import { ReportSuccessor } from "./commands.ts";
 import { successorEvents, SuccessorReported } from "./events.ts";
 import { evolveSuccessor, successors, type SuccessorRow } from "./state.ts";
 import { successorsInView, type LoadOrder } from "./view-key.ts";
+import { workloadOf } from "../placement/state.ts";
+import { listCheckedMounts } from "../spec/required-volumes.ts";
+import { templateAt, workloads } from "../workload/state.ts";
 
 const report = ReportSuccessor.decidedBy((world, { id, stamp, state }, { actor }) => {
   const row = world.get(successors, id)?.row;
@@ -22,10 +25,13 @@ const report = ReportSuccessor.decidedBy((world, { id, stamp, state }, { actor }
 const view: NounView<SuccessorRow, LoadOrder> = {
   key: successorsInView,
   to: { index: "node" },
-  render({ node, incarnation, inputs, chosen, tenant = null }, level, world) {
+  render({ replaces, revision, node, incarnation, inputs, chosen, tenant = null }, level, world) {
     if (inputs === undefined || !levelSupports(level, "successors")) return undefined;
     if (world.get(agents, node)?.row.incarnation !== incarnation) return undefined;
-    return { ...inputs, index: chosen.index, tenant };
+    const workload = world.get(workloads, workloadOf(replaces))?.row;
+    const template = workload && templateAt(workload, revision);
+    const mounted = template && levelSupports(level, "requiredVolumes") ? listCheckedMounts(template) : undefined;
+    return { ...inputs, ...(mounted && { mounted }), index: chosen.index, tenant };
   },
   receipt: ReportSuccessor.type,
 };

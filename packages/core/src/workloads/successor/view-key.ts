@@ -1,5 +1,6 @@
 import { viewKey } from "../../kernel/view-key.ts";
 import type { Template } from "../spec/spec.ts";
+import type { MountedPaths } from "../spec/required-volumes.ts";
 
 /** What a node is to load for an instance that it will run next. Its receipt is `{index, fault}`. */
 export interface LoadOrder {
@@ -8,6 +9,8 @@ export interface LoadOrder {
   /** Digests. */
   readonly artifacts: readonly string[];
   readonly image?: NonNullable<Template["image"]>;
+  /** Set if each VOLUME of the image must have a mount. */
+  readonly mounted?: MountedPaths;
   /** References, such as `db@3#password`. */
   readonly secrets: readonly string[];
   /** Those whose trial must have passed. */

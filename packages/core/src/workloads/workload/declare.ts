@@ -34,6 +34,7 @@ import { nicRefusal } from "../network/decide.ts";
 import { hostAccessRefusal } from "../host-grant/refusal.ts";
 import { listLimitKeys } from "../spec/limits.ts";
 import { unlessOnlyTagIsMissing } from "../spec/image-tag.ts";
+import { unlessOnlyVolumesAreRequired } from "../spec/required-volumes.ts";
 
 export const workloadsMax = 100_000;
 const tenantWorkloadsMax = 1_000;
@@ -71,7 +72,10 @@ export function declareWorkload(
   if (refusal !== null) return refusal;
 
   const row = world.get(workloads, id)?.row;
-  const changes = eventsTo(id, row, { spec: unlessOnlyTagIsMissing(spec, row?.spec), state: "running" });
+  // An earlier template counts too, so that the former file takes a refused update back.
+  const running = row === undefined ? [] : [row.spec, ...row.earlier].map(({ template }) => template);
+  const wanted = unlessOnlyTagIsMissing(unlessOnlyVolumesAreRequired(spec, running), row?.spec);
+  const changes = eventsTo(id, row, { spec: wanted, state: "running" });
   // The recorded reasons of a failed auction are about the former spec, so that auction is closed.
   const closesAuction = changes.length > 0 && world.get(auctions, id) !== undefined;
   return { events: closesAuction ? [...changes, AuctionClosed.of(id, {})] : changes };

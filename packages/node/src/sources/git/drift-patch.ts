@@ -156,7 +156,11 @@ async function editLines(text: string, declared: FileObject, live: ObjectShown, 
   const committed = await parts.pinner.pin(declared);
   const application = declared.kind === "application" ? (committed.spec as DeclaredApplication) : undefined;
   const wanted = application === undefined ? live : { ...live, spec: inOrderOf(application, live.spec as DeclaredApplication) };
-  const edits = listEdits(toFileKeys(committed), toFileKeys(wanted), objectPath).map((edit) =>
+  // A container may run without the requirement that its file has by default. That is no drift, and no line of the file.
+  const differences = listEdits(toFileKeys(committed), toFileKeys(wanted), objectPath).filter(
+    ({ path, value }) => path.at(-1) !== "require_volumes" || value !== undefined,
+  );
+  const edits = differences.map((edit) =>
     application === undefined
       ? { ...edit, path: spellAsWritten(declared.document.positions, [], edit.path) }
       : placeEdit(declared.document, application, edit),
@@ -165,7 +169,17 @@ async function editLines(text: string, declared: FileObject, live: ObjectShown, 
   const edited = applyEdits(declared.document.file, text, edits);
   if (edited === undefined) return undefined;
   const result = await readBack(edited, declared, parts);
-  return result !== undefined && isSameJson(asStored(result), wanted.spec) ? edited : undefined;
+  if (result === undefined) return undefined;
+  return isSameJson(withoutRequiredVolumes(asStored(result)), withoutRequiredVolumes(wanted.spec)) ? edited : undefined;
+}
+
+/** For a workload's spec, or an application's with those of all its services. */
+function withoutRequiredVolumes(spec: unknown): unknown {
+  const replace = (key: string, value: Table): Table => {
+    if (key !== "template" || value["kind"] !== "container") return value;
+    return { ...value, container: { ...(value["container"] as Table), requireVolumes: undefined } };
+  };
+  return JSON.parse(JSON.stringify(spec, replace));
 }
 
 /** Without what a blueprint says only to its own deployment. */

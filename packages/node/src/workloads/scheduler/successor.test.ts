@@ -9,6 +9,7 @@ import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs"
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
 import { Market, memory } from "./testing/market.ts";
+import { successor } from "@aether/core/internal/workloads/successor/successor";
 
 const volume = { volumes: [{ name: "data", path: "data", sizeBytes: GiB, driver: "folder" }] } as const;
 const port = (host: number) => ({ ports: [{ name: "http", protocol: "http", host }] }) as const;
@@ -275,6 +276,21 @@ describe("the inputs of a successor", () => {
     expect(m.why("db")).toEqual(["load: db.0 runs on, because a1 cannot load revision 2: 429 Too Many Requests"]);
     await reportLoad(m, null);
     expect(instancesOf(m)).toEqual(["a1 running 2"]);
+  });
+
+  it("name the mounts that the image's volumes need, and the former file takes a refused update back", async () => {
+    const mounts = { volumes: [{ ...volume.volumes[0], path: "/srv" }] };
+    const m = await cluster({ ...mounts, ...image("1") }, { level: 9, agentLevel: 9 });
+    const required = { ...mounts, container: { requireVolumes: true } } as const;
+    m.must("DeclareWorkload", "db", { spec: specOf({}, { ...required, ...image("2") }) });
+    await m.pass(60_000);
+    const order = successor.view?.render(m.world.get(successors, "db.0")!.row, 9, m.world);
+    expect(order).toMatchObject({ mounted: { lasting: ["/srv"], others: [] } });
+    await reportLoad(m, "its image keeps data in /data");
+    expect(instancesOf(m)).toEqual(["a1 running 1"]);
+    const [{ placement } = {}] = m.show("db").instances;
+    await m.run("db", {}, { ...required, ...image("1") });
+    expect(m.show("db")).toMatchObject({ waiting: null, instances: [{ placement, revision: 3, ready: true }] });
   });
 
   it("are tried on another node when the first keeps failing", async () => {

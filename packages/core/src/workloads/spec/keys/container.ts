@@ -153,9 +153,9 @@ export const containerKeys = {
   require_volumes: {
     ...key(
       is.truth,
-      "true",
-      "`false`",
-      "It does not start if its image declares a `VOLUME` at which nothing is mounted, and whose data an update would lose.",
+      "false",
+      "true; for a job, false",
+      "It does not start if its image declares a `VOLUME` at which nothing is mounted. With `false`, each update and move empties that path.",
     ),
     stored: field("template.container.requireVolumes", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,

@@ -35,7 +35,8 @@ export async function loadAhead(sources: LoadSources, id: string, order: LoadOrd
     await mkdir(folder, { recursive: true, mode: 0o700 });
     try {
       const containers = await sources.runtimes.containers();
-      await containers.loadImage?.({ folder, tenant: order.tenant, artifacts, template: { image: order.image } }, signal);
+      const user = { folder, tenant: order.tenant, artifacts, template: { image: order.image } };
+      await containers.loadImage?.(user, signal, order.mounted);
     } finally {
       await rm(runPath({ folder }), { recursive: true, force: true });
       await rm(folder, { recursive: true, force: true });

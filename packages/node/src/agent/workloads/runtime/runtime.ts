@@ -5,6 +5,7 @@ import type { MachineRecord } from "@aether/core/internal/workloads/placement/ma
 import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { Disk, VolumeContent } from "../../storage/drivers/content.ts";
+import type { MountedPaths } from "@aether/core/internal/workloads/spec/required-volumes";
 
 /** An assignment with what the node's open migrations add to it (migration/view.ts). */
 export interface NodeAssignment extends Assignment {
@@ -159,8 +160,8 @@ export interface Runtime {
   probe(): Promise<string | null>;
   /** Before the first start: loads images, clones disks. */
   prepare(task: Task, signal: AbortSignal): Promise<void>;
-  /** The part of `prepare` that may run beside an earlier revision in the same folder. */
-  loadImage?(user: ImageUser, signal: AbortSignal): Promise<void>;
+  /** The part of `prepare` that may run beside an earlier revision in the same folder. With `mounted` it checks the image's VOLUMEs. */
+  loadImage?(user: ImageUser, signal: AbortSignal, mounted?: MountedPaths): Promise<void>;
   /** Also after an exit. What it starts outlives the agent. */
   start(task: Task, inputs: Inputs): Promise<void>;
   /** `absent`: it was never started. */

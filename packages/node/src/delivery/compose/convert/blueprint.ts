@@ -182,12 +182,19 @@ function takeNames(c: Conversion, take: Take, key: string, service: Node): void 
 
 /**
  * Compose keeps an image's `VOLUME`s through restarts. The node refuses to lose one that was not read here, or that a later image has.
- * The volumes of the well-known images are known here, and a job keeps nothing.
+ * A job keeps nothing, and the volumes of the well-known images are known here.
  */
+function convertRequireVolumes(service: Node | undefined): boolean | undefined {
+  const dataPath = recogniseImage(service)?.dataPath;
+  if (dataPath === undefined) return true;
+  // These leave a VOLUME unused: PostgreSQL's when PGDATA is elsewhere, and the one that MongoDB has for a config server.
+  const hasUnusedVolume = child(child(service, "environment"), "PGDATA") !== undefined || dataPath === "/data/db";
+  return hasUnusedVolume ? false : undefined;
+}
+
 function convertMembership(project: Project, key: string, application: string, isJob: boolean): Table {
-  const isKnown = recogniseImage(project.services.get(key))?.dataPath !== undefined;
   return {
-    require_volumes: isJob || isKnown ? undefined : true,
+    require_volumes: isJob ? undefined : convertRequireVolumes(project.services.get(key)),
     share_network: isNetworkOwner(project, key) || undefined,
     peer_group: application,
     peer_names: unlessEmpty(ownNamesOf(project, key).filter((alias) => alias !== serviceName(project, key))),

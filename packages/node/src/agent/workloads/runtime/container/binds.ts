@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import type { Inputs, Task } from "../runtime.ts";
 import { assetPath } from "./assets.ts";
+import type { MountedPaths } from "@aether/core/internal/workloads/spec/required-volumes";
 
 export interface Bind {
   readonly source: string;
@@ -52,16 +53,12 @@ function listVolumeBinds(task: Task, volume: Task["template"]["volumes"][number]
  * Those of an image's VOLUMEs whose content an update would lose without a word. An engine makes a volume unless something is mounted at
  * that very path, so a mount above it does not help. One below it shows that the author knows where the data lies.
  */
-export function findUnkeptVolumes({ template }: Task, declared: readonly string[]): readonly string[] {
-  const { files, volumes, mounts, container: { assets = [], tmpfs = [] } = {} } = template;
+export function findUnkeptVolumes({ lasting, others }: MountedPaths, declared: readonly string[]): readonly string[] {
   const asFolder = (path: string): string => `${absolute(path)}/`.replaceAll(/\/+/g, "/");
-  const parts = template.container?.volumeMounts?.filter(({ fileMode }) => fileMode === undefined) ?? [];
-  const writable = [...volumes, ...mounts, ...parts];
-  const others = [...files, ...assets, ...tmpfs];
   return declared.filter(
     (volume) =>
-      !writable.some(({ path }) => asFolder(path).startsWith(asFolder(volume))) &&
-      !others.some(({ path }) => asFolder(path) === asFolder(volume)),
+      !lasting.some((path) => asFolder(path).startsWith(asFolder(volume))) &&
+      !others.some((path) => asFolder(path) === asFolder(volume)),
   );
 }
 

@@ -28,6 +28,7 @@ import { keptFolder, type Place } from "../kept-files.ts";
 import { keptName, setContainerAside } from "./kept-container.ts";
 import { writeDurably } from "@aether/system/internal/durable-file";
 import { containerName } from "./podman.ts";
+import { listCheckedMounts, type MountedPaths } from "@aether/core/internal/workloads/spec/required-volumes";
 
 /** After the container has ended, the engine takes down its network and mounts. */
 const cleanupMsMax = 60_000;
@@ -72,8 +73,8 @@ export class ContainerRuntime implements Runtime {
       : this.#engine.probe();
   }
 
-  async loadImage(user: ImageUser, signal: AbortSignal): Promise<void> {
-    await this.#images.idOf(user, signal);
+  async loadImage(user: ImageUser, signal: AbortSignal, mounted?: MountedPaths): Promise<void> {
+    await this.#requireVolumes(mounted, await this.#images.idOf(user, signal));
   }
 
   async prepare(task: Task, signal: AbortSignal): Promise<void> {
@@ -90,7 +91,7 @@ export class ContainerRuntime implements Runtime {
     await protectDaemons(task.template);
     const run = async (): Promise<void> => {
       const imageId = await this.#images.idForStart(task);
-      await this.#requireVolumes(task, imageId);
+      await this.#requireVolumes(listCheckedMounts(task.template), imageId);
       await setContainerAside(this.#engine.containers, task);
       await noteStopSignal(task, () => this.#engine.images.stopSignalOf(imageId));
       const image = { engine: this.#name, id: imageId };
@@ -217,13 +218,13 @@ export class ContainerRuntime implements Runtime {
     };
   }
 
-  async #requireVolumes(task: Task, imageId: string): Promise<void> {
-    if (task.template.container?.requireVolumes !== true) return;
-    const paths = findUnkeptVolumes(task, await this.#engine.images.volumesOf(imageId));
+  async #requireVolumes(mounted: MountedPaths | undefined, imageId: string): Promise<void> {
+    if (mounted === undefined) return;
+    const paths = findUnkeptVolumes(mounted, await this.#engine.images.volumesOf(imageId));
     if (paths.length > 0)
       throw new Error(
         `its image keeps data in ${paths.join(", ")}, which each update would empty; ` +
-          "mount a volume there, or set require_volumes = false (in a Compose file, below x-aether)",
+          "mount a volume there (a new one starts empty), or set require_volumes = false (in a Compose file, below x-aether)",
       );
   }
 }
