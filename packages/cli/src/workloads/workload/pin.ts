@@ -109,8 +109,7 @@ export async function pinnedSpec(
   // The level may have risen since it was read. `running` knows nothing below it, so an unchanged workload would get the key and restart.
   const canChoose = isChosenHere && levelSupports(await level(), "processors");
   const chosen = canChoose ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
-  const written = toSpec(await withProcessors(connection.api, file, pool, chosen), pinned);
-  const spec = await fitToLevel(await withVolumesRequired(written, file, level), level);
+  const spec = await fitToLevel(toSpec(await withProcessors(connection.api, file, pool, chosen), pinned), file, level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);
   return { ...(tenant !== undefined && { tenant }), ...spec };
@@ -135,8 +134,9 @@ async function requireLevels(api: Api, spec: WorkloadSpec, known: Pins): Promise
 const withProcessors = async (api: Api, file: ParsedWorkload["file"], pool: string, processors: OnlyOn) =>
   processors !== undefined && (await knowsProcessorsKey(api, pool)) ? { ...file, processors } : file;
 
-/** Leaves out what a file of an earlier release may say, and a cluster of its level cannot store. */
-async function fitToLevel({ limitsRollouts, ...plain }: WorkloadSpec, readLevel: () => Promise<number>): Promise<WorkloadSpec> {
+/** Adds the default that needs a level. Leaves out what a file of an earlier release may say, and a cluster of its level cannot store. */
+async function fitToLevel(written: WorkloadSpec, file: ParsedWorkload["file"], readLevel: () => Promise<number>) {
+  const { limitsRollouts, ...plain } = await withVolumesRequired(written, file, readLevel);
   const spec = limitsRollouts === true && levelSupports(await readLevel(), "rollouts") ? { ...plain, limitsRollouts } : plain;
   const withBackup = spec.backup === undefined ? spec : fitBackupToLevel(spec, await readLevel());
   return fitSignalToLevel(await fitTagToLevel(withBackup, readLevel), readLevel);
