@@ -90,6 +90,9 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of an application", 
   });
 
   it("passes to no application that gets its ids, and neither do the logs", async () => {
+    // Only one volume was restored last, so the application has no newest backup.
+    expect(await aether("app restore blog --yes", exit.rejected)).toContain("would undo a restore");
+    await aether("app backup create blog");
     await aether("app remove blog --yes");
     for (const volume of ["db.0.data", "worker.0.data"]) await aether(`volume remove ${volume} --yes`);
     await deploy("wiki");
