@@ -1,12 +1,15 @@
 /** `aether agent leave`: the daemon tells the cluster, because it also ends the node's work. One that is stopped is started for that. */
-import { existsSync } from "node:fs";
+import { existsSync, globSync } from "node:fs";
 import { rmdir } from "node:fs/promises";
+import { join } from "node:path";
+import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
 import { takesRoomOn } from "@aether/core/internal/storage/volume/order";
 import { askAgent } from "@aether/node/internal/agent/control";
 import { AgentFault } from "@aether/node/internal/agent/host";
 import type { AgentIdentity } from "@aether/node/internal/agent/ports";
 import { endWork } from "@aether/node/internal/agent/workloads/resources/end-work";
-import { volumesOf } from "@aether/node/internal/agent/workloads/tasks/view";
+import { keptFolderName } from "@aether/node/internal/agent/workloads/runtime/kept-files";
+import { assignmentsOf, volumesOf } from "@aether/node/internal/agent/workloads/tasks/view";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { untilInterrupted } from "../../base/terminal/interrupt.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -31,6 +34,7 @@ export const run = hostCommand(async (host, call, shell) => {
   if (!changed && (host.others.length > 0 || mayBelongToRoot())) throw notJoined(host);
   if (identity !== null && identity.ended === undefined) {
     if (!force) await refuseWithVolumes(host, identity.name);
+    if (!force) await refuseWithRootDisks(host, identity.name);
     const withinMs = call.duration("timeout") ?? (force ? 5_000 : 30_000);
     await untilInterrupted(shell, () => tellCluster(host, identity, withinMs, shell)).catch(tolerate);
   }
@@ -57,6 +61,20 @@ async function refuseWithVolumes(host: AgentHost, node: string): Promise<void> {
   if (id === undefined) return;
   const hint = `see aether volume list; to leave anyway, which keeps the files on this host: ${host.spell("aether agent leave --force")}`;
   throw new Failure(exit.rejected, `the cluster would lose the data that ${node} has of volume ${id}`, hint);
+}
+
+/** Leaving deletes the tasks' folders. Only the cluster knows which root disks are temporary, and a drain removes those. */
+export async function refuseWithRootDisks(host: Pick<AgentHost, "folder" | "spell">, node: string): Promise<void> {
+  const view = await host.folder.readView().catch(() => null);
+  const running = (view === null ? [] : assignmentsOf(view)).filter((each) => ownFilesOf(each) === "root-disk");
+  const kept = globSync(`*/${keptFolderName}/root.*`, { cwd: join(host.folder.path, "tasks") });
+  const [instance] = [
+    ...running.map(({ workload, slot }) => `${workload}.${slot}`),
+    ...kept.map((path) => path.split(".", 2).join(".")),
+  ];
+  if (instance === undefined) return;
+  const hint = `first move the machine away: aether node drain ${node}; to delete the disk: ${host.spell("aether agent leave --force")}`;
+  throw new Failure(exit.rejected, `leaving would delete the root disk of ${instance}, which is no volume`, hint);
 }
 
 async function tellCluster(host: AgentHost, identity: AgentIdentity, withinMs: number, shell: Shell): Promise<void> {
