@@ -7,7 +7,11 @@ import { deploymentsOf } from "../../delivery/deployment/state.ts";
 import { AddOperator } from "../../identity/operator/commands.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { registry } from "../../registry.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
+import { catalogOf } from "../../storage/backup/state.ts";
+import { DeleteVolume } from "../../storage/volume/commands.ts";
+import { VolumeAttachOrdered, VolumeCreated, VolumeDeleted } from "../../storage/volume/events.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { DeclareWorkload, RecoverWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
@@ -18,6 +22,7 @@ import { commitCommand, plainSpec, sourceIn } from "../git-source/testing/source
 import { ci, imageLine } from "../scope/testing/scope-bench.ts";
 import { BackupBench, databaseWith, ownRepository } from "../testing/backup-bench.ts";
 import { objectsIn, type Texts } from "../testing/files.ts";
+import { findStakesOfEvents } from "./find.ts";
 
 const confirmed = { confirmVolumes: ["db.0.data"] };
 const losesBackups = { reason: "conflict", message: expect.stringContaining("volume db.0.data loses backups sooner") };
@@ -65,6 +70,7 @@ describe("a changed policy", () => {
     ['keep_last = 99\nschedule = "0 9-17 * * *"', 'keep_last = 99\nschedule = "@hourly"', "more frequent backups push them out"],
     ['schedule = "none"', "", "more frequent backups push them out"],
     ["volumes = []", "", "more frequent backups push them out"],
+    [ownRepository, `${ownRepository.replace("/own", "/own/")}keep_monthly = 0`, "keep_monthly goes from 6 to 0"],
   ])("from %j to %j puts the backups at stake: %s", (before, after, reason) => {
     const { lines, asks } = new Bench(databaseWith(before)).stakes(databaseWith(after));
     expect(lines).toEqual([expect.stringContaining(`volume db.0.data loses backups sooner: ${reason} (it has 1, the oldest of`)]);
@@ -137,6 +143,38 @@ describe("shorter retention needs consent", () => {
     bench.expectConsent(bench.configuration({}));
     const overriding = new Bench(databaseWith("keep_daily = 30"), { keep_daily: 30 });
     expect(overriding.try(overriding.configuration({}))).toMatchObject(isAccepted);
+  });
+
+  it("in the cluster file, for a volume that opts out of the cluster's keep_all", () => {
+    const bench = new Bench(databaseWith("keep_all = false"), { keep_all: true, keep_daily: 30 });
+    bench.expectConsent(bench.configuration({ keep_all: true, keep_daily: 1 }));
+  });
+
+  it("for a volume that is attached, and so in no file", () => {
+    const machineWith = (keys: string): Texts => ({
+      "db.toml": `kind = "vm"\nimage = "sha256:${"a".repeat(64)}"\n[[volumes]]\nname = "root"\npath = "/"\nsize = "1GiB"\n[backup]\n${keys}`,
+    });
+    const bench = new BackupBench({});
+    const declare = (keys: string) =>
+      WorkloadDeclared.of("db", { spec: objectsIn(machineWith(keys), bench.world, operator)[0]?.spec as WorkloadSpec });
+    bench.apply([declare("keep_daily = 30")]);
+    const created = { driver: "folder", sizeBytes: 2 ** 30, tenant: null, requestedNode: "a1" } as const;
+    bench.apply([VolumeCreated.of("archive", created), VolumeAttachOrdered.of("archive", { instance: "db.0" })]);
+    const backup = { id: "b359aec7", at: bench.now, bytes: 1, consistency: "frozen" } as const;
+    bench.apply([VolumeBackedUp.of("archive", { location: "/default", backup })]);
+    const stakes = findStakesOfEvents(registry, bench.world, [declare("")], { at: bench.now, actor: operator });
+    expect(stakes.volumes).toMatchObject([{ volume: "archive", effect: "loses-backups", needsConsent: true }]);
+  });
+
+  it("for the backups that a deleted volume has left", () => {
+    const bench = new Bench(shopWith("keep_daily = 30"));
+    bench.must(RemoveService.of("db", {}));
+    bench.settle();
+    bench.must(DeleteVolume.of("db.0.data", {}));
+    bench.apply([VolumeDeleted.of("db.0.data", {})]);
+    expect(catalogOf(bench.world, "db.0.data").backups).toHaveLength(1);
+    expect(bench.stakes(shopWith("keep_daily = 30")).asks).toEqual([]);
+    bench.expectConsent(bench.deployment(shopWith("keep_last = 1")));
   });
 
   it("in the cluster file while the workload is removed, and not again when that is recovered", () => {

@@ -87,7 +87,8 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   // Its backups are listed besides, since what a command's own words say of its data does not cover them.
   const bothSides = claims.flatMap(({ old, next }) => [old ?? [], next ?? []].flat());
   const backups = findShorterRetention(before, after, bothSides, comparison.nameVolume);
-  const all = [...once, ...backups.filter(({ volume }) => !isDoomed(after, volume))];
+  const lasting = backups.filter(({ volume }) => before.get(volumes, volume) === undefined || !isDoomed(after, volume));
+  const all = [...once, ...lasting];
   return { volumes: all.toSorted(byEffectAndId), serving: claims.flatMap(({ old, next }) => findServing(old, next)) };
 }
 

@@ -26,6 +26,7 @@ import { withLostDisks } from "./disks.ts";
 import { undeclaredBy, withOwnWords } from "./own-words.ts";
 import { renameRemovedServices, renameRestoredRecords } from "./renames.ts";
 import { findEmptiedVolumes } from "../../storage/backup/emptying.ts";
+import { catalogs } from "../../storage/backup/state.ts";
 import type { Proposal } from "../../kernel/guard.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -37,7 +38,7 @@ export const deletingEvents: ReadonlySet<string> = new Set(
 
 export function guardData({ world, command, context, decision, registry }: Proposal): Decision {
   const rootDiskCount = world.countBy(placements, "ownFiles", "root-disk") + world.countBy(workloads, "has", "scratch-root");
-  if (decision.events.length === 0 || world.count(volumes) + rootDiskCount === 0) return decision;
+  if (decision.events.length === 0 || world.count(volumes) + world.count(catalogs) + rootDiskCount === 0) return decision;
   const events = withRestored(registry, world, decision.events);
   if (context.actor.role !== "operator") return clusterRefusal(registry, world, command, events, context) ?? decision;
   const stakes = findStakesOfCommand(registry, world, command, events, context);
