@@ -82,8 +82,15 @@ async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, 
   };
 }
 
-function toStake({ id, fullName, node, sizeBytes, usedBytes }: VolumeShown, catalog: CatalogShown | undefined): VolumeAtStake {
-  const lastBackupAt = catalog?.backups.at(-1)?.at ?? null;
+/** A backup without its dump, or from before the volume was made, does not have its data. Exported for its test. */
+export function toStake(
+  { id, fullName, node, sizeBytes, usedBytes }: Pick<VolumeShown, "id" | "fullName" | "node" | "sizeBytes" | "usedBytes">,
+  catalog: Pick<CatalogShown, "backups"> | undefined,
+): VolumeAtStake {
+  const last = catalog?.backups.findLast(
+    ({ isIncomplete, isOfDeletedVolume }) => isIncomplete !== true && isOfDeletedVolume !== true,
+  );
+  const lastBackupAt = last?.at ?? null;
   const hasNode = node !== "";
   return {
     volume: id,

@@ -27,7 +27,7 @@ import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { readerRefusal } from "../claim/volume-claims.ts";
 import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOrdered, type Terms } from "../job/events.ts";
-import { faultCharsMax } from "../job/limits.ts";
+import { faultCharsMax, unsureSwapAdvice } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
 import {
@@ -184,7 +184,7 @@ function findFault(world: World, job: VolumeJobRow): string | null {
 function nodeFault(world: World, { order, state }: VolumeJobRow): string | null {
   if (order === null) return null;
   const { node, incarnation } = order;
-  const advice = state === "swapping" ? "; the data may be the old or the new: restore again" : "";
+  const advice = state === "swapping" ? unsureSwapAdvice : "";
   // A host that has joined under the same name has another incarnation, and does not know the job.
   if (findCandidate(world, node)?.incarnation !== incarnation) return `${node} is no node any more${advice}`;
   return isProven(world, node, incarnation) ? `${node} is fenced${advice}` : null;

@@ -16,9 +16,11 @@ import { settings } from "../../cluster/setting/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import type { Terms } from "../job/events.ts";
+import { unsureSwapAdvice } from "../job/limits.ts";
 import type { Backup, JobTask } from "../job/shapes.ts";
 import { isOpen, isPartial, replacedBy, replacesData, volumeJobs, volumesOfJob, type VolumeJob } from "../job/state.ts";
 import { specOfVolume } from "../volume/replicas.ts";
+import { volumes } from "../volume/state.ts";
 import { listIncompleteBackups } from "./newest-backup.ts";
 import { findNewest } from "./newest.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
@@ -35,9 +37,12 @@ export function listBackups(world: World, volume: string): readonly Backup[] {
   // A person who has restored such a backup by its id wants its data.
   const isUnwanted = (backup: Backup): boolean =>
     incomplete.has(backup.id) && !restores.some(({ row: { task } }) => isFrom(task, backup) && !isPartial(task));
-  const backups = catalogOf(world, volume).backups.map((backup): Backup =>
-    isUnwanted(backup) ? { ...backup, isIncomplete: true } : backup,
-  );
+  const begunAt = findEmptyBeginning(world, volume, restores);
+  const backups = catalogOf(world, volume).backups.map((backup): Backup => ({
+    ...backup,
+    ...(isUnwanted(backup) && { isIncomplete: true }),
+    ...(backup.at < begunAt && { isOfDeletedVolume: true }),
+  }));
   // A new cluster has no job, and knows only what its nodes have read in the repository.
   if (!restores.some((job) => isAfter(job, backups.at(-1)))) return backups;
   const newest = findNewestAt(world, volume, restores, Infinity);
@@ -45,6 +50,15 @@ export function listBackups(world: World, volume: string): readonly Backup[] {
   return backups.map(({ isLeftBehind: _isLeftBehind, ...backup }, index) =>
     index > newestIndex ? { ...backup, isLeftBehind: true } : backup,
   );
+}
+
+/** When the volume was made anew, unless a person has restored a backup into it since. Older backups are then a deleted volume's. */
+function findEmptyBeginning(world: World, volume: string, restores: readonly VolumeJob[]): number {
+  const { begunAt = -Infinity } = world.get(volumes, volume)?.row ?? {};
+  const isRestored = restores.some(
+    ({ row: { task, endedAt } }) => task.kind === "restore" && !isPartial(task) && (endedAt ?? Infinity) >= begunAt,
+  );
+  return isRestored ? -Infinity : begunAt;
 }
 
 export const findNewestBackup = (world: World, volume: string): Backup | undefined => findNewest(listBackups(world, volume));
@@ -116,9 +130,12 @@ export function listJobsOn(world: World, volume: string): readonly VolumeJob[] {
     .toSorted((a, b) => a.row.requested.index - b.row.requested.index);
 }
 
-/** The order to swap is a restore's commit point, so a restore counts from then on. */
+/** The order to swap is a restore's commit point, so a restore counts from then on, also if its node is fenced before it reports. */
 const listRestores = (world: World, volume: string): readonly VolumeJob[] =>
-  listJobsOn(world, volume).filter(({ row }) => replacesData(row.task) && ["swapping", "succeeded"].includes(row.state));
+  listJobsOn(world, volume).filter(({ row }) => replacesData(row.task) && isCommitted(row));
+
+const isCommitted = ({ state, outcome }: VolumeJob["row"]): boolean =>
+  state === "swapping" || state === "succeeded" || outcome.fault?.endsWith(unsureSwapAdvice) === true;
 
 const isAfter = ({ row }: VolumeJob, backup: Backup | undefined): boolean =>
   backup !== undefined && (row.startedAt ?? 0) >= backup.at;

@@ -172,6 +172,8 @@ export const Backup = Schema.Struct({
   isLeftBehind: optional(Schema.Literal(true)),
   /** Its dump has failed, so a restore takes it only by its id. Only in answers, and never stored. */
   isIncomplete: optional(Schema.Literal(true)),
+  /** It is older than the volume, so no recovery takes it. Only in answers, and never stored. */
+  isOfDeletedVolume: optional(Schema.Literal(true)),
 });
 export type Backup = typeof Backup.Type;
 

@@ -4,7 +4,7 @@
  *
  * 1. A current synchronous copy, which loses nothing.
  * 2. The other instances of its group. A member with old data would contradict what it has acknowledged to them.
- * 3. The newer of the replica and the newest backup, which is never one that a restore has left behind.
+ * 3. The newer of the replica and the newest backup, which is never one that a restore has left behind, or that of a deleted volume.
  */
 import { spanText } from "../../kernel/text/span-text.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
@@ -34,7 +34,7 @@ export interface VolumeRecovery {
 
 export interface Survivors {
   /** Oldest first. */
-  readonly backups: readonly Pick<Backup, "id" | "at" | "set" | "isLeftBehind" | "isIncomplete">[];
+  readonly backups: readonly Pick<Backup, "id" | "at" | "set" | "isLeftBehind" | "isIncomplete" | "isOfDeletedVolume">[];
   readonly restorePlan?: RestorePlan | undefined;
   readonly answeringNodes: readonly string[];
   /** Its workload has `[peers]`, and a ready instance on another node. */
@@ -72,7 +72,7 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   const remove = `aether volume remove ${id}`;
   if (hasReadyPeers) return { kind: "none", why: "its peers have the data, and fill an empty volume", command: remove };
 
-  const backup = findNewest(backups);
+  const backup = findNewest(backups.filter(({ isOfDeletedVolume }) => isOfDeletedVolume !== true));
   if (replication?.node != null && replication.asOf !== null) {
     const { node, asOf, maxLossMs } = replication;
     const isNewest = asOf >= (backup?.at ?? 0);
@@ -85,14 +85,15 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
     return { kind: "backup", backup: backup.id, at: backup.at, ...(backup.set && { set: backup.set.id }) };
   const last = backups.at(-1);
   if (last !== undefined)
-    return {
-      kind: "none",
-      why: backups.every(({ isIncomplete }) => isIncomplete === true)
-        ? "each of its backups lacks its dump; name one"
-        : "each of its backups would undo a restore that was made since; name one, and repeat that restore",
-      command: `aether volume restore ${id} --backup ${last.id}`,
-    };
+    return { kind: "none", why: explainUnfitBackups(backups), command: `aether volume restore ${id} --backup ${last.id}` };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
+}
+
+function explainUnfitBackups(backups: Survivors["backups"]): string {
+  const own = backups.filter(({ isOfDeletedVolume }) => isOfDeletedVolume !== true);
+  if (own.length === 0) return "its backups are those of a deleted volume of this name; to get that data back, name one";
+  if (own.every(({ isIncomplete }) => isIncomplete === true)) return "each of its backups lacks its dump; name one";
+  return "each of its backups would undo a restore that was made since; name one, and repeat that restore";
 }
 
 /** An instance needs all its volumes on one node. So replicas go first, whose node is given, and the restores follow one by one. */

@@ -7,6 +7,8 @@ import type { CopyOrder, DrbdOrder, DrbdReport } from "../drbd/order.ts";
 
 export interface VolumeRow
   extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened" | "madeAt"> {
+  /** The time of `madeAt`. Level 9. */
+  readonly begunAt?: number;
   /** The workload that writes to it. Default: the first part of the volume's id. */
   readonly workload?: string;
   /** The application whose volume it is, or that had it when its service was removed. */

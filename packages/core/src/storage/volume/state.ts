@@ -145,7 +145,7 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
   if (isDrbdEvent(event)) return evolveDrbd(row, event, context);
   switch (event.type) {
     case "VolumeBegun":
-      return { ...row, madeAt: { generation: event.generation, index } };
+      return { ...row, madeAt: { generation: event.generation, index }, begunAt: context.at };
     case "VolumeUsed":
       return { ...row, used: true };
     case "VolumePathsRecorded":

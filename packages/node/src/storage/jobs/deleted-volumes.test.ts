@@ -1,12 +1,14 @@
-/** What a restore of the cluster does with a volume that was deleted after the backup. */
+/** What a restore of the cluster and a recovery do with a volume that was deleted after the backup. */
 import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { byName } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { planRecovery } from "@aether/core/internal/storage/recovery/plan";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { Site } from "../../delivery/deployments/testing/site.ts";
-import { id } from "./testing/job-market.ts";
-import { backedUpBlog } from "./testing/sites.ts";
+import { ask, id, made, report, restore } from "./testing/job-market.ts";
+import { backedUpBlog, blueprintOf } from "./testing/sites.ts";
 
 const backUp = ({ world }: Site) =>
   registry.nouns.flatMap(({ name: noun, backup }) =>
@@ -38,4 +40,49 @@ it("a restore of the cluster leaves a deleted volume deleted, unless it is asked
 it("a service that comes back gets its volume's record, and so does not start empty", async () => {
   const { site, deployed } = await deleteBlog();
   expect(bringsVolumeBack(site, deployed)).toBe(true);
+});
+
+it("shorter rules for a deleted volume's backups need consent, unless another application has got its id", async () => {
+  const { site } = await deleteBlog();
+  await site.pass();
+  const keepingOne = (name: string) => blueprintOf(name).replace("[backup]", "[backup]\nkeep_last = 1");
+  await expect(site.deploy(keepingOne("blog"))).rejects.toThrow("loses backups sooner");
+  await site.deploy(keepingOne("wiki"));
+});
+
+describe("the recovery of a new volume with a deleted one's name", () => {
+  async function deployAgain(): Promise<Site> {
+    const { site } = await deleteBlog();
+    await site.deploy(blueprintOf("blog"));
+    await site.pass(20_000);
+    return site;
+  }
+
+  function recoverySource({ world }: Site) {
+    const survivors = { ...showCatalog(world, id), answeringNodes: [], hasReadyPeers: false };
+    return planRecovery({ id, replication: null }, survivors).source;
+  }
+
+  it("does not bring the deleted data back", async () => {
+    expect(recoverySource(await deployAgain())).toEqual({
+      kind: "none",
+      why: expect.stringContaining("deleted"),
+      command: `aether volume restore ${id} --backup ${made.backup.id}`,
+    });
+  });
+
+  it("takes the deleted volume's backup once a person has restored that", async () => {
+    const site = await deployAgain();
+    const job = await ask(site, restore);
+    await report(site, job, { staged: true });
+    await site.pass(2_000);
+    await report(site, job, { outcome: {} });
+    expect(recoverySource(site)).toMatchObject({ kind: "backup", backup: made.backup.id });
+  });
+
+  it("takes the new volume's own backup", async () => {
+    const site = await deployAgain();
+    await report(site, await ask(site, { kind: "backup" }), { outcome: { backup: { ...made.backup, id: "cccccccc" } } });
+    expect(recoverySource(site)).toMatchObject({ kind: "backup", backup: "cccccccc" });
+  });
 });

@@ -152,6 +152,18 @@ describe("a recovery before the next backup", () => {
     expect(recoverySource(market)).toBe(good);
   });
 
+  it("takes the restored backup if the node is fenced during the swap", async () => {
+    const market = await withTwoBackups(8);
+    const job = await ask(market, { ...restore, backup: good });
+    await report(market, job, { staged: true });
+    await market.pass(2_000);
+    await market.contact("a1", "lost");
+    await market.order("ConfirmFence", "a1", { because: "unplugged" });
+    await market.pass(2_000);
+    expect(market.world.get(volumeJobs, job)?.row.state).toBe("failed");
+    expect(recoverySource(market)).toBe(good);
+  });
+
   it("chooses none if single files came from an older backup", async () => {
     const market = await withTwoBackups(8);
     await restoreFrom(market, good, "file");
