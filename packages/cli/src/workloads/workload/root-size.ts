@@ -3,7 +3,6 @@ import { createReadStream, existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
-import { headBytes, parseQcow2Header } from "@aether/node/internal/agent/storage/drivers/disk-head";
 
 const GiB = 2 ** 30;
 
@@ -21,6 +20,8 @@ export async function withRoomForImage({ file, sources, hasDefaultRootSize }: Pa
 async function readDiskBytes(path: string): Promise<number> {
   const stats = await stat(path);
   if (!stats.isFile()) return 0;
+  // Every `aether run` loads this file, and few need the agent's drivers.
+  const { headBytes, parseQcow2Header } = await import("@aether/node/internal/agent/storage/drivers/disk-head");
   const head = await buffer(createReadStream(path, { end: headBytes - 1 }));
   const { isQcow2, sizeBytes } = parseQcow2Header(Buffer.concat([head], headBytes));
   return isQcow2 ? sizeBytes : stats.size;
