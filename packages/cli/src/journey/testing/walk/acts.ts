@@ -70,7 +70,6 @@ const rename = (setting: "name" | "databaseName", prefix: string): Move => ({
   worksWhile: anyAbsence,
   expect(application, { period }) {
     application.followsGit = false;
-    application.renamedIn = period;
     expected.change(application, { [setting]: `${prefix}${period}` });
   },
   async run(scene) {
@@ -85,11 +84,7 @@ const rename = (setting: "name" | "databaseName", prefix: string): Move => ({
 const restoreCluster = (index: number): Move => ({
   when(_, model) {
     const backup = model.clusterBackups.at(index);
-    return (
-      backup !== undefined &&
-      isAllSettled(model) &&
-      model.applications.every((each) => expected.stoppedAfter(backup, each) !== null)
-    );
+    return backup !== undefined && isAllSettled(model) && expected.canRestoreCluster(model, backup);
   },
   disturbsAll: true,
   expect: (_, model) => expected.restoreCluster(model, model.clusterBackups.at(index)!),
@@ -141,7 +136,7 @@ const replaceDeadNode = (giveUp: (node: string) => string): Move => ({
   expect(_, model) {
     model.away = "none";
     model.lostHosts += 1;
-    expected.restoreAfterLoss(model);
+    expected.restoreAfterLoss(model, ({ backups }) => backups.at(-1)!.data);
   },
   run: (scene) => operator.replaceDeadNode(scene, giveUp),
 });
@@ -241,7 +236,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     "fill-elsewhere": { ...fillStage(fillStageElsewhere), isSlow: true },
     purge: {
       when: (_, model) => model.applications[2].presence !== "absent",
-      expect: (_, model) => expected.purge(model.applications[2], model),
+      expect: (_, model) => expected.purge(model.applications[2]),
       run: (scene) => operator.purge(scene, scene.modelBefore.applications[2]),
     },
   },

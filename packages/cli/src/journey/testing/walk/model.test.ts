@@ -56,9 +56,24 @@ describe("the walk's model", () => {
     expect(demandsAfter(steps).gone).toEqual([]);
   });
 
-  it("a backup of the cluster is given up with the volumes that it records, also those of a removed application", () => {
-    const steps = ["create:same", "remove:keep", "back-up-cluster:now", "remove:purge"];
-    expect(modelAfter(...steps).clusterBackups).toEqual([]);
+  it("a rebuild does not undo a restore", () => {
+    const steps = ["create:same", "back-up-app:all", "scale:web", "back-up-app:all", "scale:web", "restore-app:older"];
+    expect(demandsAfter([...steps, "restore-cluster:rebuild"])).toEqual({ kept: rowsOf(1), gone: rowsOf(3, 4, 5) });
+  });
+
+  it("a purged application finds its backups from before a rename", () => {
+    const steps = ["create:same", "back-up-app:all", "rename:application", "remove:purge", "create:same"];
+    expect(demandsAfter([...steps, "restore-app:newest"]).kept).toEqual(rowsOf(1));
+  });
+
+  it("a restore of the cluster brings back no volume of an application that was removed then, and is purged now", () => {
+    const steps = ["create:same", "remove:keep", "back-up-cluster:now", "remove:purge", "restore-cluster:newest"];
+    expect(shopAfter(...steps).presence).toBe("absent");
+  });
+
+  it("a purged application that a restore of the cluster brings back gets the rows of its last backup", () => {
+    const steps = ["create:same", "back-up-app:all", "back-up-cluster:now", "remove:purge", "restore-cluster:newest"];
+    expect(demandsAfter(steps)).toEqual({ kept: rowsOf(1), gone: rowsOf(3, 4) });
   });
 
   it("a restore of the cluster takes back the name of an application that its backup has as removed", () => {

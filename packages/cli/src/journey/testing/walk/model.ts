@@ -43,8 +43,6 @@ export interface Application {
   settings: Settings;
   /** A restore of the cluster has removed its secret `key`, because the backup had none. */
   isKeyRemoved: boolean;
-  /** The period in which it or its database last got another name, or 0. */
-  renamedIn: number;
   stopped: "nothing" | "worker" | "database" | "all";
   /** A release that was deployed while all was stopped waits for its migration. */
   isReleaseQueued: boolean;
@@ -57,7 +55,10 @@ export interface Application {
   data: Data;
   /** Of the whole application, oldest first. */
   backups: readonly Backup[];
+  /** Of each volume. A restore is a step of its timeline, so these follow it. */
   newestBackups: Partial<Data>;
+  /** What a rebuild brings back. Null after a restore of only some volumes: then each comes from its own newest backup. */
+  newestWhole: Data | null;
   snapshot: { readonly period: number; readonly content: Content } | null;
   /** Of the whole application. */
   wholeSnapshot: Omit<Backup, "successors" | "isProven"> | null;
@@ -109,7 +110,6 @@ export const newApplication = (owner: string): Application => ({
   presence: "absent",
   settings: { name: owner, databaseName: "db", release: 0, instances: 1, key: 0 },
   isKeyRemoved: false,
-  renamedIn: 0,
   stopped: "nothing",
   isReleaseQueued: false,
   hasFailedMigration: false,
@@ -119,6 +119,7 @@ export const newApplication = (owner: string): Application => ({
   data: mapStores(() => noRows),
   backups: [],
   newestBackups: {},
+  newestWhole: null,
   snapshot: null,
   wholeSnapshot: null,
   replaced: {},
@@ -178,7 +179,8 @@ export function remove(application: Application): void {
   application.followsGit = false;
 }
 
-export function purge(application: Application, model: Model): void {
+/** Its backups stay, also those from before a rename. */
+export function purge(application: Application): void {
   remove(application);
   application.presence = "absent";
   application.hasReports = false;
@@ -186,15 +188,7 @@ export function purge(application: Application, model: Model): void {
   application.snapshot = null;
   application.wholeSnapshot = null;
   application.replaced = {};
-  // Its renames go with it, so a new application of its name finds only the backups that were made since.
-  application.backups = application.backups.filter(({ period }) => period > application.renamedIn);
-  if (application.renamedIn > 0) application.newestBackups = {};
-  // A backup of the cluster has no data, so it would bring back records of volumes on which no instance starts.
-  model.clusterBackups = model.clusterBackups.filter((backup) => !recordsVolumesOf(backup, application));
 }
-
-const recordsVolumesOf = ({ settings, keptSettings }: ClusterBackup, { owner }: Application): boolean =>
-  owner in settings || owner in keptSettings;
 
 export function backUp(application: Application, { period }: Model): void {
   const data = mapStores((store) => cutDuring(application.data[store], period));
@@ -202,6 +196,7 @@ export function backUp(application: Application, { period }: Model): void {
   const backup = { period, data, hasReports: application.hasReports, successors: 0, isProven: false };
   application.backups = [...application.backups.filter(isRecent), backup];
   application.newestBackups = data;
+  application.newestWhole = data;
 }
 
 const isRecent = ({ successors }: Backup): boolean => successors < keptBackups;
@@ -231,7 +226,10 @@ export function restore(application: Application, source: Partial<Data>, { perio
     if (content === undefined) continue;
     application.replaced = { ...application.replaced, [store]: cutDuring(application.data[store], period) };
     application.data = { ...application.data, [store]: cutDuring(content, period) };
+    if (store in application.newestBackups)
+      application.newestBackups = { ...application.newestBackups, [store]: application.data[store] };
   }
+  application.newestWhole = stores.every((store) => store in source) ? application.data : null;
 }
 
 /** Replaced data does not follow a volume to another node. */
@@ -239,10 +237,10 @@ export function forgetReplaced(model: Model): void {
   for (const application of model.applications) application.replaced = {};
 }
 
-/** All applications go back to their newest backups. What lay beside their volumes may be gone. */
-export function restoreAfterLoss(model: Model): void {
+/** All applications go back to the data that `choose` names. What lay beside their volumes may be gone. */
+export function restoreAfterLoss(model: Model, choose: (application: Application) => Partial<Data>): void {
   for (const application of listDeployed(model)) {
-    restore(application, application.backups.at(-1)!.data, model);
+    restore(application, choose(application), model);
     application.snapshot = null;
     application.wholeSnapshot = null;
   }
@@ -251,7 +249,7 @@ export function restoreAfterLoss(model: Model): void {
 
 /** The new cluster has no history, and an odd size. */
 export function rebuildCluster(model: Model): void {
-  restoreAfterLoss(model);
+  restoreAfterLoss(model, ({ newestWhole, newestBackups }) => newestWhole ?? newestBackups);
   model.clusterBackups = [];
   model.lostHosts = 0;
   if (model.members % 2 === 0) model.members -= 1;
@@ -276,7 +274,25 @@ export function stoppedAfter(backup: ClusterBackup, { owner, stopped }: Applicat
   return stopped === "nothing" || earlier === "all" ? earlier : null;
 }
 
-/** It changes no data. */
+/**
+ * An application that was deleted since returns without data, so the operator needs a backup of its volumes. One whose place another has
+ * taken would be a fourth, which the model cannot express.
+ */
+export function canRestoreCluster({ applications }: Model, backup: ClusterBackup): boolean {
+  const canReturn = (owner: string): boolean =>
+    applications.some((each) => each.owner === owner && (each.presence !== "absent" || each.backups.length > 0));
+  return Object.keys(backup.settings).every(canReturn) && applications.every((each) => stoppedAfter(backup, each) !== null);
+}
+
+/** The operator restores the last backup of an application that has returned without its volumes. */
+function refill(application: Application, model: Model): void {
+  const { data, hasReports } = application.backups.at(-1)!;
+  restore(application, data, model);
+  application.hasReports = hasReports;
+  application.replaced = {};
+}
+
+/** It changes no data, and brings no deleted volume back. */
 export function restoreCluster(model: Model, backup: ClusterBackup): void {
   for (const application of model.applications) {
     const settings = backup.settings[application.owner];
@@ -284,8 +300,7 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
     application.followsGit = false;
     if (settings !== undefined) {
       const hasOtherRelease = isDeployed(application) && application.settings.release !== settings.release;
-      const { name, databaseName } = application.settings;
-      if (name !== settings.name || databaseName !== settings.databaseName) application.renamedIn = model.period;
+      if (application.presence === "absent") refill(application, model);
       // The secrets of a removed application's volumes keep their values.
       const keepsKey = application.presence === "removed" && !application.isKeyRemoved;
       application.settings = keepsKey ? { ...settings, key: application.settings.key } : settings;
@@ -300,10 +315,9 @@ export function restoreCluster(model: Model, backup: ClusterBackup): void {
       application.isKeyRemoved = earlier === undefined;
       if (earlier !== undefined) change(application, { key: earlier.key });
     }
+    if (application.presence === "absent") continue;
     // The volumes of a removed application get their old names back too.
     const kept = backup.keptSettings[application.owner] ?? application.settings;
-    const isRenamed = kept.name !== application.settings.name || kept.databaseName !== application.settings.databaseName;
-    if (isRenamed) application.renamedIn = model.period;
     change(application, { name: kept.name, databaseName: kept.databaseName });
   }
 }

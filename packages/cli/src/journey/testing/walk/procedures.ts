@@ -76,6 +76,10 @@ export async function restoreCluster(scene: Scene, backup: ClusterBackup): Promi
     leaving.some(({ settings }) => fullName?.startsWith(`${settings.name}/`)),
   );
   await aether(`backup restore $commit${backup.period} --yes${formatConsents(unused)}`);
+  const returned = listDeployed(scene.model).filter(({ owner }) =>
+    modelBefore.applications.some((earlier) => earlier.owner === owner && earlier.presence === "absent"),
+  );
+  for (const application of returned) await restoreApplication(scene, application, application.backups.at(-1)!);
   // The backup also holds the git sources and the drains of its time, which the operator no longer wants.
   await removeGitSources(scene);
   for (const { name, duty } of await nodes.list())
