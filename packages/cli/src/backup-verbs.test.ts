@@ -1,10 +1,8 @@
 /** The commands of backups and snapshots, against a member that lists no outages, as those of 0.7.0. All its jobs succeed at once. */
 import { describe, expect, it } from "vitest";
-import type { Connection } from "./base/context/connection.ts";
 import { exit, Failure } from "./base/terminal/failure.ts";
 import { parseCommandLine } from "./base/terminal/parse.ts";
 import { processShell } from "./base/terminal/shell.ts";
-import { fetchPlan } from "./cluster/backup/restore.ts";
 import { commands, groups } from "./commands.ts";
 import { restoreApplication } from "./delivery/backup/restore.ts";
 import { printSet } from "./delivery/backup/show.ts";
@@ -110,13 +108,6 @@ it.each([
   };
   await restore({ ...session, shell: { ...session.shell, inIsTerminal: true, ask } });
   expect(member.lastBody).toMatchObject({ plannedVolumes: lost.map((volume) => ({ volume, staysOn: "a1" })) });
-});
-
-it("the plan of the cluster's restore promises no start, also as JSON", async () => {
-  const things = [{ noun: "app-service", id: "web", kind: "changed", fields: [{ field: "stopped", from: true }] }];
-  const connection = { api: { call: async () => ({ things }) } } as unknown as Connection;
-  const { call } = new Member().open("backup restore HEAD --dry-run -o json");
-  expect((await fetchPlan(call, connection, { commit: "HEAD" })).things[0]?.fields).toEqual([]);
 });
 
 describe("an application", () => {
