@@ -36,7 +36,7 @@ export const promiseSuites: readonly Suite[] = [
   },
   {
     name: "walk",
-    about: "two fixed episodes of the operator's walk: real commands against a model",
+    about: "three fixed episodes of the operator's walk: real commands against a model",
     when: "always",
     // It runs two clusters at once.
     cost: "alone",
