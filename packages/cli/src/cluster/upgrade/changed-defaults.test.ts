@@ -15,12 +15,17 @@ function changesOf(spec: WorkloadSpec): readonly string[] {
 }
 
 it("names what a policy with only a repository gains, and that it keeps its backups", () => {
-  expect(changesOf(withPolicy({ repository }))).toEqual(["backups run nightly,", "backups freeze the", "all backups are"]);
+  expect(changesOf(withPolicy({ repository }))).toEqual([
+    "backups run nightly,",
+    "backups freeze the",
+    "the policy takes",
+    "all backups are",
+  ]);
 });
 
-it("names only the further rules of a policy that says everything else", () => {
+it("names only what is inherited by a policy with its own schedule, method and rule", () => {
   const policy = { repository, schedule: nightly, method: "live", keep: { hourly: 2 } } as const;
-  expect(changesOf(withPolicy(policy))).toEqual(["the keep_… rules"]);
+  expect(changesOf(withPolicy(policy))).toEqual(["the policy takes", "the keep_… rules"]);
 });
 
 it("names a hook with a pipe, and no workload that only follows the cluster's policy", () => {

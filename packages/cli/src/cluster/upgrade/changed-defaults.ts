@@ -23,7 +23,7 @@ interface Workload {
 const ofCluster = [
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
-  "a container keeps its own files over a restart",
+  "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",
   "a service's next instance restarts only when the one before has been ready for healthy_for",
 ];
 
@@ -37,6 +37,15 @@ const ofWorkloads: readonly { readonly change: string; readonly appliesTo: (spec
   {
     change: 'backups freeze the instance to copy one moment; to read the live files, write method = "live"',
     appliesTo: (spec) => hasRepository(spec) && spec.backup?.method === undefined && spec.template.kind !== "vm",
+  },
+  {
+    change: "the policy takes the keys that it leaves out from [volume_backup] or the defaults, such as time_zone and max_pause",
+    appliesTo: hasRepository,
+  },
+  {
+    change: 'with several writers on shared storage, the next deployment needs method = "live" in [backup]',
+    appliesTo: ({ backup, template }) =>
+      backup?.method === undefined && template.volumes.some(({ driver }) => driver === "shared"),
   },
   {
     change:

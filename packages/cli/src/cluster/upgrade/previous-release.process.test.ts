@@ -75,9 +75,8 @@ describe.each(releases)("a cluster of version $version that serves an applicatio
   it("is upgraded, releases, and writes nothing that the previous release cannot read", async () => {
     bundle = (await makeTestBundle(operator.folder, version)).file;
     const plan = await today(`cluster upgrade --yes --to ${bundle}`);
-    expect(plan).toMatch(
-      /behave differently.*\n  keeper: backups run nightly.*\n  keeper: backups freeze.*\n  keeper: all backups are kept/,
-    );
+    for (const change of ["backups run nightly", "backups freeze the instance", "all backups are kept"])
+      expect(plan).toContain(`  keeper: ${change}`);
     await today(deploy(2));
     await today(runKeeper(3));
     await today("backup trigger");

@@ -19,6 +19,14 @@ const untyped = {
   "need a cluster and users that only their own tests set up": ["run-postgresql", "run-wordpress"],
 };
 
+/** The upgrade steps of CHANGELOG.md that these pages need. */
+const upgradeSteps = [
+  { command: /^aether cluster destroy .*--yes/, flag: "--volumes" },
+  { command: /^aether node drain (?!.*--yes)\w+/, flag: "--yes" },
+];
+const upgraded = (line: string): string =>
+  upgradeSteps.reduce((text, { command, flag }) => text.replace(command, `$& ${flag}`), line);
+
 const succeeds = (line: string): boolean => spawnSync("sh", ["-c", line]).status === 0;
 const hasPrograms: Readonly<Record<string, boolean>> = {
   "build-an-application": canRunGuestbook,
@@ -55,7 +63,7 @@ async function typePage(shell: PageShell, page: string): Promise<void> {
   let url = "";
   for (const { text, exitCode, prints } of readPage(page)) {
     if (text.includes("postmaster.pid")) await awaitReplica(shell);
-    const filled = names.fill(text).replace("curl http://127.0.0.1:8080/", `curl --noproxy '*' ${url}`);
+    const filled = upgraded(names.fill(text)).replace("curl http://127.0.0.1:8080/", `curl --noproxy '*' ${url}`);
     const { code, printed } = await shell.run([...definitions, filled].join("\n"));
     const transcript = `${filled}\n${printed.join("\n")}\n`;
     expect(code, transcript).toBe(exitCode);
