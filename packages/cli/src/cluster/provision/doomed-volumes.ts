@@ -27,6 +27,8 @@ export interface DoomedVolumes {
   readonly isComplete: boolean;
   /** Folders with backups that are deleted too. Their backups do not count. */
   readonly doomedRepositories: readonly string[];
+  /** The volumes of which a node has set other data aside. No backup has that data. */
+  readonly withDataSetAside: readonly string[];
 }
 
 export interface Destruction {
@@ -42,7 +44,7 @@ export interface Destruction {
 
 const timeoutMs = 5_000;
 const catalogsRoute = listRoute("volumeBackups", "list", "volumes", ({ volume }) => volume);
-const noVolumes: DoomedVolumes = { stakes: noStakes, isComplete: true, doomedRepositories: [] };
+const noVolumes: DoomedVolumes = { stakes: noStakes, isComplete: true, doomedRepositories: [], withDataSetAside: [] };
 const unknownVolumes: DoomedVolumes = { ...noVolumes, isComplete: false };
 
 export async function findDoomedVolumes(home: string, destruction: Destruction): Promise<DoomedVolumes> {
@@ -79,14 +81,20 @@ async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, 
     stakes: { volumes: doomed.map((volume) => toStake(volume, lasting.get(volume.id))), serving: [] },
     isComplete: !stale,
     doomedRepositories: [...erased],
+    withDataSetAside: doomed.filter(hasDataSetAside).map(({ id, fullName = id }) => fullName),
   };
 }
 
+/** A node that has not reported its folders may have some. */
+const hasDataSetAside = ({ leftovers }: Pick<VolumeShown, "leftovers">): boolean =>
+  leftovers.some(({ folders }) => folders === null || folders.length > 0);
+
 /** A backup without its dump, or from before the volume was made, does not have its data. Exported for its test. */
 export function toStake(
-  { id, fullName, node, sizeBytes, usedBytes }: Pick<VolumeShown, "id" | "fullName" | "node" | "sizeBytes" | "usedBytes">,
+  volume: Pick<VolumeShown, "id" | "fullName" | "node" | "sizeBytes" | "usedBytes" | "leftovers">,
   catalog: Pick<CatalogShown, "backups"> | undefined,
 ): VolumeAtStake {
+  const { id, fullName, node, sizeBytes, usedBytes } = volume;
   const last = catalog?.backups.findLast(
     ({ isIncomplete, isOfDeletedVolume }) => isIncomplete !== true && isOfDeletedVolume !== true,
   );
@@ -96,7 +104,7 @@ export function toStake(
     volume: id,
     ...(fullName !== undefined && { fullName }),
     effect: "deleted",
-    needsConsent: hasNode && lastBackupAt === null,
+    needsConsent: (hasNode && lastBackupAt === null) || hasDataSetAside(volume),
     node: hasNode ? node : null,
     sizeBytes,
     usedBytes: usedBytes ?? null,
@@ -106,10 +114,12 @@ export function toStake(
 }
 
 /** Empty, or lines that end with a line feed. */
-export function formatDoomedVolumes({ stakes, isComplete, doomedRepositories }: DoomedVolumes): string {
+export function formatDoomedVolumes({ stakes, isComplete, doomedRepositories, withDataSetAside }: DoomedVolumes): string {
   const lines = doomedRepositories.map(
     (path) => `The backups in ${printable(path)} do not count: the folder may be deleted too.\n`,
   );
+  for (const name of withDataSetAside)
+    lines.push(`Data of ${name} that was set aside is deleted too, and no backup has it. See: aether volume show ${name}\n`);
   if (!isComplete) lines.push("The cluster does not answer, so it may have volumes without a backup that are not listed here.\n");
   return stakesText(stakes) + lines.join("");
 }
@@ -142,7 +152,7 @@ function findRefusal({ stakes, isComplete }: DoomedVolumes, confirmed: readonly 
   if (missing.length === 0) return undefined;
   return new Failure(
     exit.rejected,
-    `this deletes ${counted(missing.length, "volume")} without a backup, and there is no terminal to confirm it on`,
+    `this deletes ${counted(missing.length, "volume")} with data that no backup has, and there is no terminal to confirm it on`,
     `back the data up first; only to give it up, add --yes with --volumes, or with ${formatConfirmFlag(missing)}`,
   );
 }

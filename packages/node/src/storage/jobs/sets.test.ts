@@ -209,7 +209,7 @@ describe("the restore of an application", () => {
     };
     await site.order("ScaleService", "db", { total: 3, cause: "a test", confirmVolumes: ["db.2.data", "db.2.wal"] });
     await site.pass(5_000);
-    expect(hint()).toBe("first: aether app scale shop/db --instances 2");
+    expect(hint()).toMatch(/^first: aether app stop shop\/db, and aether app scale shop\/db --instances 2; /);
     await site.order("ScaleService", "db", { total: 2, cause: "a test" });
     await site.pass(5_000);
     expect(hint()).toMatch(/^first: aether volume remove db\.2\./);

@@ -218,7 +218,8 @@ export function resizedRefusal(world: World, known: KnownSet<unknown>, what: str
   return reject(
     "conflict",
     `${what} is of ${instances} instances of ${serviceName}, which has another number now`,
-    `first: aether app scale ${serviceName} --instances ${instances}`,
+    `first: aether app stop ${serviceName}, and aether app scale ${serviceName} --instances ${instances}; ` +
+      "to restore single volumes instead: aether volume restore VOLUME",
   );
 }
 
