@@ -33,6 +33,12 @@ const writePassword = (password: string): void =>
   writeFileSync(join(dirname(rented.composeFile), ".env"), `DB_PASS=${password}\n`);
 const backUp = async (): Promise<string> => (await rented.operator.json<{ id: string }>("app", "backup", "create", "notes")).id;
 
+async function findDatabaseNode(): Promise<string> {
+  return (await rented.operator.json<{ node: string }>("volume", "show", "notes/db.0.db-data")).node;
+}
+
+const findDatabaseHost = async (): Promise<string> => hosts[["n1", "n2", "n3"].indexOf(await findDatabaseNode())]!;
+
 async function runSql(statement: string): Promise<void> {
   await rented.operator.succeed("exec", "notes/db", "--", "psql", "--host", "/tmp", "--command", statement);
 }
@@ -69,15 +75,21 @@ async function deployOnFirstDay(): Promise<void> {
   await buildNotesProject(dirname(composeFile));
   copyFileSync(join(dirname(composeFile), "password.compose.yaml"), composeFile);
   writePassword("first-password");
+  for (const host of hosts.slice(0, 3))
+    await lab.on(host, "mkdir /srv/disk /var/lib/aether && mount --bind /srv/disk /var/lib/aether");
   await rented.typeFromReadme("cluster init", operator.file);
   await rented.typeFromReadme("cluster bootstrap", operator.file);
   await deploy();
-  await followChecklist(operator, await openOffSite(rented));
 }
 
 describe.skipIf(rentedObstacle() !== null)("a database on rented servers", { timeout: 900_000 }, () => {
   beforeAll(deployOnFirstDay, 900_000);
   afterAll(() => rented.close(), 120_000);
+
+  it("lies on its server's data disk, and goes through the production checklist", async () => {
+    expect(await rented.lab.on(await findDatabaseHost(), "find /srv/disk -name PG_VERSION")).toContain("PG_VERSION");
+    await followChecklist(rented.operator, await openOffSite(rented));
+  });
 
   it("is still backed up at one moment and on a schedule once it names its own repository", async () => {
     makeQuickRepository(join(rented.lab.folder, "shared/notes"), "haddock");
@@ -106,8 +118,8 @@ describe.skipIf(rentedObstacle() !== null)("a database on rented servers", { tim
 
   it("keeps the restored rows when its server dies after another change of the password", async () => {
     await changePassword("third-password");
-    const { node } = await rented.operator.json<{ node: string }>("volume", "show", "notes/db.0.db-data");
-    await rented.lab.powerOff(hosts[Number(node.slice(1)) - 1]!);
+    const node = await findDatabaseNode();
+    await rented.lab.powerOff(await findDatabaseHost());
     await expect.poll(async () => (await rented.operator.run("health")).stdout, patiently).toContain(`node recover ${node}`);
     expect(await rented.aether(`node recover ${node} --host admin@192.0.2.14 --yes`)).toContain("and all serves");
     await expectGoodRows("192.0.2.14");

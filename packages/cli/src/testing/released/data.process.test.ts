@@ -119,7 +119,8 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
       pushed: { commit: taken.commit, remote: cluster.remote },
     });
     // Some releases have run a workload with a volume since then, which this restore removes.
-    const restored = await cluster.json<RestoreAnswer>("backup", "restore", first, "--yes");
+    const consent = release.featureLevel >= 3 ? ["--confirm-volume", "keeper.0.data"] : [];
+    const restored = await cluster.json<RestoreAnswer>("backup", "restore", first, "--yes", ...consent);
     expect(restored.things).toBeGreaterThan(5);
     expect((await cluster.run("settings", "get", "app/ratio")).stdout).toBe("-0.125\n");
     const undone = await cluster.run("backup", "restore", taken.commit, "--yes");
