@@ -7,6 +7,7 @@ import { Profile } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { reasonCharsMax } from "../member/events.ts";
+import { volumeFaultsMax } from "./fault-limit.ts";
 import { hostKeyPattern } from "./ssh-host-key.ts";
 
 const first = { v: 1, level: levelFor("agents") } as const;
@@ -42,8 +43,6 @@ export const PoolFault = Schema.Struct({
   lostSnapshots: Schema.Array(text(200)).check(Schema.isMaxLength(8)),
 });
 export type PoolFault = typeof PoolFault.Type;
-
-export const volumeFaultsMax = 16;
 
 export const IpAddress = matching(/^[\d.:a-f]{2,45}$/, "an IP address");
 

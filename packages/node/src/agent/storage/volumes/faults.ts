@@ -1,5 +1,6 @@
 /** What keeps this node from doing its part for a volume, for the agent's report. Without it the cause would be only in the agent's log. */
-import { volumeFaultsMax, type Report } from "@aether/core/internal/cluster/agent/events";
+import type { Report } from "@aether/core/internal/cluster/agent/events";
+import { volumeFaultsMax } from "@aether/core/internal/cluster/agent/fault-limit";
 import type { AgentClock } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 
