@@ -17,6 +17,7 @@ import { VolumeJobRequested } from "../job/events.ts";
 import { isOpen, jobsOfSet, parentOf, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { entryOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
+import { hasWaitingSecret } from "./data-secrets.ts";
 import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups } from "./sets/jobs.ts";
 import { listMembers, scopeOfVolume, type Member } from "./sets/scope.ts";
 import { continuesBackups, findRestoreAfterBackup, listJobsOn } from "./timeline.ts";
@@ -67,6 +68,8 @@ function isAtRest(world: World, volume: string): boolean {
   const isRestoring = world.by(volumeJobs, "instance", parentOf(volume)).some((job) => replacesData(job.row.task));
   const isBackingUp = world.by(volumeJobs, "volume", volume).some((job) => isOpen(job.row) && job.row.task.kind === "backup");
   if (isRestoring || isBackingUp || findHoldOn(world, [{ volume }]) !== undefined) return false;
+  // The backup would store the secret's present value beside data that needs the earlier one.
+  if (hasWaitingSecret(world, volume)) return false;
 
   const users = usersOfVolume(world, volume);
   if (users.length > 0) return users.every((user) => isReady(world, user));

@@ -123,6 +123,17 @@ function findTimeOfData(world: World, { volume, task }: VolumeJobRow): number | 
   return catalogOf(world, volume).backups.find(({ id, madeFor }) => task.backup.startsWith(id) && madeFor === undefined)?.at;
 }
 
+/** Whether the volume's data needs an earlier value of a secret, which still waits for another volume. */
+export function hasWaitingSecret(world: World, volume: string): boolean {
+  const outcomes = world.by(volumeJobs, "volume", volume).flatMap(({ row }) => row.outcome.secrets ?? []);
+  return outcomes.some((outcome) => {
+    const secret = world.get(secrets, outcome.path)?.row;
+    if (outcome.state !== "waiting" || secret?.sealed == null) return false;
+    const isBack = fingerprintOf(secret.sealed) === outcome.fingerprint;
+    return !isBack && awaitsValue(world, volume, secret.changes[0].at, outcome.fingerprint);
+  });
+}
+
 /** Whether the volume's last restore has brought this value, and the secret has not changed since. */
 function awaitsValue(world: World, volume: string, changedAt: number, fingerprint: string): boolean {
   const [last] = world

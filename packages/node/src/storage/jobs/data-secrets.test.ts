@@ -18,6 +18,7 @@ import { seal, unseal, deriveSealingKey } from "../../workloads/secrets/seal.ts"
 import { answerer } from "../../workloads/secrets/serve.ts";
 import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
 import { ask, made, report, shown } from "./testing/job-market.ts";
+import { lastJob } from "./testing/sites.ts";
 
 const blueprint = (instances = 1) => `
 [backup]
@@ -124,6 +125,21 @@ describe("the restore of a volume", () => {
     expect(shop.password).toBe("present");
     await shop.restore("db.1.data", "former");
     expect(shop.password).toBe("former");
+  });
+
+  it("ends with a backup only once the password of its data is back", async () => {
+    const shop = await deployed({ instances: 2, level: 9, agentLevel: 9 });
+    for (const backup of [made.backup, { ...made.backup, id: "cccccccc" }]) {
+      await report(shop, await ask(shop, { kind: "backup" }), { outcome: { backup } });
+      await report(shop, lastJob(shop), { outcome: {} });
+    }
+    const hasBackupJob = () => showCatalog(shop.world, "db.0.data").jobs.some(({ task }) => task.kind === "backup");
+    await shop.restore("db.0.data", "former");
+    await shop.pass(20_000);
+    expect([shop.password, hasBackupJob()]).toEqual(["present", false]);
+    await shop.restore("db.1.data", "former");
+    await shop.pass(20_000);
+    expect([shop.password, hasBackupJob()]).toEqual(["former", true]);
   });
 
   it("does not wait for the volume of an instance that was scaled away", async () => {
