@@ -4,6 +4,7 @@ import { registry } from "@aether/core/internal/registry";
 import { planObjects } from "@aether/core/internal/sources/apply/plan";
 import { readFiles } from "@aether/core/internal/sources/file/read";
 import { ApplyBench } from "@aether/core/internal/sources/testing/apply-bench";
+import { exportTexts } from "@aether/core/internal/sources/testing/files";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
@@ -49,6 +50,16 @@ describe.each([
     expect(requiresVolumes(await sync(clusterAt(9), file()))).toBe(true);
     expect(requiresVolumes(await sync(clusterAt(9), file("require_volumes = false")))).toBe(false);
   });
+
+  it.for(["", "require_volumes = false"])(
+    "is the same in a new cluster that gets its export, with the line '%s'",
+    async (line) => {
+      const bench = clusterAt(9);
+      const declared = await sync(bench, file(line));
+      const [exported = ""] = Object.values(exportTexts(bench.world, operator));
+      expect(requiresVolumes(await sync(clusterAt(9), exported))).toBe(requiresVolumes(declared));
+    },
+  );
 
   it("is not replaced for that default after an upgrade, and gets it with its next update", async () => {
     const bench = clusterAt(8);

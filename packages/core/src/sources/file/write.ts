@@ -51,7 +51,7 @@ function objectFileText(object: ObjectShown, envFiles: Map<string, string> | und
   const nameOf: WriteOptions["nameOf"] = ({ digest, name }) =>
     object.artifacts.find((each) => each.digest === digest && each.name === name)?.reference ?? digest;
   const key = findTable(object.kind)?.[0];
-  const all = writeObject(object, { nameOf });
+  const all = writeObject(object, { nameOf, isExport: true });
   const keys = key === undefined && envFiles ? withPasswordsApart(all, `${object.kind}-${object.name}`, envFiles) : all;
   const head =
     object.stopped === true

@@ -12,6 +12,7 @@ import type { Declarations, WorkloadSection } from "../spec/keys/declaration.ts"
 import { exportOrder, inOrder } from "../spec/keys/released-order.ts";
 import { rootKeys } from "../spec/keys/table.ts";
 import { referenceForm } from "../spec/references.ts";
+import { requiresVolumesByDefault } from "../spec/required-volumes.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { machineKeys, sections, sectionsByName, topKeys, type Key, type Keys, type WorkloadFile } from "./schema.ts";
 import { toSpec, type Pinned } from "./to-spec.ts";
@@ -23,13 +24,15 @@ export interface WriteOptions {
   readonly nameOf: (artifact: Artifact) => string;
   /** Also writes the keys that have their default. */
   readonly withDefaults?: boolean;
+  /** The file must give the same spec in a new cluster, where a container gets `require_volumes` unless its file opts out. */
+  readonly isExport?: boolean;
 }
 
 /** The keys of a process whose file says nothing. */
 let usualKeys: Table | undefined;
 
 /** Without `name`. Keys that only the cluster sets, such as `service`, are left out. */
-export function writeWorkload(spec: WorkloadSpec, { nameOf, withDefaults = false }: WriteOptions): Table {
+export function writeWorkload(spec: WorkloadSpec, { nameOf, withDefaults = false, isExport = false }: WriteOptions): Table {
   const pinned: Record<string, Pinned["image"]> = {};
   const source = (key: string, pin: Pinned["image"]): string | undefined => {
     pinned[key] = pin;
@@ -45,8 +48,9 @@ export function writeWorkload(spec: WorkloadSpec, { nameOf, withDefaults = false
   const { references, ...file } = withDefaults
     ? full
     : withoutDefaults(full, (each) => toSpec(each, pinned as Pinned), isKept, usual);
+  const optsOut = isExport && requiresVolumesByDefault(spec) && spec.template.container?.requireVolumes !== true;
   return Object.fromEntries(
-    Object.entries(file).map(([name, value]): [string, unknown] => {
+    Object.entries({ ...file, ...(optsOut && { require_volumes: false }) }).map(([name, value]): [string, unknown] => {
       const keys = sectionsByName.get(name)?.keys;
       if (keys === undefined) return [name, writeValue(value, (topKeys as Keys)[name], references)];
       const write = (entry: unknown) => writeKeys(entry as Table, keys, references);

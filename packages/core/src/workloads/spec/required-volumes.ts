@@ -12,8 +12,11 @@ export interface MountedPaths {
   readonly others: readonly string[];
 }
 
+export const requiresVolumesByDefault = ({ template, type }: WorkloadSpec): boolean =>
+  template.kind === "container" && type !== "job";
+
 /**
- * The key's default for the spec of `file`: true for a container that is no job. It needs its feature level, because an older member would
+ * Adds the key's default to the spec of `file`. It needs its feature level, because an older member would
  * replace a running container for it, and an older agent checks the image only after the stop.
  */
 export async function withVolumesRequired(
@@ -22,7 +25,7 @@ export async function withVolumesRequired(
   readLevel: () => Promise<number>,
 ): Promise<WorkloadSpec> {
   const { template } = spec;
-  if (file.require_volumes !== undefined || template.kind !== "container" || spec.type === "job") return spec;
+  if (file.require_volumes !== undefined || !requiresVolumesByDefault(spec)) return spec;
   if (!levelSupports(await readLevel(), "requiredVolumes")) return spec;
   return { ...spec, template: { ...template, container: { ...template.container, requireVolumes: true } } };
 }
