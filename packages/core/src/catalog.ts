@@ -202,6 +202,7 @@ const entries = [
   ["WorkloadFormerNameRecorded", { noun: "workload", times: [] }],
   ["VolumeBound", { noun: "volume", times: [] }],
   ["VolumeBegun", { noun: "volume", times: [] }],
+  ["VolumeDated", { noun: "volume", times: [] }],
   ["VolumeUsed", { noun: "volume", times: [] }],
   ["VolumePathsRecorded", { noun: "volume", times: [] }],
   ["VolumeDeletionOrdered", { noun: "volume", times: [] }],

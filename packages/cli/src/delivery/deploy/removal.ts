@@ -1,5 +1,6 @@
 /** What the removal of several services needs besides that of each. */
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
 import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -42,7 +43,7 @@ export async function readSharedStakes(api: Api, application: string): Promise<r
   );
   return Promise.all(
     shared.map(async ({ id, fullName = id, node, sizeBytes, usedBytes = null }): Promise<VolumeAtStake> => {
-      const lastBackupAt = (await readCatalog(api, id)).backups.at(-1)?.at ?? null;
+      const lastBackupAt = findRecoverable((await readCatalog(api, id)).backups)?.at ?? null;
       return {
         volume: id,
         fullName,

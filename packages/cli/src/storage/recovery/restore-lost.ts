@@ -75,7 +75,8 @@ async function planFromRepository(session: Session, volume: VolumeShown): Promis
     const doubt = isRepositoryMissing ? `there is no repository at ${repository}` : foreignText(foreign);
     if (newest === undefined && doubt !== undefined) throw new Failure(exit.notFound, doubt, "");
     shell.err(newerForeignText(foreign, newest?.at ?? 0, Infinity));
-    return planRecovery(volume, { ...nothing, backups });
+    // Only the catalog marks the backups of a deleted volume of this name.
+    return planRecovery(volume, { ...nothing, backups: (await readCatalog(api, id)).backups });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // Its backups may well exist, so nothing suggests giving the data up.

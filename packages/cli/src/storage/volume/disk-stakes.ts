@@ -1,4 +1,5 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
+import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
 import { unconfirmedVolumes, withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -49,7 +50,12 @@ export async function findWayToKeep(api: Api, node: string, volumes: readonly Vo
 /** By the volume's id, for those that have a backup. */
 export async function readLastBackups(api: Api): Promise<ReadonlyMap<string, number>> {
   const catalogs = [...(await readCatalogs(api, undefined)).values()];
-  return new Map(catalogs.flatMap(({ volume, backups }) => backups.slice(-1).map(({ at }) => [volume, at] as const)));
+  return new Map(
+    catalogs.flatMap(({ volume, backups }) => {
+      const backup = findRecoverable(backups);
+      return backup === undefined ? [] : [[volume, backup.at] as const];
+    }),
+  );
 }
 
 async function listVolumesAtStake(api: Api, node: string): Promise<Stakes> {

@@ -2,7 +2,7 @@
 import type { Cost, Remedy } from "../../kernel/remedy.ts";
 import { minuteText } from "../../kernel/text/day-text.ts";
 import type { World } from "../../kernel/world.ts";
-import { catalogOf } from "../../storage/backup/state.ts";
+import { findLastBackupTime } from "../../storage/backup/state.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 
@@ -22,6 +22,6 @@ export function recoveryRemedy(world: World, node: string): Remedy | undefined {
 export const writesSince = (at: number): Cost => ({ kind: "recent-writes", text: `the writes since ${minuteText(at)}` });
 
 function newestCopyAt(world: World, { id, row }: Volume): number | undefined {
-  const times = [row.replica?.copy?.asOf, catalogOf(world, id).backups.at(-1)?.at].filter((at) => at !== undefined);
+  const times = [row.replica?.copy?.asOf, findLastBackupTime(world, id)].filter((at) => at !== undefined);
   return times.length === 0 ? undefined : Math.max(...times);
 }

@@ -1,17 +1,8 @@
 /** What the jobs of a volume tell about its backups. */
 import type { World } from "../../kernel/world.ts";
 import type { Outcome } from "../job/shapes.ts";
-import { parentOf, volumeJobs, type VolumeJobRow } from "../job/state.ts";
+import { volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { catalogOf } from "./state.ts";
-
-/** The ids of the backups that an agent of 0.8.0 has made although their dump had failed. Only their jobs say so. */
-export function listIncompleteBackups(world: World, volume: string): ReadonlySet<string> {
-  // The backup of a machine is one job, which only its first disk lists.
-  const machine = catalogOf(world, volume).backups.find((backup) => backup.machine !== undefined)?.machine;
-  const ofMachine = machine === undefined ? [] : world.by(volumeJobs, "workload", parentOf(machine));
-  const jobs = [...world.by(volumeJobs, "volume", volume), ...ofMachine];
-  return new Set(jobs.flatMap(({ row: { outcome } }) => (outcome.hookWarning === undefined ? [] : (outcome.backup?.id ?? []))));
-}
 
 /** Whether the job must not be forgotten, because the catalog still has its incomplete backup. */
 export const marksIncompleteBackup = (world: World, { volume, outcome }: VolumeJobRow): boolean =>

@@ -7,6 +7,11 @@ export const findNewest = <Listed extends Pick<Backup, "isLeftBehind" | "isIncom
   backups: readonly Listed[],
 ): Listed | undefined => backups.findLast(({ isLeftBehind, isIncomplete }) => isLeftBehind !== true && isIncomplete !== true);
 
+/** The backup from which the volume comes back after a loss: the newest that is not of a deleted volume of its name. */
+export const findRecoverable = <Listed extends Pick<Backup, "isLeftBehind" | "isIncomplete" | "isOfDeletedVolume">>(
+  backups: readonly Listed[],
+): Listed | undefined => findNewest(backups.filter(({ isOfDeletedVolume }) => isOfDeletedVolume !== true));
+
 /**
  * The newest of these sets, which are oldest first. There is none if a restore has replaced only some volumes of that set: the set would
  * undo the restore, and an earlier one would lose the later data of the other volumes.

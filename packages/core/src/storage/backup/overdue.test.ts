@@ -6,6 +6,7 @@ import { WorkloadDeclared } from "../../workloads/workload/events.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { VolumeJobEnded, VolumeJobRequested } from "../job/events.ts";
 import { VolumeBackedUp, VolumeScheduleAdvanced } from "./events.ts";
+import { findLastBackupTime } from "./state.ts";
 
 const id = "db.0.data";
 const overdue = `volume-backup-overdue:${id} warning`;
@@ -58,6 +59,7 @@ describe("a volume with a nightly schedule", () => {
 
   it("raises it although it has a backup of a failed dump", () => {
     const bench = new Bench();
+    const goodAt = bench.now;
     bench.apply(bench.backedUp());
     bench.now = bench.dueAt;
     const backup = { id: "0000000b", bytes: 1, addedBytes: 1, consistency: "frozen" } as const;
@@ -66,6 +68,7 @@ describe("a volume with a nightly schedule", () => {
       VolumeJobEnded.of(`${id}.00000001`, { state: "succeeded", outcome: { backup, hookWarning: "code 1" } }),
       bench.backedUp(backup.id),
     );
+    expect(findLastBackupTime(bench.world, id)).toBe(goodAt);
     expect(bench.firesAt(bench.dueAt + hours(6))).toBe(true);
   });
 });
@@ -74,4 +77,33 @@ it("a volume whose schedule is turned off raises none", () => {
   const bench = new Bench();
   bench.apply(bench.backedUp(), VolumeScheduleAdvanced.of(id, { kind: "backup", next: null }));
   expect(bench.firesAt(bench.dueAt + hours(100))).toBe(false);
+});
+
+it("a new schedule raises none for an old backup, until its own first one is missed", () => {
+  const bench = new Bench();
+  const dueAt = bench.dueAt + hours(240);
+  bench.apply(bench.backedUp(), VolumeScheduleAdvanced.of(id, { kind: "backup", next: null }));
+  bench.now += hours(240);
+  bench.apply(bench.scheduled(dueAt));
+  expect(bench.firesAt(bench.now)).toBe(false);
+  bench.now = dueAt;
+  bench.apply(
+    VolumeJobRequested.of(`${id}.00000001`, { task: { kind: "backup" }, tenant: null, dueAt }),
+    bench.scheduled(dueAt + hours(24)),
+  );
+  expect(bench.firesAt(dueAt + hours(5.9))).toBe(false);
+  expect(bench.firesAt(dueAt + hours(6))).toBe(true);
+});
+
+it("the alert lasts when only the last of many failed jobs is on record", () => {
+  const bench = new Bench();
+  const dueAt = bench.dueAt + hours(240);
+  bench.apply(bench.backedUp());
+  bench.now = dueAt;
+  bench.apply(
+    VolumeJobRequested.of(`${id}.00000001`, { task: { kind: "backup" }, tenant: null, dueAt }),
+    VolumeJobEnded.of(`${id}.00000001`, { state: "failed", outcome: { fault: "a disk is full" } }),
+    bench.scheduled(dueAt + hours(24)),
+  );
+  expect(bench.firesAt(dueAt)).toBe(true);
 });

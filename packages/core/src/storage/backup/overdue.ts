@@ -4,11 +4,11 @@ import { minuteText } from "../../kernel/text/day-text.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Schedule } from "../../workloads/spec/backup.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
-import { volumeJobs } from "../job/state.ts";
+import { isOpen, volumeJobs } from "../job/state.ts";
 import type { Backup } from "../job/shapes.ts";
 import { listMisdated } from "./dates.ts";
-import { listIncompleteBackups } from "./newest-backup.ts";
-import { catalogOf } from "./state.ts";
+import type { Next } from "./events.ts";
+import { catalogOf, listIncompleteBackups } from "./state.ts";
 
 /** A backup has until the next one is due, but within these limits. */
 const graceMs = { min: 10 * 60_000, max: 6 * 3_600_000 };
@@ -40,7 +40,7 @@ function findDeadline(world: World, volume: string): number {
   const next = catalogOf(world, volume).next.backup;
   if (next === null) return Infinity;
   const newest = findLastGood(world, volume);
-  const dueAt = newest === undefined ? findFirstDueTime(world, volume, next.at) : dueAfter(next.schedule, newest.at);
+  const dueAt = findFirstDueTime(world, volume, next, newest);
   if (dueAt === Infinity) return Infinity;
   const intervalMs = dueAfter(next.schedule, dueAt) - dueAt;
   return dueAt + Math.min(Math.max(intervalMs, graceMs.min), graceMs.max);
@@ -48,10 +48,18 @@ function findDeadline(world: World, volume: string): number {
 
 const dueAfter = (schedule: Schedule, time: number): number => nextDueTime(schedule, time) ?? Infinity;
 
-/** The earliest due time that is on record: that of a job, or the one that still waits for its job. */
-function findFirstDueTime(world: World, volume: string, nextAt: number): number {
-  const backupJobs = world.by(volumeJobs, "volume", volume).filter(({ row }) => row.task.kind === "backup");
-  return Math.min(nextAt, ...backupJobs.flatMap(({ row }) => row.dueAt ?? []));
+/**
+ * The first due time since the newest good backup. It must be on record, for a job or as the next one, because a new schedule counts only from
+ * when it was set. Once such a job has ended in vain, earlier ones may be forgotten, and the schedule alone tells.
+ */
+function findFirstDueTime(world: World, volume: string, next: typeof Next.Type, newest: Backup | undefined): number {
+  const dueJobs = world
+    .by(volumeJobs, "volume", volume)
+    .filter(({ row }) => row.task.kind === "backup" && row.dueAt !== null && row.dueAt > (newest?.at ?? -Infinity));
+  const onRecord = Math.min(next.at, ...dueJobs.flatMap(({ row }) => row.dueAt ?? []));
+  if (newest === undefined) return onRecord;
+  const bySchedule = dueAfter(next.schedule, newest.at);
+  return dueJobs.some(({ row }) => !isOpen(row)) ? bySchedule : Math.max(bySchedule, onRecord);
 }
 
 /** A backup that is dated in the future would hide the lack of real ones. */

@@ -29,11 +29,12 @@ import { readerRefusal } from "../claim/volume-claims.ts";
 import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOrdered, type Terms } from "../job/events.ts";
 import { faultCharsMax, unsureSwapAdvice } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
+import { VolumeBound, VolumeDated, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
 import {
   copyTargetsOf,
   isHolding,
   isOpen,
+  isPartial,
   isVmBackupJob,
   parentOf,
   replacedBy,
@@ -284,7 +285,14 @@ function orderSwap(world: World, { id, row }: VolumeJob): Events {
   // The revert of a machine is recorded as begun, and brings the snapshot's definition back unless the caller keeps the present one.
   const machineEvents = isVmJob(row) ? [...vmCommitEvents(world, row), ...vmRestoreCommitEvents(world, row)] : [];
   const swapOrder = VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 });
-  return [...primaryEvents, ...machineEvents, swapOrder];
+  return [...primaryEvents, ...adoptEarlierBackups(world, row), ...machineEvents, swapOrder];
+}
+
+/** A person who restores a backup into a new volume goes on with the data from before it. */
+function adoptEarlierBackups(world: World, job: VolumeJobRow): Events {
+  if (job.task.kind !== "restore" || isPartial(job.task)) return [];
+  const dated = replacedBy(job).filter((volume) => world.get(volumes, volume)?.row.begunAt !== undefined);
+  return dated.map((volume) => VolumeDated.of(volume, { begunAt: null }));
 }
 
 function makePrimary(world: World, volume: string, tenant: string | null, place: Place): Events {

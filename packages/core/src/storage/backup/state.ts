@@ -4,6 +4,7 @@ import type { Table, World } from "../../kernel/world.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { backupsListedMax } from "../job/limits.ts";
 import type { Backup, Snapshot } from "../job/shapes.ts";
+import { parentOf, volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Next, VolumeBackupEvent } from "./events.ts";
@@ -81,6 +82,22 @@ export function ownerNamesOf(world: World, volume: string): readonly string[] | 
 export function catalogOf(world: World, volume: string): CatalogRow {
   const row = world.get(catalogs, volume)?.row;
   return row !== undefined && isOfWorkload(world, volume, row.created) ? row : emptyCatalog;
+}
+
+/** The ids of the backups that an agent of 0.8.0 has made although their dump had failed. Only their jobs say so. */
+export function listIncompleteBackups(world: World, volume: string): ReadonlySet<string> {
+  // The backup of a machine is one job, which only its first disk lists.
+  const machine = catalogOf(world, volume).backups.find((backup) => backup.machine !== undefined)?.machine;
+  const ofMachine = machine === undefined ? [] : world.by(volumeJobs, "workload", parentOf(machine));
+  const jobs = [...world.by(volumeJobs, "volume", volume), ...ofMachine];
+  return new Set(jobs.flatMap(({ row: { outcome } }) => (outcome.hookWarning === undefined ? [] : (outcome.backup?.id ?? []))));
+}
+
+/** When the last complete backup was made. One from before the volume began is a deleted volume's, and does not count. */
+export function findLastBackupTime(world: World, volume: string): number | undefined {
+  const incomplete = listIncompleteBackups(world, volume);
+  const begunAt = world.get(volumes, volume)?.row.begunAt ?? -Infinity;
+  return catalogOf(world, volume).backups.findLast(({ id, at }) => at >= begunAt && !incomplete.has(id))?.at;
 }
 
 /** The secret that has last opened the repository. The volumes of a workload share it, so the newest record among them counts for all. */

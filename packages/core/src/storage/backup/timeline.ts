@@ -21,11 +21,10 @@ import type { Backup, JobTask } from "../job/shapes.ts";
 import { isOpen, isPartial, replacedBy, replacesData, volumeJobs, volumesOfJob, type VolumeJob } from "../job/state.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
-import { listIncompleteBackups } from "./newest-backup.ts";
 import { findNewest } from "./newest.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 import { findEndOfService } from "./set-aside.ts";
-import { catalogOf, isOfWorkload } from "./state.ts";
+import { catalogOf, isOfWorkload, listIncompleteBackups } from "./state.ts";
 import { resolveBackupPolicy } from "./target.ts";
 
 const decisiveRestoresMax = 12;
@@ -37,7 +36,7 @@ export function listBackups(world: World, volume: string): readonly Backup[] {
   // A person who has restored such a backup by its id wants its data.
   const isUnwanted = (backup: Backup): boolean =>
     incomplete.has(backup.id) && !restores.some(({ row: { task } }) => isFrom(task, backup) && !isPartial(task));
-  const begunAt = findEmptyBeginning(world, volume, restores);
+  const begunAt = world.get(volumes, volume)?.row.begunAt ?? -Infinity;
   const backups = catalogOf(world, volume).backups.map((backup): Backup => ({
     ...backup,
     ...(isUnwanted(backup) && { isIncomplete: true }),
@@ -50,15 +49,6 @@ export function listBackups(world: World, volume: string): readonly Backup[] {
   return backups.map(({ isLeftBehind: _isLeftBehind, ...backup }, index) =>
     index > newestIndex ? { ...backup, isLeftBehind: true } : backup,
   );
-}
-
-/** When the volume was made anew, unless a person has restored a backup into it since. Older backups are then a deleted volume's. */
-function findEmptyBeginning(world: World, volume: string, restores: readonly VolumeJob[]): number {
-  const { begunAt = -Infinity } = world.get(volumes, volume)?.row ?? {};
-  const isRestored = restores.some(
-    ({ row: { task, endedAt } }) => task.kind === "restore" && !isPartial(task) && (endedAt ?? Infinity) >= begunAt,
-  );
-  return isRestored ? -Infinity : begunAt;
 }
 
 export const findNewestBackup = (world: World, volume: string): Backup | undefined => findNewest(listBackups(world, volume));

@@ -8,7 +8,7 @@ import { shortNameField, shortNameOf } from "../../workloads/names/names.ts";
 import { usersOfVolume } from "../failover/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { catalogOf } from "../backup/state.ts";
+import { findLastBackupTime } from "../backup/state.ts";
 import { isCurrent, peersOf } from "../drbd/state.ts";
 import { VolumeKeptFor } from "../volume/events.ts";
 import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
@@ -64,7 +64,7 @@ export function describeVolume(
     node: row.node === unbound ? null : row.node,
     sizeBytes: row.sizeBytes,
     usedBytes: usedBytesOf(world, volume),
-    lastBackupAt: catalogOf(world, id).backups.at(-1)?.at ?? null,
+    lastBackupAt: findLastBackupTime(world, id) ?? null,
     owner: ownerOfVolume(world, volume),
   };
 }

@@ -9,7 +9,7 @@
 import { spanText } from "../../kernel/text/span-text.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { WorkloadShown } from "../../workloads/workload/shapes.ts";
-import { findNewest } from "../backup/newest.ts";
+import { findRecoverable } from "../backup/newest.ts";
 import { listPlannedSecrets } from "../backup/sets/plan-text.ts";
 import type { CatalogShown, JobShown, RestorePlan } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
@@ -72,7 +72,7 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   const remove = `aether volume remove ${id}`;
   if (hasReadyPeers) return { kind: "none", why: "its peers have the data, and fill an empty volume", command: remove };
 
-  const backup = findNewest(backups.filter(({ isOfDeletedVolume }) => isOfDeletedVolume !== true));
+  const backup = findRecoverable(backups);
   if (replication?.node != null && replication.asOf !== null) {
     const { node, asOf, maxLossMs } = replication;
     const isNewest = asOf >= (backup?.at ?? 0);

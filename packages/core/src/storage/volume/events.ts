@@ -20,6 +20,13 @@ export const VolumeBegun = defineEvent({
   type: "VolumeBegun",
   fields: { generation: Index },
 });
+/** Backups from before `begunAt` are those of a deleted volume of this id. Null: a person has restored a backup into it, so all count. */
+export const VolumeDated = defineEvent({
+  v: 1,
+  level: levelFor("guardedVolumes"),
+  type: "VolumeDated",
+  fields: { begunAt: Schema.NullOr(Timestamp) },
+});
 /** An instance has run with it. From now on a node that lacks its data does not make it again. */
 export const VolumeUsed = defineEvent({ ...first, type: "VolumeUsed", fields: {} });
 export const VolumeDeletionOrdered = defineEvent({ ...first, type: "VolumeDeletionOrdered", fields: {} });
@@ -186,6 +193,7 @@ export const VolumePathsRecorded = defineEvent({
 export const volumeEvents = [
   VolumeBound,
   VolumeBegun,
+  VolumeDated,
   VolumeUsed,
   VolumePathsRecorded,
   VolumeDeletionOrdered,

@@ -19,6 +19,7 @@ import {
   VolumeBound,
   Origin,
   VolumeCreated,
+  VolumeDated,
   VolumeKeptFor,
   VolumeLocated,
   VolumeMoved,
@@ -52,6 +53,7 @@ const Desired = Schema.Struct({
   formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), formerFullNamesMax)),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
   used: Schema.Boolean,
+  begunAt: Schema.optionalKey(Timestamp),
   /** A person has deleted it, and its node has not yet. */
   deleted: Schema.optionalKey(Schema.Literal(true)),
 });
@@ -80,6 +82,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...standalone,
       ...(formerly && { formerly }),
       ...(origin && { origin }),
+      ...(row.begunAt !== undefined && { begunAt: row.begunAt }),
       ...(row.wanted === "deleted" && { deleted: true }),
     };
   },
@@ -89,7 +92,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     return { ...unreplicated, ...desired, ...(observed as Pick<VolumeRow, "wanted" | "index">) };
   },
   level: (wanted) => {
-    const { driver, requestedNode, formerly, keptFor, ownerNames, formerFullNames } = wanted as typeof Desired.Type;
+    const { driver, requestedNode, formerly, keptFor, ownerNames, formerFullNames, begunAt } = wanted as typeof Desired.Type;
+    if (begunAt !== undefined) return levelFor("guardedVolumes");
     if ((ownerNames ?? formerFullNames) !== undefined) return levelFor("ownerNames");
     if (keptFor !== undefined) return levelFor("dataProtection");
     if (formerly !== undefined || driver === "drbd") return levelFor("volumeMigration");
@@ -108,6 +112,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       wanted,
       ({
         used,
+        begunAt,
         location,
         options,
         workload,
@@ -142,6 +147,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
         ...(formerly === undefined ? [] : [...formerly, storageOf(wanted as Storage)]).map((storage) =>
           VolumeRebound.of(id, { storage }),
         ),
+        // Without this time a rebuild would fill it from the backups of a deleted volume of its name.
+        ...(begunAt === undefined ? [] : [VolumeDated.of(id, { begunAt })]),
         ...(used ? [VolumeUsed.of(id, {})] : []),
       ],
     );
@@ -157,8 +164,8 @@ function differsOnlyInRenames(now: VolumeRow, wanted: unknown): boolean {
 }
 
 function withoutRenames(desired: typeof Desired.Type) {
-  // A restore does not stop a deletion either.
-  const { ownerNames: _ownerNames, formerFullNames: _formerFullNames, deleted: _deleted, ...rest } = desired;
+  // A restore does not stop a deletion either, nor change when the data began.
+  const { ownerNames: _ownerNames, formerFullNames: _formerFullNames, deleted: _deleted, begunAt: _begunAt, ...rest } = desired;
   return rest;
 }
 

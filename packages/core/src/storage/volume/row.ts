@@ -7,7 +7,7 @@ import type { CopyOrder, DrbdOrder, DrbdReport } from "../drbd/order.ts";
 
 export interface VolumeRow
   extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened" | "madeAt"> {
-  /** The time of `madeAt`. Level 9. */
+  /** When it began empty, unless a backup has been restored into it since. Level 9. */
   readonly begunAt?: number;
   /** The workload that writes to it. Default: the first part of the volume's id. */
   readonly workload?: string;

@@ -146,6 +146,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
   switch (event.type) {
     case "VolumeBegun":
       return { ...row, madeAt: { generation: event.generation, index }, begunAt: context.at };
+    case "VolumeDated":
+      return withBegunAt(row, event.begunAt);
     case "VolumeUsed":
       return { ...row, used: true };
     case "VolumePathsRecorded":
@@ -199,6 +201,9 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return evolveHolders(row, event, context);
   }
 }
+
+const withBegunAt = ({ begunAt: _before, ...row }: VolumeRow, begunAt: number | null): VolumeRow =>
+  begunAt === null ? row : { ...row, begunAt };
 
 const withLocation = ({ options: _before, ...row }: VolumeRow, location: string, options: string | undefined): VolumeRow => ({
   ...row,

@@ -1,9 +1,18 @@
 /** What a restore of the cluster and a recovery do with a volume that was deleted after the backup. */
 import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { recoveryRemedy } from "@aether/core/internal/cluster/member/recovery-remedy";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { byName } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
+import { VolumeBackupsForgotten, VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
+import { jobsOf } from "@aether/core/internal/storage/backup/review";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { catalogOf } from "@aether/core/internal/storage/backup/state";
+import { describeVolume } from "@aether/core/internal/storage/consent/volume";
+import { VolumeJobForgotten } from "@aether/core/internal/storage/job/events";
 import { planRecovery } from "@aether/core/internal/storage/recovery/plan";
+import { VolumeReleased } from "@aether/core/internal/storage/volume/events";
+import { volumeBackup } from "@aether/core/internal/storage/volume/restore";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../delivery/deployments/testing/site.ts";
@@ -63,6 +72,28 @@ describe("the recovery of a new volume with a deleted one's name", () => {
     return planRecovery({ id, replication: null }, survivors).source;
   }
 
+  /** A new cluster gets the volume's row from the backup, and its node lists the repository. */
+  function rebuildSource(site: Site) {
+    const { backups, location } = catalogOf(site.world, id);
+    const wanted = backUp(site).find(({ noun }) => noun === volumes.name)?.wanted;
+    site.apply([VolumeReleased.of(id, {}), VolumeBackupsForgotten.of(id, {})]);
+    site.apply(jobsOf(site.world, id).map((job) => VolumeJobForgotten.of(job.id, {})));
+    site.apply(volumeBackup.restore(id, undefined, wanted, site.world) as DomainEvent[]);
+    site.apply([VolumeBackupsListed.of(id, { location: location!, backups })]);
+    expect(volumeBackup.wanted(site.world.get(volumes, id)!.row)).toEqual(wanted);
+    return recoverySource(site);
+  }
+
+  it("does not bring the deleted data back in a rebuild", async () => {
+    expect(rebuildSource(await deployAgain())).toMatchObject({ kind: "none", why: expect.stringContaining("deleted") });
+  });
+
+  it("is not promised by the list of stakes, nor by the remedy for a lost node", async () => {
+    const { world } = await deployAgain();
+    expect(describeVolume(world, world.get(volumes, id)!, "deleted").lastBackupAt).toBeNull();
+    expect(recoveryRemedy(world, world.get(volumes, id)!.row.node)).toBeUndefined();
+  });
+
   it("does not bring the deleted data back", async () => {
     expect(recoverySource(await deployAgain())).toEqual({
       kind: "none",
@@ -78,6 +109,7 @@ describe("the recovery of a new volume with a deleted one's name", () => {
     await site.pass(2_000);
     await report(site, job, { outcome: {} });
     expect(recoverySource(site)).toMatchObject({ kind: "backup", backup: made.backup.id });
+    expect(rebuildSource(site)).toMatchObject({ kind: "backup", backup: made.backup.id });
   });
 
   it("takes the new volume's own backup", async () => {

@@ -14,6 +14,7 @@ export const samples = [
   events.VolumeReadersChanged.of(id, { readers: ["report"] }),
   events.VolumeReclaimed.of(id, { node: "a2", epoch: { generation: 1, index: 90 } }),
   events.VolumeBegun.of(id, { generation: 1 }),
+  events.VolumeDated.of(id, { begunAt: 1_700_000_000_000 }),
   events.VolumeUsed.of(id, {}),
   events.VolumePathsRecorded.of(id, { path: "/run/aether-instance/volume-data", folder: "/run/aether-instance/work" }),
   events.VolumeMoved.of(id, { node: "a3" }),
