@@ -191,7 +191,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
       phase: expect.any(String),
       leader: "n1",
       nodes: 1,
-      featureLevel: 8,
+      featureLevel: 9,
     });
     const labels = async () => (await stage.get(nodeStatuses, "/n1"))?.status?.["labels"] as unknown;
     await stage.run("node", "label", "n1", "rack=r7");

@@ -124,6 +124,7 @@ export const pages: Readonly<Record<string, Page>> = {
   "operator revoke": list("people"),
   "secret set": one("secrets"),
   "site show": one("sites"),
+  "volume backup create": one("volumes"),
   "volume grow": one("volumes", "size"),
   "volume job list": one("volumes"),
   "volume list": list("volumes"),

@@ -209,8 +209,8 @@ describe.skipIf(!hasNix)("the NixOS modules", { timeout: 60_000 }, () => {
       (file) => readFileSync(join(root, file), "utf8").match(/(?<=["`' ])\/(?:usr\/)?s?bin\/[a-z][a-z0-9-]+(?:\.\w+)?/g) ?? [],
     );
     const linked = modulesWith({}).agent.systemd.tmpfiles.rules.map((rule) => rule.split(" ")[1]);
-    // NixOS has /bin/sh. The agent does without /bin/bash, and without the driver for NFS.
-    const spared = ["/bin/sh", "/bin/bash", "/sbin/mount.nfs"];
+    // NixOS has /bin/sh and /usr/bin/env. The agent does without /bin/bash and Perl, and without the driver for NFS.
+    const spared = ["/bin/sh", "/usr/bin/env", "/bin/bash", "/usr/bin/perl", "/sbin/mount.nfs"];
     expect(named).toContain("/usr/bin/unshare");
     expect(named.filter((path) => !linked.includes(path) && !spared.includes(path))).toEqual([]);
   });
