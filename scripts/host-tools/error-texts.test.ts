@@ -11,6 +11,8 @@ const exceptions: Readonly<Record<string, string>> = {
     "helm ends with 1 for every failure, also for a release that is missing or busy",
   "node/src/agent/storage/backup/": "restic before 0.17 ends with 1 for every failure",
   "node/src/agent/workloads/runtime/container/cdi.ts": "the engines give a failure of CDI no status of its own",
+  "node/src/agent/workloads/runtime/container/podman-containers.ts":
+    "podman ends with 125 for every failure, and only the failed command names the folder of vfs that could be checked",
 };
 
 const errorText = String.raw`(?:errorText\(\w+\)|String\(error\)|error\.message|[\w.]*\bstderr|errors?|err|failure)`;
