@@ -50,6 +50,8 @@ describe.skipIf(!hasRestic)("a cluster that has lived through several releases",
   it("plans no change for its git source, and still has its Compose project", async () => {
     await cluster.succeed("git", "sync", "live");
     expect(await cluster.json("git", "status", "live")).toMatchObject({ state: "healthy", drifted: 0 });
-    expect((await cluster.succeed("workload", "show", "wiki/web", "-o", "json")).stdout).toContain("127.0.0.1:9/wiki@sha256:1111");
+    expect((await cluster.succeed("workload", "show", "wiki/web", "-o", "json")).stdout).toContain(
+      "127.0.0.1:9/wiki@sha256:1111",
+    );
   });
 });
