@@ -187,7 +187,7 @@ it.skipIf(!hasNix)("a fleet in Nix is applied as the same fleet in TOML is", { t
   const examples = join(import.meta.dirname, "../../../../../fixtures/fleet");
   const revisionOf = async (file: string) => /--revision (\w+)/.exec(await aether(`apply ${file} --dry-run`))?.[1];
   const revision = await revisionOf(join(examples, "lab.toml"));
-  expect(await aether(`apply ${join(examples, "lab.nix")} --revision ${revision}`)).toMatch(/applied \d+ changes/);
+  expect(await aether(`apply ${join(examples, "lab.nix")} --revision ${revision} --yes`)).toMatch(/applied \d+ changes/);
 
   const typo = write("typo.nix", '{ aether }: aether.fleet { classes.a.profil = "x"; }');
   expect(await aether(`apply ${typo}`, exit.usage)).toContain("classes.a.profil: is not known here");
