@@ -284,4 +284,6 @@ export const featureTable = {
   requiredVolumes: { level: 9, agents: true, title: "checks of an image's volumes before a container is replaced" },
 
   sharedMounts: { level: 9, title: "mounted folders that all nodes share" },
+
+  commandSecrets: { level: 9, agents: true, title: "secrets in commands" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -47,7 +47,6 @@ import { WritingSessions } from "./storage/volumes/sessions.ts";
 import { Runtimes } from "./workloads/runtime/list.ts";
 import { evictSquatters } from "./workloads/resources/evict-squatters.ts";
 import { hasOwnInterface } from "./workloads/runtime/own-interface.ts";
-import { fillCommand } from "./workloads/runtime/references.ts";
 import type { ExecRequest, Execution, Task } from "./workloads/runtime/runtime.ts";
 import { logName } from "./workloads/runtime/shim.ts";
 import type { StreamEnd } from "./workloads/streams/stream-end.ts";
@@ -181,6 +180,7 @@ export class NodeWork implements Work {
       driver: runtimes.driver,
       tasks: () => this.#supervisor.tasks,
       exec: (id, request) => this.exec(id, request),
+      fillCommand: (task, command) => this.fillCommand(task, command),
       logFile: (id) => this.logFile(id),
     });
     this.#moves = new LazyMoves({ ...ofNode, ...this.#volumes.sources, tasks: () => this.#supervisor.tasks });
@@ -227,7 +227,7 @@ export class NodeWork implements Work {
       checkHealth: (task, signal, kind) =>
         checkHealth(
           this.network.withSource(this.#bridged.locate(task)),
-          (command) => this.exec(task.id, { command: fillCommand(task, command) }),
+          async (command) => this.exec(task.id, { command: await this.fillCommand(task, command) }),
           signal,
           kind,
           secrets,
@@ -313,6 +313,10 @@ export class NodeWork implements Work {
   /** The file appears with the first start. */
   logFile(id: string): string | undefined {
     return this.#supervisor.recordOf(id) && join(this.#store.placeOf(id).folder, logName);
+  }
+
+  fillCommand(task: Task, command: readonly string[]): Promise<readonly string[]> {
+    return this.#resources.fillCommand(task, command);
   }
 
   async exec(id: string, request: ExecRequest): Promise<Execution> {

@@ -49,7 +49,7 @@ export function interpolate(
     } else if (inner === undefined && !keepsSecrets) {
       faults.push({
         message: "a secret here would be shown to others",
-        expected: "secrets only in environment, files and user data",
+        expected: "secrets only in environment, commands, files and user data",
       });
     } else if (plain.endsWith("$")) {
       faults.push({ message: `a $ before a ${what} would escape it`, expected: `the $ as part of the ${what}` });

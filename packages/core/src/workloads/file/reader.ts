@@ -36,6 +36,8 @@ export class WorkloadReader extends TableReader<Key | Section> {
   readonly #broken = new Set<string>();
   readonly #computer: FileEnvironment;
   readonly #references: ReadonlySet<string> | undefined;
+  /** One secret in a command changes the stored form of all the file's commands. */
+  #hasCommandSecrets = false;
 
   /** `references`: the candidates that an earlier reading has found to be references. */
   constructor(computer: FileEnvironment, references?: ReadonlySet<string>) {
@@ -45,11 +47,13 @@ export class WorkloadReader extends TableReader<Key | Section> {
   }
 
   read(tree: Table): WorkloadFile {
+    this.#hasCommandSecrets = namesSecretInCommand(tree, rootKeys);
     const file: WorkloadFile = this.readTable(tree, rootKeys, []);
     return {
       ...file,
       ...(file.env_file && { environment: { ...this.#readEnvFiles(file.env_file, file.environment), ...file.environment } }),
       ...(this.#references && { references: true }),
+      ...(this.#hasCommandSecrets && { commandSecrets: true }),
     };
   }
 
@@ -150,7 +154,8 @@ export class WorkloadReader extends TableReader<Key | Section> {
       );
     if (typeof written !== "string") return written;
     const references = key.refers && this.#references;
-    const { text, faults, candidates } = interpolate(written, this.#computer.env, key.secret === true, references);
+    const keepsSecrets = key.secret === true || (key.isCommand === true && this.#hasCommandSecrets);
+    const { text, faults, candidates } = interpolate(written, this.#computer.env, keepsSecrets, references);
     if (key.refers) for (const inner of candidates) this.candidates.push({ path, inner });
     for (const { message, expected, isUnset } of faults)
       this.fault(path, message, (isUnset && this.#computer.unsetHint) ?? `expected: ${expected}`);
@@ -195,4 +200,14 @@ export class WorkloadReader extends TableReader<Key | Section> {
     const hint = text.hint ?? "name a small text file, relative to the workload file";
     return this.fault(path, `cannot read ${source}: ${text.cause}`, hint);
   }
+}
+
+/** `written` is a table with these keys, or a list of such tables. */
+function namesSecretInCommand(written: unknown, keys: Readonly<Record<string, Key | Section>>): boolean {
+  if (Array.isArray(written)) return written.some((entry) => namesSecretInCommand(entry, keys));
+  if (!isTable(written)) return false;
+  return Object.entries(keys).some(([name, key]) => {
+    if ("keys" in key) return namesSecretInCommand(written[name], key.keys);
+    return key.isCommand === true && [written[name]].flat().some((word) => /(?<!\$)\$\{secrets:/.test(String(word)));
+  });
 }

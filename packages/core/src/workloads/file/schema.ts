@@ -23,4 +23,6 @@ export type WorkloadFile = Decoded<typeof topKeys> & {
 } & {
   /** Not a key of the file. The reader sets it when the file has references to the instance, such as `${ports:web}`. */
   readonly references?: true;
+  /** Not a key of the file either. The reader sets it when a command names a secret. */
+  readonly commandSecrets?: true;
 };

@@ -57,6 +57,7 @@ function completeTemplate(template: Draft<Template>, file: WorkloadFile): void {
   // A pinned kernel that the file does not name makes no machine.
   if (template.vm !== undefined && !hasMachineSettings(file)) delete template.vm;
   if (file.references !== undefined) template.references = file.references;
+  if (file.commandSecrets !== undefined) template.commandSecrets = file.commandSecrets;
   if (template.kind === "container" && file.stop?.signal === "SIGTERM")
     template.stop = { ...template.stop, overridesImage: true };
   // A machine with UEFI or a TPM gets a further volume for their state, if the driver of its root disk cannot hold files.

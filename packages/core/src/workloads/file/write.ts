@@ -43,17 +43,17 @@ export function writeWorkload(spec: WorkloadSpec, { nameOf, withDefaults = false
   // In a section, the keys that the reader demands. In a table of free names, such as `environment`, all.
   const isKept = (key: string, parent: string): boolean =>
     parent === ""
-      ? key in pinned || key === "references" || (key === "kind" && full.kind === "vm")
+      ? key in pinned || key === "references" || key === "commandSecrets" || (key === "kind" && full.kind === "vm")
       : ["image", "seed", "content"].includes(key) || (sectionsByName.get(parent)?.keys[key]?.otherwise ?? null) === null;
-  const { references, ...file } = withDefaults
+  const { references, commandSecrets, ...file } = withDefaults
     ? full
     : withoutDefaults(full, (each) => toSpec(each, pinned as Pinned), isKept, usual);
   const optsOut = isExport && requiresVolumesByDefault(spec) && spec.template.container?.requireVolumes !== true;
   return Object.fromEntries(
     Object.entries({ ...file, ...(optsOut && { require_volumes: false }) }).map(([name, value]): [string, unknown] => {
       const keys = sectionsByName.get(name)?.keys;
-      if (keys === undefined) return [name, writeValue(value, (topKeys as Keys)[name], references)];
-      const write = (entry: unknown) => writeKeys(entry as Table, keys, references);
+      if (keys === undefined) return [name, writeValue(value, (topKeys as Keys)[name], { references, commandSecrets })];
+      const write = (entry: unknown) => writeKeys(entry as Table, keys, { references, commandSecrets });
       return [name, Array.isArray(value) ? value.map(write) : write(value)];
     }),
   );
@@ -105,6 +105,7 @@ function toFile(spec: WorkloadSpec, source: (key: string, pin: Pinned["image"]) 
     firmware: template.vm && (template.vm.firmware ?? "bios"),
     display: template.vm && template.vm.display === true,
     references: template.references,
+    commandSecrets: template.commandSecrets,
   };
 }
 
@@ -114,16 +115,20 @@ function ownVolumes(template: Template): Template["volumes"] {
   return isSameJson([...volumes, ...firmwareVolumes({ ...template, volumes })], template.volumes) ? volumes : template.volumes;
 }
 
-/** Decoded keys as a file has them. `references`: the template has references to its instance. */
-export const writeKeys = (decoded: object, keys: Keys, references = false): Table =>
+/** How the template's texts are stored. */
+type TextForm = { readonly [Flag in "references" | "commandSecrets"]?: true | undefined };
+
+/** Decoded keys as a file has them. */
+export const writeKeys = (decoded: object, keys: Keys, form: TextForm = {}): Table =>
   Object.fromEntries(
-    Object.entries(withoutUndefined(decoded)).map(([name, value]) => [name, writeValue(value, keys[name], references)]),
+    Object.entries(withoutUndefined(decoded)).map(([name, value]) => [name, writeValue(value, keys[name], form)]),
   );
 
-function writeValue(value: unknown, key: Key | undefined, references = false): unknown {
+function writeValue(value: unknown, key: Key | undefined, { references, commandSecrets }: TextForm): unknown {
   if (key?.write !== undefined) return key.write(value as never);
   // A text that may hold secrets is stored as it is written, with its escapes.
-  return key?.secret === true ? value : escaped(value, key?.refers === true && references);
+  if (key?.secret === true || (key?.isCommand === true && commandSecrets === true)) return value;
+  return escaped(value, key?.refers === true && references === true);
 }
 
 /** What the reader would take for a reference or for its escape. A shell's `${HOME}` is neither. */

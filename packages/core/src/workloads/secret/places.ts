@@ -2,10 +2,11 @@
  * Tells what a secret is for, from the variables and files through which a workload gets it. No file says so, and programs agree well on
  * these names. A name that says nothing counts as one that data may need.
  */
+import { listCommandsWithSecrets } from "../spec/commands.ts";
 import { referencesIn } from "../spec/secrets.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 
-/** A variable or a file. `position` counts the secrets in its text. */
+/** A variable, a file or an option. `position` counts the secrets in its text. */
 export interface Place {
   readonly name: string;
   readonly position: number;
@@ -23,7 +24,11 @@ const ofStoredData = /CRYPT|SALT|INIT/i;
 
 export function listPlaces({ template, tenant }: WorkloadSpec, path: string): readonly Place[] {
   const files = template.files.map((file) => [file.path, file.content] as const);
-  return [...Object.entries(template.environment), ...files].flatMap(([name, text]) => {
+  // In a command, the option before the secret or in its word says what it is for.
+  const commands = listCommandsWithSecrets(template).flatMap(({ words }) =>
+    words.map((word, at) => [`${words[at - 1] ?? ""} ${word.split("${")[0]}`.trim(), word] as const),
+  );
+  return [...Object.entries(template.environment), ...files, ...commands].flatMap(([name, text]) => {
     const position = referencesIn([text], tenant).findIndex((reference) => reference.path === path);
     return position === -1 ? [] : { name, position };
   });

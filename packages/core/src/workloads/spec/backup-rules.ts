@@ -3,6 +3,7 @@ import { parseSecretReference } from "../../config/references.ts";
 import { backendOf, type BackupPolicy, type Repository } from "./backup.ts";
 import type { SpecFault } from "./fault.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
+import { referencesIn, referencesOf, referenceText } from "./secrets.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 
 const fault = (key: string, message: string, hint: string): SpecFault => ({ path: ["backup", key], message, hint });
@@ -20,8 +21,22 @@ export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<Spec
     if (words !== undefined && ((words[0] ?? "") === "" || words.join("").includes("\0")))
       yield fault(key, "a hook needs a command without NUL characters", "name a program");
   }
+  yield* hookSecretFaults(backup, template);
   yield* drillFaults(backup, template);
   yield* repositoryFaults(backup);
+}
+
+/** A node gets the secrets that the template names, and a policy changes without its template. */
+function* hookSecretFaults({ before = [], after = [] }: BackupPolicy, template: Template): Iterable<SpecFault> {
+  if (template.commandSecrets !== true) return;
+  const given = new Set(referencesOf(template, null).map(referenceText));
+  for (const [key, words] of Object.entries({ before, after })) {
+    const lacking = referencesIn(words, null)
+      .map(referenceText)
+      .find((secret) => !given.has(secret));
+    if (lacking !== undefined)
+      yield fault(key, `the instance does not get the secret ${lacking}, so its hook cannot`, "name it in environment too");
+  }
 }
 
 export function* scheduleFaults({ schedule, snapshotSchedule, drillSchedule, overrides }: BackupPolicy): Iterable<SpecFault> {

@@ -45,6 +45,7 @@ function* usesOfKeys(spec: Pick<WorkloadSpec, "template">): Iterable<FeatureUse>
 function* usesOfTemplate(template: Template): Iterable<FeatureUse> {
   const { references, environment, checkRoute, stop, vm, image } = template;
   if (references !== undefined) yield use("instanceReferences", "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}");
+  if (template.commandSecrets !== undefined) yield use("commandSecrets", "a secret in a command");
   if (Object.keys(environment).some((name) => /[.-]/.test(name)))
     yield use("variableNames", "a variable with . or - in its name");
   // The cluster sets this field by itself, so an older agent may still run the release. That agent checks as before.

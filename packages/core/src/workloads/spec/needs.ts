@@ -5,6 +5,7 @@
 import { ownNetworkNeed, privateNetworkNeed } from "./private-network.ts";
 import { fixedPortKeys } from "./fixed-ports.ts";
 import { devicePaths, extraCapabilities, hasContainerNetwork, listHostAccess } from "./privileges.ts";
+import { secretPathsOf } from "./secrets.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasVolumeSettings } from "./volume-rules.ts";
@@ -34,7 +35,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...(vm?.firmware === undefined ? [] : [vm.secureBoot === true ? "secure-boot" : "uefi"]),
       ...(vm?.cpuModel === undefined ? [] : [`machine-model:${vm.cpuModel}`]),
       ...(vm?.tpm === undefined ? [] : ["tpm"]),
-      ...referencedSecrets(template).map((path) => `secret:${tenant === undefined ? "" : `tenants/${tenant}/`}${path}`),
+      ...secretPathsOf(template, tenant).map((path) => `secret:${path}`),
     ]),
   ];
 }
@@ -88,10 +89,7 @@ function requiredPrograms({ kind, command, init, artifact }: Template): readonly
   // Init may install the command's program.
   const [program] = init?.command ?? command;
   if (program === undefined) return /\.jar$/i.test(artifact?.name ?? "") ? ["java"] : [];
+  // Only the node that runs the instance learns a secret.
+  if (program.includes("${secrets:")) return [];
   return program.startsWith("/") || !program.includes("/") ? [program] : [];
 }
-
-const referencedSecrets = ({ environment, files, vm }: Template): readonly string[] =>
-  [...Object.values(environment), ...files.map(({ content }) => content), vm?.userData ?? "", vm?.tpmKey ?? ""].flatMap((text) =>
-    [...text.matchAll(/\$\$\{|\$\{secrets:([^{}@#]+)/g)].flatMap(([, path]) => path ?? []),
-  );

@@ -10,6 +10,7 @@
 import { parseSecretReference } from "../../config/references.ts";
 import { backupFaults } from "./backup-rules.ts";
 import { checkFaults, listChecks } from "./checks.ts";
+import { listCommandsWithSecrets } from "./commands.ts";
 import { containerFaults } from "./container-rules.ts";
 import { deviceFaults } from "./device-rules.ts";
 import { fixedPortKey, fixedPortKeys, portsOverlap } from "./fixed-ports.ts";
@@ -280,6 +281,7 @@ function* textFaults(template: Template): Faults {
   }
   for (const [index, role] of (template.roles ?? []).entries())
     yield* nulFaults(["roles", index, "command"], role.command?.join(""));
+  for (const { path, words } of listCommandsWithSecrets(template)) yield* secretFaults(path, words.join("\n"));
   yield* nulFaults(["vm", "kernelArgs"], vm?.kernelArgs);
   yield* secretFaults(["vm", "userData"], vm?.userData);
   yield* secretFaults(["vm", "tpmKey"], vm?.tpmKey);

@@ -1,5 +1,6 @@
 /** The secrets that a template names. */
 import { parseSecretReference, type SecretReference } from "../../config/references.ts";
+import { listCommandsWithSecrets } from "./commands.ts";
 import type { Template } from "./spec.ts";
 
 /** `${secrets:db}` of the tenant acme is the secret `tenants/acme/db`. */
@@ -18,12 +19,16 @@ export const referencesIn = (texts: readonly string[], tenant: string | null | u
   );
 
 /** The texts whose secrets are fixed when an instance starts. Unlike files, they cannot be updated while it runs. */
-export const startTextsOf = ({ environment, vm, health, readiness }: Template): readonly string[] => [
-  ...Object.values(environment),
-  vm?.userData ?? "",
-  vm?.tpmKey ?? "",
-  ...[health, readiness].flatMap((check) => Object.values(check?.headers ?? {})),
-];
+export function startTextsOf(template: Template): readonly string[] {
+  const { environment, vm, health, readiness } = template;
+  return [
+    ...Object.values(environment),
+    vm?.userData ?? "",
+    vm?.tpmKey ?? "",
+    ...[health, readiness].flatMap((check) => Object.values(check?.headers ?? {})),
+    ...listCommandsWithSecrets(template).flatMap(({ words }) => words),
+  ];
+}
 
 export const referencesOf = (template: Template, tenant: string | null | undefined): readonly SecretReference[] =>
   referencesIn([...startTextsOf(template), ...template.files.map(({ content }) => content)], tenant);

@@ -66,6 +66,8 @@ export const Template = Schema.Struct(
     container: optional(Container),
     /** Its commands, and the texts that may hold secrets, refer to the instance: see references.ts. Feature level 6. */
     references: optional(Schema.Literal(true)),
+    /** Its commands and backup hooks may hold `${secrets:…}`, and are stored as its variables are: `$${` is a plain `${`. Feature level 9. */
+    commandSecrets: optional(Schema.Literal(true)),
     /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
     checkRoute: optional(
       Schema.Struct({

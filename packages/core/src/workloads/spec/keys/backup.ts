@@ -206,7 +206,12 @@ const backupKeys = {
     feature: "backupTools",
   },
   drill_check: {
-    ...key(is.command, '"pg_isready"', "the guest agent answers", "Runs in the guest of a drill, until it exits with 0."),
+    ...key(
+      is.commandWithoutSecrets,
+      '"pg_isready"',
+      "the guest agent answers",
+      "Runs in the guest of a drill, until it exits with 0.",
+    ),
     stored: field("drillCheck", optional(Words)),
     tenants: free,
     feature: "backupTools",

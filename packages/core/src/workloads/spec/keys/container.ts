@@ -44,7 +44,7 @@ const inContainer = "An absolute path in the container.";
 export const containerKeys = {
   args: {
     ...key(
-      is.referring(is.value(listOf(text(16_384), 256), "a list of at most 256 texts")),
+      is.inInstance(is.value(listOf(text(16_384), 256), "a list of at most 256 texts")),
       '["--port", "8000"]',
       "the image's `CMD`",
       "Arguments for the image's `ENTRYPOINT`. Not together with `command`.",

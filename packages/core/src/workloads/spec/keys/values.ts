@@ -16,6 +16,8 @@ export interface Value<A> extends PlainValue<A> {
   readonly note?: (written: unknown) => string | undefined;
   /** It may refer to the instance, as by `${ports:…}`. */
   readonly refers?: true;
+  /** It runs inside the instance, and may hold `${secrets:…}`. */
+  readonly isCommand?: true;
 }
 
 export const value = <A>(schema: Schema.Codec<A, unknown>, rule: string): Value<A> => ({ schema, rule });
@@ -100,12 +102,16 @@ export const mac = value(
 const Words = listOf(text(16_384), 256);
 export const referring = <A>(plain: Value<A>): Value<A> => ({ ...plain, refers: true });
 
-export const command = referring(
+export const inInstance = <A>(words: Value<A>): Value<A> => ({ ...words, refers: true, isCommand: true });
+
+export const commandWithoutSecrets = referring(
   value(
     Schema.Union([Words, converted(matching(/\S/, "a command"), Words, (script) => ["/bin/sh", "-c", script])]),
     "a list of at most 256 texts, or one text, each of at most 16384 characters",
   ),
 );
+
+export const command = inInstance(commandWithoutSecrets);
 
 export const locations = value(
   Schema.Union([listOf(location.schema, 16), converted(location.schema, listOf(Schema.String, 1), (one) => [one])]),

@@ -4,7 +4,6 @@ import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { appendNote } from "../../workloads/runtime/log-format.ts";
-import { fillCommand } from "../../workloads/runtime/references.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Job } from "./job.ts";
@@ -43,7 +42,7 @@ async function runHook(job: Job, name: string, command: readonly string[], signa
   const task = hookTask(job);
   const { hookTimeoutMs } = job.order.policy;
   job.say({ step: `running the ${name} hook` });
-  const filled = task ? fillCommand(task, command) : command;
+  const filled = task ? await job.fillCommand(task, command) : command;
   // Only the first hook makes what is backed up.
   const watched = name === "before" ? watchPipes(filled) : filled;
   const execution = await job.exec(task?.id ?? "", { command: watched }).catch((error: unknown) => {

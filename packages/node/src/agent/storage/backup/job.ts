@@ -13,6 +13,7 @@ import type { Restic } from "./restic.ts";
 export interface Instances {
   readonly launcher: Pick<Launcher, "locate">;
   readonly exec: (task: string, request: ExecRequest) => Promise<Execution>;
+  readonly fillCommand: (task: Task, command: readonly string[]) => Promise<readonly string[]>;
   readonly logFile: (task: string) => string | undefined;
 }
 

@@ -100,6 +100,7 @@ class Node {
       driver: () => Promise.resolve(this.driver),
       tasks: () => (this.isRunning ? [task as Task] : []),
       exec: (_task, { command }) => execute({ command, environment: process.env, cwd: this.folder }),
+      fillCommand: async (_task, command) => command,
       logFile: () => join(this.folder, "log"),
       fetchSecrets: (paths) =>
         Promise.resolve(paths.map((path) => ({ value: Buffer.from(this.secrets[path] ?? "").toString("base64") }))),

@@ -46,6 +46,7 @@ async function startNode(maxPauseMs: number, mounted = names) {
       } as Task,
     ],
     exec: () => Promise.reject(new Error("there are no hooks")),
+    fillCommand: async (_task, command) => command,
     logFile: () => undefined,
     artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },
     fetchSecrets: (paths) => Promise.resolve(paths.map(() => ({ value: btoa("password") }))),

@@ -12,11 +12,12 @@ import type { NodeNames } from "../../delivery/dns/node-names.ts";
 import type { PrivatePorts } from "../private-ports/private-ports.ts";
 import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
-import { fillText } from "../runtime/references.ts";
+import { fillCommand, fillText } from "../runtime/references.ts";
 import type { Inputs, NodeAssignment, Task } from "../runtime/runtime.ts";
 import type { SecretOutage, WorkPorts } from "../tasks/ports.ts";
 import { artifactsForStart } from "../tasks/view.ts";
 import { PortClaims } from "./addresses.ts";
+import { commandInputs } from "./command-secrets.ts";
 import { ownVariables } from "./environment.ts";
 import { LastLinesReader } from "./last-lines.ts";
 import { loadAhead, requireNeeds, type LoadSources } from "./load-ahead.ts";
@@ -156,10 +157,16 @@ export class Resources {
       files,
       userData: userData && withSecrets(fillText(task, userData), task.tenant, secrets.read),
       tpmKey: tpmKey && withSecrets(tpmKey, task.tenant, secrets.read),
+      ...commandInputs(task, secrets.read),
     };
     await secrets.seal();
     const links = task.network && (await this.#sources.linksOf?.(task));
     return { ...inputs, node: this.#sources.node, ...(links && { joinNetwork: (how) => links.join(task, how) }) };
+  }
+
+  /** For a check or a hook of the spec. */
+  async fillCommand(task: Task, command: readonly string[]): Promise<readonly string[]> {
+    return fillCommand(task, command, commandInputs(task, (await this.#sources.secrets.of(task)).read));
   }
 
   async lastLinesOf(task: Task): Promise<readonly string[]> {

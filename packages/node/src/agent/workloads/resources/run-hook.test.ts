@@ -23,7 +23,14 @@ it.each([
     return { stdin, stdout, stderr, exited, kill: () => void child.kill("SIGKILL") } as unknown as Execution;
   };
   const hook = { name: "leave", command: ["sh", "-c", script], timeoutMs: fault?.startsWith("took") ? 1_000 : 60_000 };
-  expect(await runHook({ exec, logFile: () => log }, task, hook, new AbortController().signal)).toBe(fault);
+  expect(
+    await runHook(
+      { exec, fillCommand: async (_task, command) => command, logFile: () => log },
+      task,
+      hook,
+      new AbortController().signal,
+    ),
+  ).toBe(fault);
   await exited;
   expect(readFileSync(log, "utf8")).toBe(`aether: the hook leave ${logged}\n`);
 });

@@ -4,13 +4,13 @@ import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { appendNote } from "../runtime/log-format.ts";
-import { fillCommand } from "../runtime/references.ts";
 import type { ExecRequest, Execution, Task } from "../runtime/runtime.ts";
 import type { HookCommand } from "../tasks/ports.ts";
 import { reasonOf } from "../tasks/record.ts";
 
 interface HookPorts {
   exec(id: string, request: ExecRequest): Promise<Execution>;
+  fillCommand(task: Task, command: readonly string[]): Promise<readonly string[]>;
   logFile(id: string): string | undefined;
 }
 
@@ -28,7 +28,7 @@ export async function runHook(
   let printed = "";
   let fault: string | null;
   try {
-    const execution = await node.exec(task.id, { command: fillCommand(task, command) });
+    const execution = await node.exec(task.id, { command: await node.fillCommand(task, command) });
     const outputs = [execution.stdout, execution.stderr];
     execution.stdin.end();
     for (const output of outputs)

@@ -2,8 +2,8 @@
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { fillCommand } from "./references.ts";
-import type { Task } from "./runtime.ts";
+import { fillCommand, fillWord } from "./references.ts";
+import type { Inputs, Task } from "./runtime.ts";
 
 const initSource = embed(import.meta.url, "./init.sh");
 
@@ -16,13 +16,12 @@ export function isInitShell(pid: number | null | undefined): boolean {
 }
 
 /** What a start runs inside the instance. */
-export function startCommand(task: Task, command = task.template.command): readonly string[] {
+export function startCommand(task: Task, inputs: Inputs, command = task.template.command): readonly string[] {
   const { init } = task.template;
-  if (init === undefined) return fillCommand(task, command);
-  const [creates = ""] = fillCommand(task, init.creates === undefined ? [] : [init.creates]);
+  if (init === undefined) return fillCommand(task, command, inputs);
   const script = fillScript(initSource, {
-    aether_creates: creates,
-    init_command: fillCommand(task, init.command),
+    aether_creates: fillWord(task, init.creates ?? ""),
+    init_command: fillCommand(task, init.command, inputs),
   });
-  return ["/bin/sh", "-c", script, shellName, ...fillCommand(task, command)];
+  return ["/bin/sh", "-c", script, shellName, ...fillCommand(task, command, inputs)];
 }

@@ -83,7 +83,7 @@ export class ProcessRuntime implements Runtime {
     }
     await linkVolumes(task);
     await makeFolderLink(task);
-    const program = buildProgram(task, inputs, startCommand(task, buildCommand(task)));
+    const program = buildProgram(task, inputs, startCommand(task, inputs, buildCommand(task)));
     // Look for the program first, for a clear error. That is not possible if it may lie on a mount that only the process has.
     const hasOwnMounts = (account ?? task.isOpen) !== undefined;
     const mayBeOnMount = hasOwnMounts && (template.volumes.length > 0 || template.references === true);

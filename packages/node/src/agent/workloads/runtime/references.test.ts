@@ -29,7 +29,10 @@ const taskOf = (template: Partial<Template>, host = "10.0.0.7") =>
       ...template,
     },
   }) as unknown as Task;
-const filled = (task: Task, text: string) => [fillCommand(task, [text])[0], withSecrets(fillText(task, text), null, () => "")];
+const filled = (task: Task, text: string) => [
+  fillCommand(task, [text], {})[0],
+  withSecrets(fillText(task, text), null, () => ""),
+];
 
 it.each([
   ["${instance:host}:${ports:http}", "10.0.0.7:20001"],
@@ -46,7 +49,7 @@ it("a spec of 0.5.0 keeps such text", () => {
 
 it("an IPv6 address has brackets only before a port", () => {
   const task = taskOf({ references: true }, "fd00::7");
-  expect(fillCommand(task, ["${instance:host}:${ports:http}", "${instance:host}"])).toEqual(["[fd00::7]:20001", "fd00::7"]);
+  expect(fillCommand(task, ["${instance:host}:${ports:http}", "${instance:host}"], {})).toEqual(["[fd00::7]:20001", "fd00::7"]);
 });
 
 it("a container gets what holds inside it", () => {

@@ -10,14 +10,19 @@ import {
   type Reference,
 } from "@aether/core/internal/workloads/spec/references";
 import { homeOf, volumePathOf } from "./account.ts";
-import type { PeerIdentity, Task } from "./runtime.ts";
+import type { Inputs, PeerIdentity, Task } from "./runtime.ts";
 import { atOwnAddress } from "./own-interface.ts";
 
-/** Fills in the references. Use it for the commands of the spec, never for one that an operator types. */
-export const fillCommand = (task: Task, command: readonly string[]): readonly string[] =>
-  task.template.references
-    ? command.map((word) => fillInCommand(word, (inner, rest) => resolveReference(task, inner, rest)))
-    : command;
+/** Fills in references and secrets. Use it for the commands of the spec, never for one that an operator types. */
+export function fillCommand(task: Task, command: readonly string[], { secrets }: Pick<Inputs, "secrets">): readonly string[] {
+  if (task.template.commandSecrets !== true) return command.map((word) => fillWord(task, word));
+  if (secrets === undefined) throw new Error("the secrets of the command have not been read");
+  return command.map((word) => secrets.fill(fillText(task, word)));
+}
+
+/** For a text that can hold no secret. */
+export const fillWord = (task: Task, word: string): string =>
+  task.template.references ? fillInCommand(word, (inner, rest) => resolveReference(task, inner, rest)) : word;
 
 /** Fills in the references, but leaves `${secrets:…}` and escapes for `withSecrets`. */
 export const fillText = (task: Task, text: string): string =>

@@ -132,6 +132,12 @@ export interface Inputs {
   readonly files: readonly { readonly path: string; readonly source: string; readonly mode: number }[];
   readonly userData: string | undefined;
   readonly tpmKey?: string | undefined;
+  /** For a template with `commandSecrets`. The values stay out of the task, because the agent writes that to its disk. */
+  readonly secrets?: {
+    fill(text: string): string;
+    /** Masks the values that the commands name. */
+    hide(text: string): string;
+  };
   /** The name of this node. A spec can set the variable AETHER_NODE, but not this. */
   readonly node?: string;
   /** For a task with `network`. Its runtime calls it once in each start, as early as it can. */

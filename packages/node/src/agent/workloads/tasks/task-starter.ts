@@ -64,7 +64,11 @@ export class TaskStarter {
       await this.#saveLaunch(task);
       if (!this.#mayStillStart(prepared)) return await state.save({ stage: "idle" });
       lease.clearFence();
-      await runtime.start(task, inputs);
+      await runtime.start(task, inputs).catch((error: unknown) => {
+        // An engine may quote the command, and the members keep the reason of a failed start.
+        if (inputs.secrets !== undefined && error instanceof Error) error.message = inputs.secrets.hide(error.message);
+        throw error;
+      });
       state.remember({ stage: "launched" });
     } catch (error) {
       // A start that has failed halfway may have left something running.

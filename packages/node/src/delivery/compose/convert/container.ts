@@ -1,7 +1,7 @@
 /** What a service runs, and how: image, command, privileges and restarts. */
 import { isCdiName, isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
-import { literal, unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
+import { literal, unlessEmpty, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
 
 const literalOf = (node: Node | undefined): string | undefined => node && literal(scalarText(node) ?? "");
 
@@ -46,7 +46,7 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
 export function convertCommand(c: Conversion, take: Take): Table {
   const entrypoint = take("entrypoint");
   const command = take("command");
-  const words = [...textsOf(entrypoint), ...textsOf(command)].map(literal);
+  const words = [...textsOf(entrypoint), ...textsOf(command)].map(withSecrets);
   const emptied = words.length === 0 ? (entrypoint ?? command) : undefined;
   if (emptied !== undefined)
     c.note(

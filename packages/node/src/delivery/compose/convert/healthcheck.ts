@@ -1,7 +1,7 @@
 /** When a service is ready. Compose never restarts an unhealthy container, so its check becomes `readiness`. */
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { child, isTrue, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
-import { literal, type Conversion, type Table, type Take } from "./conversion.ts";
+import { literal, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
 import { imageOf, keyOf, runsOwnProgram } from "./image-settings.ts";
 
 /** "unsure": its ports are only those of its image, and it may listen on none of them. */
@@ -16,7 +16,7 @@ export function convertCheck(c: Conversion, take: Take, service: Node, ports: Tc
   const written = textsOf(field("test"));
   const isDisabled = isTrue(field("disable"));
   const inherited = findInherited(c, service);
-  const [kind, ...words] = (written.length > 0 ? written : (inherited?.test ?? [])).map(literal);
+  const [kind, ...words] = written.length > 0 ? written.map(withSecrets) : (inherited?.test ?? []).map(literal);
   const times = {
     interval: unlessZero(field("interval")) ?? durationText(inherited?.intervalMs),
     timeout: unlessZero(field("timeout")) ?? durationText(inherited?.timeoutMs) ?? "30s",

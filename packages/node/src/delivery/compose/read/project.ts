@@ -56,7 +56,8 @@ const filesMax = 200;
 const unsetMax = 1_000;
 
 /** Where a secret may stand. An anchor below an extension is expanded again where it is used. */
-const secretKeys = /^x-|^services\..+?\.(?:environment(?:\.|$)|x-)|^configs\..+\.content$/;
+const secretKeys =
+  /^x-|^services\..+?\.(?:(?:environment|command|entrypoint|healthcheck\.test)(?:\.|$)|x-)|^configs\..+\.content$/;
 
 const ofKubernetes = ["this is a manifest of Kubernetes", "docs/start/coming-from-kubernetes.md has the keys"] as const;
 
@@ -208,8 +209,8 @@ class Reader {
     if (!text.includes("${secrets:") && !secretKeys.test(place.key) && this.#secrets.some((each) => expanded.includes(each)))
       throw new ComposeFault(
         place,
-        `${place.key} uses a variable that is a secret, which only environment and a config's content can hold`,
-        'if it is no secret, set it in .env; else put it into environment, and let a shell read "$$NAME"',
+        `${place.key} uses a variable that is a secret, which only a variable, a command or a config's content can hold`,
+        "if it is no secret, set it in .env",
       );
     this.#recordUnset(expander, place);
     this.uses.record(place, text, expanded, variables);

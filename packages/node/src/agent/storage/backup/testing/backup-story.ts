@@ -83,6 +83,7 @@ export function startJob(setting: JobSetting, task: JobTask, changes: Partial<Jo
     folder: new AgentFolder(folder, { writeDurably: writeFile } as unknown as AgentDisk),
     log: { info: () => undefined, warn: () => undefined },
     launcher: { locate: () => ({ cgroups: [], mark: "", pid: instance()?.pid, start: 0 }) },
+    fillCommand: async (_task, command) => command,
     exec: (_task, { command }) => execute({ command, environment: process.env, cwd: folder }),
     logFile: () => undefined,
     artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },

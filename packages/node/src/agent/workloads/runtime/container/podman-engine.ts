@@ -75,7 +75,7 @@ export class PodmanEngine implements Engine {
       setCpuWeight(cgroups, precedenceOf(task.template).cpuWeight);
       if (task.template.container?.hostNetwork === true) await inputs.joinNetwork?.({ kind: "host", cgroups });
     };
-    await this.#create(task, limitsOf(task.template), [...options, imageId, ...taskArguments(task)]);
+    await this.#create(task, limitsOf(task.template), [...options, imageId, ...taskArguments(task, inputs)]);
     await takeKeptFiles(this.containers, task);
     // At the start podman writes all variables into the container's bundle folder, so that folder moves into memory.
     if (hasSecretVariables(task)) await moveBundle(task, join(this.#launcher.runFolder(task), "bundle"));

@@ -28,7 +28,7 @@ it("a container's own settings reach podman, and its arguments keep the image's 
       tmpfs: [{ path: "/a,type=bind" }],
     },
   });
-  expect(taskArguments(task)).toEqual(["--privileged", "0.0.0.0"]);
+  expect(taskArguments(task, noInputs)).toEqual(["--privileged", "0.0.0.0"]);
   expect(taskOptions(task, noInputs).slice(2)).toEqual([
     "--workdir=/srv",
     "--read-only",

@@ -41,7 +41,7 @@ export function limitOptions(limits: Limits | null, hasMemoryController = true):
 
 export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
   const { user, ports } = task.template;
-  const command = startCommand(task);
+  const command = startCommand(task, inputs);
   const host = isIPv6(task.host) ? `[${task.host}]` : task.host;
   const isOnHost = task.template.container?.hostNetwork === true;
   const { oomScore } = precedenceOf(task.template);
@@ -63,7 +63,8 @@ export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
 }
 
 /** What follows the image. */
-export const taskArguments = (task: Task): readonly string[] => fillCommand(task, task.template.container?.args ?? []);
+export const taskArguments = (task: Task, inputs: Inputs): readonly string[] =>
+  fillCommand(task, task.template.container?.args ?? [], inputs);
 
 function containerOptions(task: Task): readonly string[] {
   const { container = {} } = task.template;

@@ -67,7 +67,7 @@ async function bootScript(task: Task, inputs: Inputs, { atBoot, powerOff }: Gues
     power_off: powerOff,
     unit,
     environment: exportsOf(inputs.environment),
-    start_script: hostsScript(task) + startScript(startCommand(task), powerOff),
+    start_script: hostsScript(task) + startScript(startCommand(task, inputs), powerOff),
     stop_script: stopScript(task.template.stop.signal),
     mount_folders: await mountCommands(task),
     place_files: await Promise.all(files),

@@ -42,7 +42,7 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
   const network = hasOwnInterface(task)
     ? { config: {}, host: { NetworkMode: `container:${holderName(task)}` } }
     : buildNetwork(task);
-  const command = findCommand(task, parts.image);
+  const command = findCommand(task, inputs, parts.image);
   return {
     Image: `sha256:${parts.imageId}`,
     ...network.config,
@@ -103,9 +103,9 @@ function buildNetwork(task: Task): { readonly config: object; readonly host: obj
   };
 }
 
-function findCommand(task: Task, { Entrypoint, Cmd }: ImageConfig): readonly string[] {
-  const own = startCommand(task);
-  const args = taskArguments(task);
+function findCommand(task: Task, inputs: Inputs, { Entrypoint, Cmd }: ImageConfig): readonly string[] {
+  const own = startCommand(task, inputs);
+  const args = taskArguments(task, inputs);
   const command = own.length > 0 ? own : [...(Entrypoint ?? []), ...(args.length > 0 ? args : (Cmd ?? []))];
   if (command.length === 0) throw new Error("the image has neither ENTRYPOINT nor CMD; give the workload a command");
   return command;
