@@ -1,9 +1,10 @@
 /** The parts `waits-…`: how long a person waits for everyday commands. The method is in docs/evidence/benchmarks/waits.md. */
-import { appendFileSync, existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
-import { operatorIn } from "../../packages/cli/src/testing/hosts-operator.ts";
+import { declineDefaults } from "../../packages/cli/src/testing/decline-defaults.ts";
+import { hostsFile, operatorIn } from "../../packages/cli/src/testing/hosts-operator.ts";
 import type { Operator, Running } from "../../packages/cli/src/testing/operator.ts";
 import type * as Releases from "../../packages/cli/src/testing/releases.ts";
 import { checkoutOf, commandOf, withOwnBuild, type Build } from "../builds.ts";
@@ -75,7 +76,10 @@ export function measureHostWaits(stage: Stage): Promise<WaitsData> {
     };
     stage.watch({ stop });
     operator.command = commandOf(program);
-    appendFileSync(operator.file, `\n${memberRoles}[network]\nmode = "enforcing"\n`);
+    writeFileSync(
+      operator.file,
+      declineDefaults(`${hostsFile("bench", 3, entries)}\n${memberRoles}[network]\nmode = "enforcing"\n`),
+    );
     return timeCommand(operator, ["cluster", "bootstrap", "--config", operator.file], waitRows.hosts);
   });
 }

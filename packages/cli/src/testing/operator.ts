@@ -11,6 +11,7 @@ import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-fol
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import type { Journal } from "../base/home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
+import { declineDefaults } from "./decline-defaults.ts";
 
 export interface Ended {
   readonly code: number | null;
@@ -54,7 +55,8 @@ export class Operator {
 
   /** Begins `aether WORDS` without waiting for it. `cwd` is the folder that the operator is in. */
   begin(words: readonly string[], env: Record<string, string> = {}, cwd = process.cwd()): Running {
-    if (words.includes("bootstrap") && words.includes(this.file)) this.#declineMemberRoles();
+    const beginsCluster = words.includes("bootstrap") || words.join(" ").includes("host command");
+    if (beginsCluster && words.includes(this.file)) this.#declineDefaults();
     const child = spawn(this.node, [this.command, ...words], {
       cwd,
       env: {
@@ -101,17 +103,16 @@ export class Operator {
   }
 
   /**
-   * Most tests need no agents and no entrances, which a new cluster would start. So the file says that, unless it has `[members]`; with
-   * `member_agents` it keeps its agents. This waits for the bootstrap, because the commands of earlier releases refuse the section.
+   * Most tests need no agents, no entrances and no private network, which a new cluster would start. So the file declines its defaults,
+   * unless it has `[members]` or names no provider; with `member_agents` it keeps its agents. This waits for the bootstrap, because the
+   * commands of earlier releases refuse these keys.
    */
-  #declineMemberRoles(): void {
+  #declineDefaults(): void {
     if (this.command !== builtCommand || !existsSync(this.file) || existsSync(join(this.clusterFolder, "pki"))) return;
     const text = readFileSync(this.file, "utf8");
     if (!text.includes("provider") || text.includes("[members]")) return;
-    writeFileSync(
-      this.file,
-      `${text}\n[members]\n${text.includes("member_agents") ? "" : "agents = false\n"}entrances = false\n`,
-    );
+    const agents = text.includes("member_agents") ? "" : "agents = false\n";
+    writeFileSync(this.file, `${declineDefaults(text)}\n[members]\n${agents}entrances = false\n`);
   }
 
   /** Runs `aether WORDS` to its end. */

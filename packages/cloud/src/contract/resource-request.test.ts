@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
-import type { CloudName } from "@aether/core/internal/config/cloud-settings";
-import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
+import { parseCloudSettings, type CloudName } from "@aether/core/internal/config/cloud-settings";
+import { parseClusterFile, redactConfiguration } from "@aether/core/internal/config/cluster-file";
+import { withDefaultKeys } from "@aether/core/internal/config/default-keys";
 import { clusterFileTemplate } from "@aether/core/internal/config/template";
 import { resourcesToCreate } from "./resource-request.ts";
 
@@ -8,10 +9,10 @@ function createdFor(provider: CloudName, from = "", to = ""): string {
   const text = clusterFileTemplate({ provider, name: "shop" }).replace(from, to);
   const parsed = parseClusterFile(text, { env: {}, readSecret: () => undefined });
   if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
-  return resourcesToCreate(parsed.ok.machines!).join(" ");
+  return resourcesToCreate(parseCloudSettings(withDefaultKeys(redactConfiguration(parsed.ok)))!).join(" ");
 }
 
-it("the file of cluster init gets all that a cluster needs, and nothing that is billed", () => {
+it("a file with only the required keys gets all that a cluster needs, and nothing that is billed", () => {
   expect(createdFor("hetzner")).toBe("network firewall");
   expect(createdFor("aws")).toBe("firewall identity");
   expect(createdFor("gcp")).toBe("firewall identity");
@@ -24,10 +25,7 @@ it("what the file names is not created", () => {
   expect(createdFor("azure", "# vnet =", "vnet =")).toBe("firewall identity");
 });
 
-it("the machines of an earlier release's file gain no rights at the vendor", () => {
-  expect(createdFor("aws", "\ncreate_identity = true", "")).toBe("firewall");
-});
-
-it("the servers of an earlier release's file keep to their public addresses", () => {
-  expect(createdFor("hetzner", "\ncreate_network = true", "")).toBe("firewall");
+it("nor what it declines", () => {
+  expect(createdFor("aws", "# create_identity = true", "create_identity = false")).toBe("firewall");
+  expect(createdFor("hetzner", "# create_network = true", "create_network = false")).toBe("firewall");
 });

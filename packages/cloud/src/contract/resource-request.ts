@@ -10,7 +10,6 @@ export function resourcesToCreate(settings: CloudSettings): readonly ResourceKin
   const kinds: ResourceKind[] = [];
   if (lacksNetwork(settings)) kinds.push("network");
   if (machine?.firewalls.length === 0 && settings.createFirewall !== false) kinds.push("firewall");
-  // An identity gives the machines rights at the vendor, so the file must ask for it.
   if (settings.createIdentity === true && !hasLeaderCredentials(settings)) kinds.push("identity");
   if (settings.createLoadBalancer === true) kinds.push("load-balancer");
   return kinds;
@@ -21,7 +20,6 @@ export const hasLeaderCredentials = (settings: CloudSettings): boolean =>
   settings.nodeCredentials === "forward" || machinesOf(settings).some(({ identity }) => identity !== undefined);
 
 function lacksNetwork({ provider, hetzner, azure }: CloudSettings): boolean {
-  // Nodes in a network advertise private addresses, which an agent of 0.7.0 outside Hetzner cannot use. So the file must ask for one.
   if (provider === "hetzner") return hetzner.network === undefined && hetzner.create_network === true;
   return provider === "azure" && azure.vnet === undefined && azure.subnet === undefined;
 }

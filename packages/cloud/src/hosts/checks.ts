@@ -118,7 +118,7 @@ function checkContainerEngines(examined: readonly Examined[]): readonly HostChec
       ...warned(
         "containers",
         detail,
-        "set [cloud] standard_packages = true, or run on each: sudo apt-get install podman (or dnf install podman)",
+        "remove [cloud] standard_packages = false, or run on each: sudo apt-get install podman (or dnf install podman)",
       ),
     },
   ];

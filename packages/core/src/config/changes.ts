@@ -96,7 +96,7 @@ export function compareConfigurations(
 /** What the Schema fills in, and what a stored configuration means by leaving a switch out. */
 const defaults = Schema.decodeUnknownSync(ClusterFile)({
   cluster: { name: "a" },
-  cloud: { provider: "local" },
+  cloud: { provider: "local", agent_login: false, create_identity: false },
   members: { agents: false, entrances: false },
   local: { member_agents: false },
   hetzner: { create_network: false },

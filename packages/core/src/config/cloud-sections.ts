@@ -6,7 +6,18 @@ import * as Schema from "effect/Schema";
 import { providers } from "../kernel/grammar.ts";
 import { parseBytes } from "../kernel/text/parse-amount.ts";
 import { parseDurationMs } from "../kernel/text/parse-duration.ts";
-import { checked, choice, defaulted, optional, optionalText, struct, text, truth, whole } from "./cluster-values.ts";
+import {
+  checked,
+  choice,
+  defaulted,
+  inNewCluster,
+  optional,
+  optionalText,
+  struct,
+  text,
+  truth,
+  whole,
+} from "./cluster-values.ts";
 import { key } from "./toml/keys.ts";
 import { packageNamePattern } from "./package-settings.ts";
 
@@ -62,7 +73,7 @@ export const cloud = struct({
     choice(providers, `one of ${providers.join(", ")}`),
     '"hetzner"',
     null,
-    "Where the instances are made. `local`: processes on this computer. `hosts`: the machines of `[[hosts]]`.",
+    "Where the instances are made. `local`: processes on this computer. `hosts`: the machines of `[[hosts]]`; a file that has these may leave the key out.",
   ),
   region: key(optionalText(regionPattern, regionRule), '"fsn1"', "none; needed in a cloud", "The provider's region or location."),
   instance_type: key(
@@ -98,7 +109,7 @@ export const cloud = struct({
   standard_packages: key(
     optional(truth),
     "true",
-    "true in a cloud, false on hosts",
+    inNewCluster("true"),
     "Whether a new machine that runs workloads installs HAProxy, restic, rsync and, unless it has Docker, podman.",
   ),
   packages: key(
@@ -138,7 +149,7 @@ export const cloud = struct({
   agent_login: key(
     optional(truth),
     "true",
-    "false",
+    inNewCluster("true"),
     "Whether agents' new machines get the login of `aether node ssh`, as members' do. Their workloads then cannot reach the vendor's " +
       "metadata service, which holds the machine's host key.",
   ),
@@ -168,7 +179,7 @@ export const cloud = struct({
   create_identity: key(
     optional(truth),
     "true",
-    "false",
+    inNewCluster("true"),
     "Whether bootstrap creates the identity with which the leader scales, heals and opens ports, unless the vendor's section names one. " +
       "Hetzner has no identities.",
   ),
@@ -181,7 +192,7 @@ export const cloud = struct({
   create_load_balancer: key(
     optional(truth),
     "true",
-    "false in a new cluster; a running one keeps what it has",
+    inNewCluster("false"),
     "Whether Aether creates a load balancer in front of the entrances, so that your domain has one address that outlives every machine. " +
       "The vendor bills it. False deletes it, with its address.",
   ),
@@ -229,7 +240,7 @@ export const hetzner = struct({
   create_network: key(
     optional(truth),
     "true",
-    "false",
+    inNewCluster("true"),
     "Whether bootstrap creates a private network, unless `network` names one.",
   ),
   firewalls: key(

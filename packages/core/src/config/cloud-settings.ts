@@ -30,12 +30,12 @@ export interface CloudSettings {
   readonly nodePort: number;
   readonly publicIp: boolean;
   readonly sshKeys: readonly string[];
-  readonly agentLogin?: true;
+  readonly agentLogin?: boolean;
   /** Null: lost nodes are not replaced. */
   readonly healAfterMs: number | null;
   /** How nodes authenticate to the vendor: by the machine's own identity, or with the operator's credentials, stored on each. */
   readonly nodeCredentials: "identity" | "forward";
-  readonly createIdentity?: true;
+  readonly createIdentity?: boolean;
   readonly createFirewall?: false;
   readonly loadBalancer: string | null;
   /** Absent: a running cluster keeps what it has. */
@@ -77,11 +77,11 @@ export function toCloudSettings(file: CloudSections): CloudSettings | null {
     nodePort: file.cloud.node_port,
     publicIp: file.cloud.public_ip,
     sshKeys: file.cloud.ssh_keys,
-    ...(file.cloud.agent_login === true && { agentLogin: true }),
+    ...(file.cloud.agent_login !== undefined && { agentLogin: file.cloud.agent_login }),
     healAfterMs: heal === "off" ? null : parseDuration(heal),
     nodeCredentials: credentials ?? (provider === "hetzner" ? "forward" : "identity"),
     ...(file.cloud.create_firewall === false && { createFirewall: false }),
-    ...(file.cloud.create_identity === true && { createIdentity: true }),
+    ...(file.cloud.create_identity !== undefined && { createIdentity: file.cloud.create_identity }),
     loadBalancer: file.cloud.load_balancer ?? null,
     ...(file.cloud.create_load_balancer === undefined ? {} : { createLoadBalancer: file.cloud.create_load_balancer }),
     spot: file.cloud.spot,
@@ -110,11 +110,11 @@ export function storedSections(settings: CloudSettings): Readonly<Record<string,
     node_port: settings.nodePort,
     public_ip: settings.publicIp,
     ssh_keys: settings.sshKeys,
-    ...(settings.agentLogin && { agent_login: true }),
+    ...(settings.agentLogin !== undefined && { agent_login: settings.agentLogin }),
     heal_after: healAfterMs === null ? "off" : durationText(healAfterMs),
     node_credentials: settings.nodeCredentials,
     ...(settings.createFirewall === false && { create_firewall: false }),
-    ...(settings.createIdentity && { create_identity: true }),
+    ...(settings.createIdentity !== undefined && { create_identity: settings.createIdentity }),
     ...(loadBalancer === null ? {} : { load_balancer: loadBalancer }),
     ...(settings.createLoadBalancer === undefined ? {} : { create_load_balancer: settings.createLoadBalancer }),
     spot: settings.spot,

@@ -21,7 +21,7 @@ import type { DiskSections, RetentionKeys } from "./disk-settings.ts";
 import type { LogSection } from "./log-settings.ts";
 import type { NetworkSection } from "./network-settings.ts";
 import type { ReferenceSources } from "./references.ts";
-import { locateFaults, parseTomlFile, type ConfigError, type Fault, type SyntaxHints, type Table } from "./toml/file.ts";
+import { isTable, locateFaults, parseTomlFile, type ConfigError, type Fault, type SyntaxHints, type Table } from "./toml/file.ts";
 import type { PackageKeys } from "./package-settings.ts";
 import type { VolumeBackupSection } from "./volume-backup-section.ts";
 
@@ -38,7 +38,7 @@ export interface ClusterConfiguration {
   readonly security: { readonly clusterSecret: Redacted.Redacted | null };
   /** Only the keys that the file has: see `withMemberRoles`. */
   readonly members?: Partial<MemberRoles>;
-  /** Only the keys that the file has: see `keepPrivatePorts`. */
+  /** Only the keys that the file has: see `withDefaultKeys`. */
   readonly network?: NetworkSection;
   readonly logs?: LogSection;
   readonly volumeBackup?: VolumeBackupSection;
@@ -79,7 +79,7 @@ export function parseClusterFile(
   if ("error" in parsed) return { errors: [parsed.error] };
   const { tree, positions } = parsed;
   const reader = new ClusterReader(tree, sources);
-  const resolved = withEnvironment(reader.resolveReferences(), sources.env);
+  const resolved = withEnvironment(withHostsProvider(reader.resolveReferences()), sources.env);
   const file = Option.getOrUndefined(decode(resolved));
   // The Schema only says that the file is wrong. The reader then finds each wrong key, before the rules below ask it about them.
   if (file === undefined) reader.reportWrongKeys(resolved);
@@ -93,6 +93,12 @@ export function parseClusterFile(
   if (file !== undefined) for (const { path, message, hint } of checkFurther(file)) reader.fault(path, message, hint);
   if (file === undefined || reader.faults.length > 0) return { errors: locateFaults(reader.faults, positions) };
   return { ok: buildConfiguration(file, reader.references) };
+}
+
+/** A file with `[[hosts]]` can have only one provider, and so need not name it. */
+function withHostsProvider(tree: Table): Table {
+  const { hosts, cloud = {} } = tree;
+  return hosts !== undefined && isTable(cloud) ? { ...tree, cloud: { provider: "hosts", ...cloud } } : tree;
 }
 
 /** A cloud needs a region and an instance type. */

@@ -58,20 +58,18 @@ const security = struct({
   ),
 });
 
-const memberRoleDefault = "true in a new cluster; a running one keeps what it has";
-
 const members = struct({
   agents: key(
     is.optional(is.truth),
     "true",
-    memberRoleDefault,
+    is.inNewCluster("true"),
     "Whether the members run workloads, each through an agent in a second process. Set it to false where workloads are not trusted: " +
       "a member's machine holds the cluster secret.",
   ),
   entrances: key(
     is.optional(is.truth),
     "true",
-    memberRoleDefault,
+    is.inNewCluster("true"),
     "Whether members that run workloads also take the traffic of services: on ports 80 and 443, or on this computer on the first free " +
       "ones from 8080 and 8443 on. Firewalls must let these in. " +
       "Without the private network, they must also open ports 20000 to 31999 between the nodes.",
@@ -98,7 +96,7 @@ const network = struct({
   mode: key(
     is.optional(is.choice(["off", "counting", "enforcing"], "off, counting or enforcing")),
     '"enforcing"',
-    "off in a new cluster; a running one keeps what it has",
+    is.inNewCluster("enforcing"),
     "The private network, in which each instance has its own address and traffic between nodes is encrypted. While it is counting, " +
       "connections that no file declares still pass, and are listed. Agents need root, nftables and wireguard-tools, except on this computer.",
   ),
@@ -123,9 +121,9 @@ const network = struct({
   private_ports: key(
     is.optional(is.truth),
     "true",
-    "false in a new cluster; a running one keeps what it has",
+    is.inNewCluster("true"),
     "Whether the ports that nodes choose for workloads take connections only from the cluster's nodes, and from no other tenant. " +
-      "Agents need root and nftables for that, except on this computer.",
+      "Agents need root and nftables for that, except on this computer. An enforcing network closes them whatever this says.",
   ),
   allow_from: key(
     sources,

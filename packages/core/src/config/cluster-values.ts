@@ -71,3 +71,6 @@ export function optionalAmount(what: string, parse: (text: string) => number, lo
   const fits = (written: string): boolean => parse(written) >= parse(low) && parse(written) <= parse(high);
   return optional(checked("text", Schema.String, fits, `${what} from ${low} to ${high}`));
 }
+
+/** What the reference says of a key that `withDefaultKeys` or `withMemberRoles` fills in. */
+export const inNewCluster = (value: string): string => `${value} in a new cluster; a running one keeps what it has`;

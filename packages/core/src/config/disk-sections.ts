@@ -48,7 +48,8 @@ export const volumes = is.struct({
   protect_disk: key(
     is.optional(is.truth),
     "true",
-    "false, which protects only a disk that also holds a member or another instance's volume",
-    "Whether an instance is stopped before its folder volume, grown beyond its size, fills the node's disk.",
+    is.inNewCluster("true"),
+    "Whether an instance is stopped before its folder volume, grown beyond its size, fills the node's disk. " +
+      "False protects only a disk that also holds a member or another instance's volume.",
   ),
 });

@@ -58,17 +58,3 @@ export function countingFirst(configuration: unknown): unknown {
     ? { ...(configuration as object), network: { ...section, mode: "counting" } }
     : configuration;
 }
-
-const keptKeys = ["private_ports", "mode", "range", "port", "blocked"] as const;
-
-/**
- * A file that leaves out `private_ports`, or a key of the private network, keeps what the cluster has. Otherwise an old file, or the command
- * of an older release, would open the ports again without anybody having asked for that.
- */
-export function keepPrivatePorts(wanted: unknown, inForce: unknown): unknown {
-  const present = networkSectionIn(inForce);
-  const stated = networkSectionIn(wanted);
-  const kept = keptKeys.filter((name) => present[name] !== undefined && stated[name] === undefined);
-  if (kept.length === 0) return wanted;
-  return { ...(wanted as object), network: { ...Object.fromEntries(kept.map((name) => [name, present[name]])), ...stated } };
-}

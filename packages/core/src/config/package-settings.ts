@@ -29,7 +29,7 @@ export function wantedPackagesIn(configuration: unknown, role: "member" | "agent
   const { provider = "local", standard_packages: standard, packages: further = [] } = (configuration as Stored)?.cloud ?? {};
   if (provider === "local") return noPackages;
   if (role === "member" && !memberRolesIn(configuration).agents) return { ...noPackages, further };
-  // Own hosts are their owner's to change, so there the file must ask.
+  // Before 0.9.0 a cluster stored the key only if its file had it.
   return { network: networkToolsIn(configuration), standard: standard ?? provider !== "hosts", further };
 }
 

@@ -78,20 +78,10 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
     "cluster.size": entries.length < 3 ? "1" : "3",
     ...Object.fromEntries(first.map(([key, value]) => [`hosts.${key}`, value])),
     "cloud.provider": `"${provider}"`,
-    "cloud.standard_packages": "true",
-    "members.agents": "true",
-    "members.entrances": "true",
-    "volumes.protect_disk": "true",
-    "network.mode": '"enforcing"',
-    "network.private_ports": "true",
-    ...(!isCloud(provider)
-      ? {}
-      : {
-          "cloud.region": providerExamples[provider]["region"] ?? "",
-          "cloud.instance_type": providerExamples[provider]["instance_type"] ?? "",
-          "cloud.agent_login": "true",
-          ...(provider === "hetzner" ? { "hetzner.create_network": "true" } : { "cloud.create_identity": "true" }),
-        }),
+    ...(isCloud(provider) && {
+      "cloud.region": providerExamples[provider]["region"] ?? "",
+      "cloud.instance_type": providerExamples[provider]["instance_type"] ?? "",
+    }),
   };
   const wanted = [...sections.values()].filter(
     (section) => section.name === provider || !["local", "hosts", "pools", ...cloudNames].includes(section.name),

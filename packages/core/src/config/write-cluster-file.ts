@@ -1,6 +1,7 @@
 /** Turns the configuration in a cluster's row back into a cluster file. Applying that file changes nothing. */
 import { stringify } from "smol-toml";
 import type { StoredConfiguration } from "./changes.ts";
+import { cloudNames } from "./cloud-settings.ts";
 import { withoutCreatedResources } from "./created-resources.ts";
 import { hostEntriesIn } from "./hosts-settings.ts";
 import { parsePools } from "./pool-settings.ts";
@@ -21,11 +22,13 @@ export function renderClusterFile({ name, size, provider, configuration }: Confi
     pools: _pools,
     ...others
   } = (withoutCreatedResources(configuration) ?? {}) as StoredConfiguration;
+  const isInCloud = cloudNames.some((name) => name === provider);
   const sections = {
     cluster: { name, size },
-    cloud: { ...cloud, provider },
-    ...others,
     // A new cluster takes a missing switch for true, and a stored configuration means false by it.
+    cloud: { ...(isInCloud && { agent_login: false, create_identity: false }), ...cloud, provider },
+    ...others,
+    ...(provider === "hetzner" && { hetzner: { create_network: false, ...others["hetzner"] } }),
     members: { ...(others["local"]?.["member_agents"] !== true && { agents: false }), entrances: false, ...others["members"] },
     pools: parsePools(configuration) ?? [],
     hosts: hostEntriesIn(configuration),

@@ -140,7 +140,7 @@ describe("aether cluster apply", () => {
     expect(JSON.parse(closed.stdout)).toMatchObject({ name: "apply", changed: true });
     expect((await ask<ClusterAnswer>("/v1/cluster")).configuration).toMatchObject({ network: { private_ports: true } });
     expect((await operator.run("cluster", "close-ports")).stdout).toContain("are private already");
-    const compared = await operator.run("cluster", "apply", "--config", operator.file, "--dry-run");
+    const compared = await operator.run("cluster", "apply", "--config", changed, "--dry-run");
     expect([compared.code, compared.stdout]).toEqual([exit.done, expect.not.stringContaining("network")]);
   });
 

@@ -78,6 +78,9 @@ provider = "local"
 [members]
 agents = false
 
+[network]
+mode = "off"
+
 [backup]
 enabled = false
 `;

@@ -67,6 +67,7 @@ export async function drillVolumes(
     cloud: { provider: "local" },
     security: await buildSecuritySection(recovery),
     members: { agents: true, entrances: false },
+    network: { mode: "off" },
     backup: { enabled: false },
     ...(policy && { volume_backup: { ...withoutLocalKeys(policy, shell), schedule: "none" } }),
   };

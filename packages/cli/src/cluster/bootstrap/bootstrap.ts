@@ -24,7 +24,7 @@ import {
   type ClusterPlan,
 } from "../provision/cluster-plan.ts";
 import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../provision/form.ts";
-import { restoreAtLeader, verifyBackup, finishRestore, type BackupOptions } from "./from-backup.ts";
+import { adoptProtections, restoreAtLeader, verifyBackup, finishRestore, type BackupOptions } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { provisionerFor } from "./provisioner-for.ts";
@@ -88,6 +88,8 @@ export interface Asked extends BackupOptions {
   readonly ignored?: readonly string[];
   /** The file's `[volume_backup]` comes from a backup, and could name any secret of this computer. So the cluster is given none. */
   readonly isPolicyFromBackup?: boolean;
+  /** The configuration in the backup, if the caller has read it. The preflight then checks only for what the cluster will have. */
+  readonly restored?: unknown;
 }
 
 /** All steps. Throws a Failure that says what exists by then and how to go on. Signals are left to the caller. */
@@ -119,7 +121,7 @@ async function bootstrap(
   folder: ClusterFolder,
 ): Promise<ReadyCluster> {
   await refuseHalfRecovered(folder, file.name);
-  const wanted = planToBootstrap(file, await readJournal(folder.journal));
+  const wanted = planToBootstrap(file, await readJournal(folder.journal), asked.restored);
   await steps.open(wanted, folder);
   const plan = planInForce(wanted, steps.journal);
   const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
@@ -128,7 +130,7 @@ async function bootstrap(
   const waitMs = asked.waitMs ?? (isLocalPlan(plan) ? localWaitMs : cloudWaitMs);
   const b: Bootstrap = { shell, steps, plan, folder, provider: cloud, provisioner, secret, waitMs };
   try {
-    const ready = await build(b, asked);
+    const ready = await build(b, asked, file);
     // The plans are two objects only for a cluster that was ready before this run. Only then can the file differ from the cluster.
     return plan === wanted ? ready : { ...ready, ...(await warnOfDifferences(ready, file, b)) };
   } catch (error) {
@@ -171,10 +173,12 @@ async function runPreflight(
   return preflightCloud({ plan, settings, journal: steps.journal, shell, ignored, warn: (text) => steps.warn(text) });
 }
 
-async function build(b: Bootstrap, { from, withArtifacts, ...options }: Asked): Promise<ReadyCluster> {
-  const { steps, provisioner } = b;
-  await steps.run("look for an existing cluster", () => findExistingCluster(b, from));
-  const backup = from === null ? null : await steps.run("verify the backup", () => verifyBackup(b, from, withArtifacts, options));
+async function build(begun: Bootstrap, { from, withArtifacts, ...options }: Asked, file: ClusterPlan): Promise<ReadyCluster> {
+  const { steps, provisioner } = begun;
+  await steps.run("look for an existing cluster", () => findExistingCluster(begun, from));
+  const backup =
+    from === null ? null : await steps.run("verify the backup", () => verifyBackup(begun, from, withArtifacts, options));
+  const b = backup === null || options.drill !== undefined ? begun : await adoptProtections(begun, file, backup);
   const decided = await steps.run("create identity", () => createIdentity(b, b.secret));
   await steps.run("provision instances", () => provisioner.provision(b, decided));
   const identity = await steps.run("start nodes", () => provisioner.start(b, decided));

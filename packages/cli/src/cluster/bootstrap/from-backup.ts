@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { clusters, type ClusterRow } from "@aether/core/internal/cluster/cluster/state";
 import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
@@ -25,7 +26,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
-import { resolveRemote } from "../provision/cluster-plan.ts";
+import { planToBootstrap, resolveRemote, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { dialOf, type FromBackup } from "../../base/home/journal.ts";
 import type { Peers } from "../provision/form.ts";
 import type { Identity } from "../provision/identity.ts";
@@ -121,6 +122,20 @@ export async function verifyBackup(
     },
     detail,
   };
+}
+
+/** Where the file does not say, the new cluster is as open or closed as the old one, whose workloads may rely on that. */
+export async function adoptProtections(b: Bootstrap, file: ClusterPlan, backup: OpenedPlace): Promise<Bootstrap> {
+  if (b.steps.journal.identity !== null) return b;
+  const plan = planToBootstrap(file, null, await reading(() => readConfiguration(backup)));
+  await b.steps.write({ configuration: plan.configuration });
+  return { ...b, plan };
+}
+
+async function readConfiguration({ reader, commit }: OpenedPlace): Promise<unknown> {
+  for await (const { noun, stored } of reader.rows(commit))
+    if (noun === clusters.name) return (stored.row as ClusterRow).configuration;
+  return undefined;
 }
 
 /** {@link restoreBackup} with a client that asks the leader first. Another member would parse every part, and encode it again for the leader. */

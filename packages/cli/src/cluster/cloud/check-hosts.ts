@@ -3,7 +3,7 @@ import { checkHosts, type HostCheck } from "@aether/cloud/internal/hosts/checks"
 import { verdictOf } from "@aether/cloud/internal/contract/preflight";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { workloadNeedsIn } from "../hosts/preflight.ts";
-import { planToBootstrap, type ClusterPlan } from "../provision/cluster-plan.ts";
+import type { ClusterPlan } from "../provision/cluster-plan.ts";
 import { checkSecrets, type Checked } from "./checks.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -11,7 +11,7 @@ import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 
 export async function checkInventory(plan: ClusterPlan, settings: HostsSettings, shell: Shell): Promise<readonly Checked[]> {
   const hosts = openHosts(settings, clusterFolder(shell.home, plan.name), shell);
-  const needs = workloadNeedsIn(planToBootstrap(plan, null).configuration);
+  const needs = workloadNeedsIn(plan.configuration);
   const found: readonly HostCheck[] = await onHosts(() => checkHosts(hosts, settings.inventory, [], "member", needs));
   return [...found, await checkSecrets(plan, shell)].map((check) => ({
     ...check,

@@ -1,5 +1,5 @@
 /** `aether cloud check FILE`: could this cluster be made there, by this person, now. */
-import { readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { planToBootstrap, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -7,7 +7,8 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checkCloud, type Checked } from "./checks.ts";
 
 export const run: Run = async (call, shell) => {
-  const { result: plan } = await readClusterFile(call.text("config") ?? "", shell);
+  const { result: file } = await readClusterFile(call.text("config") ?? "", shell);
+  const plan = planToBootstrap(file, null);
   const checks = await runChecks(plan, shell);
   const hosts: readonly Column<Checked>[] = plan.hosts === undefined ? [] : [{ title: "HOST", cell: ({ host }) => host ?? "-" }];
   const isReady = checks.every(({ ok }) => ok);

@@ -93,6 +93,7 @@ export async function plannedMachines(
   journal: Journal | null,
 ): Promise<readonly Omit<PlannedMachine, "exists">[]> {
   const clusterId = journal?.identity?.clusterId ?? null;
+  const { configuration } = planToBootstrap(plan, journal);
   const joins = await makeJoins({
     cluster: { id: clusterId ?? noId, name: plan.name },
     secret: noSecret,
@@ -100,9 +101,9 @@ export async function plannedMachines(
     machineOf: (place) => buildMachineSpec(settings, place),
     daemon: { raft: plan.settings.raft, history: plan.settings.history },
     files: { backupToken: null, providerEnv: null },
-    memberAgents: memberRolesIn(planToBootstrap(plan, journal).configuration).agents,
-    cloud: { settings, configuration: planToBootstrap(plan, journal).configuration },
-    networkTools: networkToolsIn(plan.configuration),
+    memberAgents: memberRolesIn(configuration).agents,
+    cloud: { settings, configuration },
+    networkTools: networkToolsIn(configuration),
   });
   const nodes =
     journal?.identity?.nodes ?? Array.from({ length: plan.size }, (_, at) => ({ name: `n${at + 1}`, machine: undefined }));

@@ -130,9 +130,9 @@ const isOwnersNetwork = (kind: ResourceKind, error: CloudError): boolean =>
   kind === "network" && error.provider === "azure" && error._tag === "Conflict" && error.kind === "exists";
 
 const waysWithout: Readonly<Record<ResourceKind, string>> = {
-  network: "name a network in the vendor's section, or at Hetzner remove create_network",
+  network: "name a network in the vendor's section, or at Hetzner write create_network = false",
   firewall: "name a firewall in the vendor's section, or leave the machines open with [cloud] create_firewall = false",
-  identity: "name an identity in the vendor's section, or remove create_identity",
+  identity: "name an identity in the vendor's section, or write [cloud] create_identity = false",
   "load-balancer": "remove create_load_balancer",
 };
 

@@ -80,7 +80,10 @@ it("credentials that may not create a firewall get no machine, until the file de
 
 it("the leader makes firewall and load balancer follow the entrances, and only false deletes the load balancer", async () => {
   await open(hetzner);
-  editFile("[raft]", "[members]\nagents = true\nentrances = false\n\n[raft]");
+  editFile(
+    "[raft]",
+    '[members]\nagents = true\nentrances = false\n[network]\nmode = "off"\n[hetzner]\ncreate_network = false\n[raft]',
+  );
   expectExit(await stage.bootstrap(), exit.done);
   const apply = () => stage.json<{ changes: readonly object[] }>("cluster", "apply", stage.operator.file, "--yes");
   expect((await apply()).changes).toEqual([]);

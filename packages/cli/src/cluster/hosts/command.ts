@@ -9,7 +9,7 @@ import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { removeDownload } from "@aether/node/internal/cluster/enrollment/start-script";
 import { installPackagesScript } from "@aether/core/internal/config/package-script";
 import { noPackages, wantedPackagesIn } from "@aether/core/internal/config/package-settings";
-import { readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { planToBootstrap, readClusterFile, resolveSecret, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { createIdentity } from "../provision/identity.ts";
 import { readJournal } from "../../base/home/journal.ts";
 import { Steps } from "../provision/steps.ts";
@@ -28,7 +28,7 @@ import { makeHostsProvisioner } from "./hosts-provisioner.ts";
 export const run: Run = async (call, shell) => {
   const file = call.text("config") ?? (call.text("context") === undefined && existsSync(fileDefault) ? fileDefault : undefined);
   const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
-  if (plan !== null) await decideIdentity(plan, call.arg("host"), shell);
+  if (plan !== null) await decideIdentity(planToBootstrap(plan, null), call.arg("host"), shell);
   const cluster = await HostsCluster.openSynced(plan?.name ?? (await resolveContext(call, shell)).cluster.name, shell);
   const { instances } = cluster;
   const host = await onHosts(async () => instances.hostNamed(call.arg("host")));

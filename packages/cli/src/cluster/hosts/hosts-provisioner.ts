@@ -15,7 +15,6 @@ import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 import { awaitNodes, startDaemons } from "./daemons.ts";
 import { Installer, pasteHint } from "./installer.ts";
 import { firstNodes, hostOfNode } from "./placement.ts";
-import { planToBootstrap } from "../provision/cluster-plan.ts";
 import { refuseUnfit } from "./preflight.ts";
 
 /** Evaluates the hosts of the first nodes; a spare one may be off. */
@@ -31,7 +30,7 @@ export async function preflightHosts(
   if (state === "forming" && identity !== null) refuseOtherPlan(b);
   if (formed || state !== "forming") return { result, detail: "nothing is to be installed" };
   const hosts = (identity?.nodes ?? firstNodes(settings, plan.size)).map((node) => hostOfNode(settings, node));
-  const { configuration } = planToBootstrap(plan, steps.journal);
+  const { configuration } = plan;
   const warn = (text: string): void => steps.warn(text);
   const report = (text: string): void => steps.say(text);
   packAhead(hosts, b.folder);

@@ -15,7 +15,7 @@ import {
 import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { withMemberRoles } from "@aether/core/internal/config/member-roles";
-import { keepPrivatePorts } from "@aether/core/internal/config/network-settings";
+import { keepOmittedKeys, withDefaultKeys } from "@aether/core/internal/config/default-keys";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import type { ReferenceSources } from "@aether/core/internal/config/references";
 import type { KnownRemote } from "../../base/repository/place.ts";
@@ -30,7 +30,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
 import type { Journal, NodeSettings } from "../../base/home/journal.ts";
 import type { Did } from "./steps.ts";
-import { createdResourcesIn, keepCreatedResources } from "@aether/core/internal/config/created-resources";
+import { keepCreatedResources } from "@aether/core/internal/config/created-resources";
 import { writeDurably } from "@aether/system/internal/durable-file";
 import { parseDefaultPolicy } from "@aether/core/internal/workloads/spec/default-backup";
 
@@ -55,25 +55,27 @@ export interface ClusterPlan {
 /** Whether its nodes are processes on this computer. */
 export const isLocalPlan = ({ cloud, hosts }: ClusterPlan): boolean => cloud === null && hosts === undefined;
 
-/**
- * Fills in the keys that the file leaves out and that a cluster keeps. `inForce` is the cluster's current configuration, undefined
- * for a new cluster.
- */
-export function planFor(plan: ClusterPlan, inForce: unknown): ClusterPlan {
-  const configuration = completeConfiguration(plan.configuration, inForce);
-  const hasResources = createdResourcesIn(configuration) !== undefined;
-  return { ...plan, configuration, cloud: hasResources ? parseCloudSettings(configuration) : plan.cloud };
-}
+/** The plan for a cluster whose configuration is `inForce`: it keeps what the file leaves out. */
+export const planFor = (plan: ClusterPlan, inForce: unknown): ClusterPlan =>
+  withConfiguration(plan, completeConfiguration(plan.configuration, inForce));
 
 export function completeConfiguration(wanted: unknown, inForce: unknown): unknown {
   const withRoles = withMemberRoles(wanted, inForce);
-  const withNetwork = keepPrivatePorts(withRoles, inForce);
-  return keepCreatedResources(withNetwork, inForce);
+  const withKeys = keepOmittedKeys(withRoles, inForce);
+  return keepCreatedResources(withKeys, inForce);
 }
 
-/** As {@link planFor}. A cluster is new until it has its identity. */
-export const planToBootstrap = (plan: ClusterPlan, journal: Journal | null): ClusterPlan =>
-  planFor(plan, journal?.identity ? (journal.configuration ?? null) : undefined);
+/** A cluster is new until it has its identity. `restored` is the configuration in the backup from which it is made. */
+export function planToBootstrap(plan: ClusterPlan, journal: Journal | null, restored?: unknown): ClusterPlan {
+  if (journal?.identity) return planFor(plan, journal.configuration ?? null);
+  return withConfiguration(plan, withDefaultKeys(plan.configuration, restored));
+}
+
+const withConfiguration = (plan: ClusterPlan, configuration: unknown): ClusterPlan => ({
+  ...plan,
+  configuration,
+  cloud: plan.cloud && parseCloudSettings(configuration),
+});
 
 /** Only the file of a cluster that exists may have an even size. */
 export function refuseEvenSize({ size, file }: Pick<ClusterPlan, "size" | "file">, journal: Journal | null): void {

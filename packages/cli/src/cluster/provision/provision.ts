@@ -3,6 +3,7 @@ import { open } from "node:fs/promises";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { fatalSignalsLogged } from "@aether/cloud/internal/local/fatal-signal";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { clientOf } from "../../base/context/api.ts";
 import { instanceSpec } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
@@ -89,10 +90,7 @@ const hexOf = (commit: string | null): string => (commit === null || !/^[0-9a-f]
 /** Refuses a file with other settings than those that the unfinished cluster was begun with. */
 export function refuseOtherPlan({ plan, steps }: Pick<Bootstrap, "plan" | "steps">): void {
   const begun = steps.journal;
-  const same =
-    JSON.stringify(begun.settings) === JSON.stringify(plan.settings) &&
-    JSON.stringify(begun.configuration) === JSON.stringify(plan.configuration);
-  if (same) return;
+  if (isSameJson(begun.settings, plan.settings) && isSameJson(begun.configuration, plan.configuration)) return;
   const message = `${plan.name} was begun with another configuration than this file's`;
   throw new Failure(exit.rejected, message, "finish it with the file it was begun with (then scale or set), or destroy it");
 }

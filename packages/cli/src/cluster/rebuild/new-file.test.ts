@@ -23,7 +23,6 @@ it.each(providers)("a cluster of provider %s moves to new hosts with its backup 
   expect(moveTo("admin@delta", "eta", "zeta")).toMatchObject({
     cluster: { name: "shop", size: 3 },
     hosts: { inventory: [{ login: "admin@delta" }, { name: "eta" }, { name: "zeta" }] },
-    packages: { standard_packages: true },
     volumeBackup: policy,
   });
   expect(moveTo("delta", "eta").cluster.size).toBe(1);

@@ -18,7 +18,7 @@ import { keepRotatedSecret } from "../../base/pki/rotated-secret.ts";
 
 export interface Sections {
   readonly cluster: { readonly name: string; readonly size?: number };
-  readonly cloud: { readonly provider: string; readonly packages?: readonly string[]; readonly standard_packages?: boolean };
+  readonly cloud: { readonly provider: string; readonly packages?: readonly string[] };
   readonly hosts?: readonly { readonly address: string }[];
   readonly backup?: object | undefined;
   readonly volume_backup?: object | undefined;
@@ -35,9 +35,11 @@ export async function chooseSections(row: ClusterRow, call: Invocation, shell: S
   const file = call.text("cluster-file");
   if (file === undefined) return hosts.length === 0 ? old : moveToHosts(old, hosts);
   if (hosts.length > 0) throw usage("--host and --cluster-file do not go together", "put the hosts into that file");
-  const given = parseSections((await readClusterFile(file, shell)).result.text);
+  const { text, hosts: inventory } = (await readClusterFile(file, shell)).result;
+  const given = parseSections(text);
   return {
     ...given,
+    cloud: { ...given.cloud, ...(inventory && { provider: "hosts" }) },
     cluster: { ...given.cluster, name: row.name, size: oddSizeWithin(given.cluster.size ?? 3) },
     backup: old.backup,
     volume_backup: old.volume_backup ?? given.volume_backup,
@@ -52,8 +54,7 @@ export function moveToHosts(old: Sections, hosts: readonly string[]): Sections {
   return {
     ...Object.fromEntries(Object.entries(old).filter(([section]) => !ofPlace.has(section))),
     cluster: { name: old.cluster.name, size: oddSizeWithin(fitting) },
-    // New hosts need restic and an engine, even if the old ones got them by hand.
-    cloud: { standard_packages: true, ...(provider === "hosts" ? old.cloud : { provider: "hosts", packages }) },
+    cloud: provider === "hosts" ? old.cloud : { provider: "hosts", packages },
     hosts: hosts.map(parseHostEntry),
   };
 }

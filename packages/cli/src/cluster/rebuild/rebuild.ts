@@ -70,11 +70,10 @@ export const run: Run = async (call, shell) => {
   const asked = { file, from, waitMs: call.duration("timeout") ?? null, rollback: false, ignored: call.texts("ignore-check") };
   const isOnOldHosts = sections.hosts !== undefined && call.texts("host").length === 0 && call.text("cluster-file") === undefined;
   const isPolicyFromBackup = volumeBackupIn(old.row.configuration) !== undefined;
-  await bootstrapCluster({ ...asked, isPolicyFromBackup, withoutSecrets: call.switched("without-secrets") }, shell, steps).catch(
-    (error: unknown) => {
-      throw isOnOldHosts && error instanceof Failure ? suggestNewHosts(error) : error;
-    },
-  );
+  const ofBackup = { isPolicyFromBackup, restored: old.row.configuration, withoutSecrets: call.switched("without-secrets") };
+  await bootstrapCluster({ ...asked, ...ofBackup }, shell, steps).catch((error: unknown) => {
+    throw isOnOldHosts && error instanceof Failure ? suggestNewHosts(error) : error;
+  });
   for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);
   shell.err(steps.hostSummary);
   await noteInheritedAgents(shell, name);

@@ -31,13 +31,20 @@ export interface ManagementHost {
 
 export const claimAddressOf = ({ address }: ManagementHost): string => addressText({ host: address, port: claimPort });
 
-/** Until the claim the member answers on loopback only, and has no agent. Its entrance is off, because RKE2's needs the same ports. */
+/**
+ * Until the claim the member answers on loopback only, and has no agent. Its entrance is off, because RKE2's needs the same ports.
+ * The host is installed without a package source, so it cannot get the standard packages or those of the private network.
+ */
 export const clusterFileOf = (host: ManagementHost, isClaimed: boolean): string => `[cluster]
 name = "${host.cluster}"
 size = 1
 
 [cloud]
 provider = "hosts"
+standard_packages = false
+
+[network]
+mode = "off"
 
 [members]
 agents = ${isClaimed}

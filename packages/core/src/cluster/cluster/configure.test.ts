@@ -8,7 +8,7 @@ import { clusters } from "./state.ts";
 import { buildRetentionOf, historyRetentionOf } from "./retention.ts";
 import { ClusterInitialised, ClusterReady, FeatureLevelRaised } from "./events.ts";
 import { portPolicyView } from "./port-policy.ts";
-import { clusterFileTemplate } from "../../config/template.ts";
+import { withDefaultKeys } from "../../config/default-keys.ts";
 
 const fixture = (name: string): string =>
   readFileSync(join(import.meta.dirname, "../../../../../fixtures/clusters", name), "utf8");
@@ -19,10 +19,10 @@ const stored = (text: string): unknown => {
 };
 
 /** A ready cluster of that file, whose name is `production`. */
-function clusterOf(text: string, provider: string): RulesBench {
+function clusterOf(text: string, provider: string, configuration = stored(text)): RulesBench {
   const bench = new RulesBench();
   const members = firstMembers(1);
-  bench.try({ type: "InitialiseCluster", id: "production", clusterId, size: 1, provider, configuration: stored(text), members });
+  bench.try({ type: "InitialiseCluster", id: "production", clusterId, size: 1, provider, configuration, members });
   bench.try({ type: "AdmitNode", id: "n1", member: 1 }, memberOf("n1"));
   bench.try({ type: "MarkClusterReady", id: "production" });
   return bench;
@@ -95,8 +95,8 @@ describe("what stays on the disks", () => {
     expect(historyRetentionOf(clusterOf(`${local}[history]\n${keys}\n`, "local").world)).toEqual(retention);
   });
 
-  it("the starter file limits old builds, and protects the disks of the agents that know how", () => {
-    const bench = clusterOf(clusterFileTemplate({ provider: "local", name: "production" }), "local");
+  it("a new cluster limits old builds, and protects the disks of the agents that know how", () => {
+    const bench = clusterOf(local, "local", withDefaultKeys(stored(local)));
     expect(buildRetentionOf(bench.world)).toEqual({ ageMs: 30 * dayMs, bytesMax: 5_120 * MiB });
     expect(portPolicyView.render(rowOf(bench)!, 8, bench.world)).toHaveProperty("protectsDisk", true);
     expect(portPolicyView.render(rowOf(bench)!, 7, bench.world)).not.toHaveProperty("protectsDisk");

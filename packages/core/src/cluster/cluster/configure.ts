@@ -2,7 +2,7 @@
 import { compareConfigurations } from "../../config/changes.ts";
 import { parseCloudSettings } from "../../config/cloud-settings.ts";
 import { parseMemberSettings } from "../../config/member-settings.ts";
-import { keepPrivatePorts } from "../../config/network-settings.ts";
+import { keepOmittedKeys } from "../../config/default-keys.ts";
 import { packageKeyNames } from "../../config/package-settings.ts";
 import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
@@ -31,7 +31,7 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
     const message = `the configuration was changed at index ${configurationIndex}, after this change was decided on`;
     return reject("stale", message, "look at the difference again: aether cluster apply FILE");
   }
-  const configuration = keepCreatedResources(keepPrivatePorts(command.configuration, row.configuration), row.configuration);
+  const configuration = keepCreatedResources(keepOmittedKeys(command.configuration, row.configuration), row.configuration);
   const readable =
     parseMemberSettings(configuration) !== null && (!isCloud(row.provider) || parseCloudSettings(configuration) !== null);
   if (!readable)

@@ -1,7 +1,7 @@
 /** `[network]` from the cluster file to the rules and to `aether health`. */
 import { expect, it } from "vitest";
 import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
-import { clusterFileTemplate } from "../../config/template.ts";
+import { withDefaultKeys } from "../../config/default-keys.ts";
 import { networkNotes } from "../../monitoring/health/network-notes.ts";
 import { openPortNotes } from "../../monitoring/health/open-ports.ts";
 import { clusterId, firstMembers, memberOf, RulesBench } from "../../testing/rules-bench.ts";
@@ -22,9 +22,10 @@ function stored(text: string): unknown {
   return JSON.parse(JSON.stringify(redactConfiguration(parsed.ok)));
 }
 
-function clusterOf(text: string): RulesBench {
+/** Without `complete`, as a release before 0.9.0 has made it. */
+function clusterOf(text: string, complete = (file: unknown) => file): RulesBench {
   const bench = new RulesBench();
-  const first = { clusterId, size: 1, provider: "hosts", configuration: stored(text), members: firstMembers(1) };
+  const first = { clusterId, size: 1, provider: "hosts", configuration: complete(stored(text)), members: firstMembers(1) };
   bench.try({ type: "InitialiseCluster", id: "home", ...first });
   bench.try({ type: "AdmitNode", id: "n1", member: 1 }, memberOf("n1"));
   bench.try({ type: "MarkClusterReady", id: "home" });
@@ -44,13 +45,13 @@ function joinOldAgent(bench: RulesBench): void {
   bench.world.apply([AgentJoined.of("old", joined), AgentReported.of("old", { stamp, state })]);
 }
 
-it("a cluster from the file that init writes enforces the private network, and health has nothing to say", () => {
-  const bench = clusterOf(clusterFileTemplate({ provider: "hosts", name: "home", hosts: [{ address: "192.0.2.11" }] }));
+it("a new cluster from a short file enforces the private network, and health has nothing to say", () => {
+  const bench = clusterOf(oldFile, withDefaultKeys);
   expect([arePortsPrivate(bench.world), openPortNotes(bench.world)]).toEqual([true, []]);
   expect([networkSettingsOf(bench.world)?.mode, networkNotes(bench.world)]).toEqual(["enforcing", []]);
 });
 
-it("a file without a mode has no private network, and health says so until its operator has decided", () => {
+it("an older cluster without a mode has no private network, and health says so until its operator has decided", () => {
   const bench = clusterOf(oldFile);
   expect(networkSettingsOf(bench.world)).toBeUndefined();
   expect(networkNotes(bench.world)).toEqual([expect.stringMatching(/not encrypted.*aether network count$/)]);
@@ -65,10 +66,13 @@ it("health names the command that closes an older cluster's ports, until its ope
   expect([arePortsPrivate(bench.world), openPortNotes(bench.world)]).toEqual([false, []]);
 });
 
-it("a file without the key does not open the ports again", () => {
-  const bench = clusterOf(closedFile);
+it("a file without the keys, as an older command sends it, turns no protection off", () => {
+  const bench = clusterOf(oldFile, withDefaultKeys);
   expect(applyFile(bench, `${oldFile}[history]\nkeep = 500\n`)).not.toHaveProperty("reason");
-  expect(arePortsPrivate(bench.world)).toBe(true);
+  expect(theCluster(bench.world)?.row.configuration).toMatchObject({
+    network: { mode: "enforcing", private_ports: true },
+    volumes: { protect_disk: true },
+  });
 });
 
 it("ports are not closed while a member or an agent is too old for that", () => {

@@ -5,7 +5,8 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { keepPrivatePorts, networkDefaults, networkSectionIn } from "../../config/network-settings.ts";
+import { keepOmittedKeys } from "../../config/default-keys.ts";
+import { networkDefaults, networkSectionIn } from "../../config/network-settings.ts";
 import { services } from "../../delivery/application/state.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import type { Routing } from "../../delivery/routing/spec.ts";
@@ -56,7 +57,7 @@ export function guardRoutedPorts({ world, command, decision }: Proposal): Decisi
 export function guardNetworkSettings({ world, command, decision }: Proposal): Decision {
   if (decision.events.length === 0) return decision;
   const inForce = theCluster(world)?.row.configuration;
-  return changeRefusal(world, keysIn(inForce), keysIn(keepPrivatePorts(command["configuration"], inForce))) ?? decision;
+  return changeRefusal(world, keysIn(inForce), keysIn(keepOmittedKeys(command["configuration"], inForce))) ?? decision;
 }
 
 const keysIn = (configuration: unknown) => ({ mode: "off", ...networkDefaults, ...networkSectionIn(configuration) });

@@ -39,7 +39,7 @@ export interface JoinsGiven {
   /** The cluster secret. */
   readonly secret: Redacted;
   /** The part of the cluster's CloudSettings that a join file needs. */
-  readonly settings: { readonly nodePort: number; readonly bundleUrl: string | null; readonly agentLogin?: true };
+  readonly settings: { readonly nodePort: number; readonly bundleUrl: string | null; readonly agentLogin?: boolean };
   /** The machine to request for a zone and size; absent for machines that exist already. */
   readonly machineOf?: (place: Place & { readonly node?: string }) => MachineSpec;
   /** The daemon's own settings, as the node's file has them. */
@@ -174,7 +174,6 @@ function bootWithLogin(g: JoinsGiven, { who, joinFile, agent, bundle }: NodeStar
   const role = agent === undefined ? "member" : "agent";
   const node =
     agent === undefined ? withMemberAgent(anyReleaseConfig(joinFile, source), hasAgent) : agentCloudConfig(agent, source);
-  // The login costs an agent's workloads the metadata service, which they had in 0.7.0. So the file must ask for it.
   if (role === "agent" && g.settings.agentLogin !== true)
     return { userData: userDataOf(firstBootConfig({ role, hasAgent, node }, g.cloud)), labels: {} };
   const config = firstBootConfig({ role, hasAgent, node, login: loginConfig(hostKey, ca.certificate) }, g.cloud);

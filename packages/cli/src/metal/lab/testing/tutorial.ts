@@ -46,7 +46,7 @@ export class Tutorial {
   async bootstrap(members: number): Promise<void> {
     writeFileSync(
       join(this.shell.folder, "cluster.toml"),
-      `[cluster]\nname = "local"\nsize = ${members}\n[cloud]\nprovider = "local"\n[members]\nagents = false\n`,
+      `[cluster]\nname = "local"\nsize = ${members}\n[cloud]\nprovider = "local"\n[members]\nagents = false\n[network]\nmode = "off"\nprivate_ports = false\n`,
     );
     await this.run("aether cluster bootstrap");
   }
