@@ -22,7 +22,7 @@ export function renderClusterFile({ name, size, provider, configuration }: Confi
     pools: _pools,
     ...others
   } = (withoutCreatedResources(configuration) ?? {}) as StoredConfiguration;
-  const isInCloud = cloudNames.some((name) => name === provider);
+  const isInCloud = cloudNames.some((cloudName) => cloudName === provider);
   const sections = {
     cluster: { name, size },
     // A new cluster takes a missing switch for true, and a stored configuration means false by it.
