@@ -23,7 +23,7 @@ import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
 import { requireCopies } from "../delivery/deploy/copies.ts";
-import { followRoutes, warnOfClosedApplications, warnOfUnconfirmedProtection } from "../delivery/deploy/follow-routes.ts";
+import { checkRoutePasswords, followRoutes, warnOfUnconfirmedProtection } from "../delivery/deploy/follow-routes.ts";
 import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
 import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
 import { faultsFailure } from "../metal/fleet-file/files.ts";
@@ -212,5 +212,6 @@ export async function followChanges(
     // One application may fail while another gets its protection.
     await warnOfUnconfirmedProtection({ connection, call, shell }, ids);
   }
-  if (applications.length > 0) await warnOfClosedApplications({ connection, call, shell }, applications);
+  if (applications.length > 0)
+    await checkRoutePasswords({ connection, call, shell }, ({ application }) => applications.includes(application));
 }

@@ -6,6 +6,7 @@ import { InputFault } from "../base/process/input-fault.ts";
 import type { ArtifactService } from "../workloads/artifacts/service.ts";
 import { parseImageName } from "../workloads/registry/reference.ts";
 import { readImageSettings, resolveImage } from "../workloads/registry/resolve.ts";
+import { routePasswordsRefusal } from "../workloads/secrets/route-passwords.ts";
 import { seal } from "../workloads/secrets/seal.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
 import { Repository } from "./git/repository.ts";
@@ -28,7 +29,11 @@ export const openRepository = ({ node, store, secrets, artifacts, daemon }: Part
     submit: (command, actor = { name: node, role: "member" }) =>
       new Promise((resolve) => store.submit({ command, actor, request: null }, resolve)),
     lookUp: (reference) => secrets.lookUp(reference, "git"),
-    seal: async (path, value) => seal((await secrets.keyring())[0], path, value),
+    async seal(path, value) {
+      const refusal = routePasswordsRefusal(store.world, path, value);
+      if (refusal !== null) throw new InputFault(refusal.message, refusal.hint);
+      return seal((await secrets.keyring())[0], path, value);
+    },
     resolveImage: (name, spec, signal) => {
       requireAllowed(name, spec);
       return resolveImage(secrets, name, spec.tenant, signal);

@@ -21,6 +21,8 @@ interface Workload {
 }
 
 const ofCluster = [
+  "a route closes if its passwords have a hash that cannot be checked; the alert hash-as-password names such lines now",
+  "access to single applications lets them grow to 8 cores, 16 GiB of memory and 200 GiB of disk",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",

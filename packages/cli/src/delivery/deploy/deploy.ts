@@ -35,7 +35,7 @@ import { checkLocalArtifact, pinnedSpec, readClusterFacts, type Pins } from "../
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
-import { followUndeployedRoutes, warnOfClosedRoutes, warnOfUnconfirmedProtection } from "./follow-routes.ts";
+import { checkRoutePasswords, followUndeployedRoutes, warnOfUnconfirmedProtection } from "./follow-routes.ts";
 import { followToConclusion, type Following } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
@@ -110,7 +110,8 @@ export const run: Run = async (call, shell) => {
     }
     const code = await followPlan({ connection, call, shell }, result, lines);
     const hasPasswords = request.services.some(({ content }) => content.routes.some((route) => "passwordSecret" in route));
-    if (hasPasswords) await warnOfClosedRoutes({ connection, call, shell }, plan);
+    if (hasPasswords)
+      await checkRoutePasswords({ connection, call, shell }, (shown) => plan.services.some((own) => own.name === shown.name));
     return code;
   });
 };

@@ -3,10 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { DeployPlan, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isForward } from "@aether/core/internal/delivery/deployment/transitions";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
-import { isGuarded } from "@aether/core/internal/delivery/routing/guards";
+import { isGuarded, passwordPathsOf } from "@aether/core/internal/delivery/routing/guards";
 import { describeRouteLag } from "@aether/core/internal/delivery/routing/route-lag";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { warnOfFindings } from "../../base/context/findings.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -123,28 +122,26 @@ export async function listLostEntrances(api: Api): Promise<readonly string[]> {
 
 /**
  * Only the entrances read a route's passwords, and they do so after they have confirmed the route. So this waits a moment for their
- * reports. Members of 0.7.0 give no answer.
+ * reports. A secret may be set after the deployment, but one that is set and closes its route is a failure.
  */
-export async function warnOfClosedRoutes(
-  { connection, call, shell }: Following,
-  plan: { readonly services: readonly { readonly name: string }[] },
-): Promise<void> {
+export async function checkRoutePasswords({ connection: { api }, call, shell }: Following, isMeant: ServiceTest): Promise<void> {
   if (call.switched("detach")) return;
+  const all = (await orNull(readServices(api))) ?? [];
+  const guarded = all.filter((service) => isMeant(service) && passwordPathsOf(service).length > 0);
+  if (guarded.length === 0) return;
   await sleep(passwordsMs);
-  const isPlanned = (id: string | undefined): boolean => plan.services.some(({ name }) => name === id);
-  for (const { id, rule, why, command } of (await orNull(readOutages(connection.api))) ?? [])
-    if (rule === "route-closed" && isPlanned(id))
-      shell.err(`warning: ${printable(why)}; give it lines USER:PASSWORD: ${printable(command)}\n`);
-  await warnOfFindings(connection.api, shell, ({ rule, thing }) => rule === "hash-as-password" && isPlanned(thing?.id));
+  for (const { id, rule, why, command } of (await orNull(readOutages(api))) ?? []) {
+    const service = guarded.find(({ name }) => name === id);
+    if (rule !== "route-closed" || service === undefined) continue;
+    const remedy = `give it lines USER:PASSWORD, or those of htpasswd -nB USER: ${printable(command)}`;
+    if (await areSet(api, passwordPathsOf(service))) throw new Failure(exit.failed, printable(why), remedy);
+    shell.err(`warning: ${printable(why)}; ${remedy}\n`);
+  }
 }
 
-/** For a caller that does not know the routes of what it has changed. */
-export async function warnOfClosedApplications(following: Following, applications: readonly string[]): Promise<void> {
-  const all = (await orNull(readServices(following.connection.api))) ?? [];
-  const services = all.filter(
-    ({ application, routes }) => applications.includes(application) && routes.some((route) => "passwordSecret" in route),
-  );
-  if (services.length > 0) await warnOfClosedRoutes(following, { services });
+async function areSet(api: Api, paths: readonly string[]): Promise<boolean> {
+  const secrets = await Promise.all(paths.map((path) => orNull(clientOf(api).secrets.get(path))));
+  return secrets.every((secret) => secret?.state === "ready");
 }
 
 async function listLagging(api: Api, isMeant: ServiceTest): Promise<{ lagging: ServiceShown[]; hasRoutes: boolean }> {

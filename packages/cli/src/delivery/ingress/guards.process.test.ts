@@ -63,6 +63,11 @@ it("one service publishes HTTP and MQTT, and its password follows the secret", a
   await expect.poll(statuses).toEqual([200, 401]);
   await aether(`secret set broker/staff @${write("staff", "ann:second-word\n")}`);
   await expect.poll(statuses).toEqual([401, 200]);
+  const crypted = write("staff", "ann:abJnggxhB/yWI\n");
+  expect(await aether(`secret set broker/staff @${crypted}`, exit.usage)).toMatch(
+    /line 1 has what looks like a hash[^]*htpasswd -nB/,
+  );
+  expect(await statuses()).toEqual([401, 200]);
   expect(await aether("secret remove broker/staff", exit.rejected)).toContain("the routes of broker");
   expect(await aether("events -o json")).not.toContain("-word");
 });

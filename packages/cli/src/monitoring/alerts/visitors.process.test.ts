@@ -37,8 +37,9 @@ routes = [{ host = "${name}.localhost"${route} }]
 `;
 
 const deploy = (guard: string) =>
-  aether(
-    `deploy ${write("shop.toml", `name = "shop"${service("pay", 502)}${service("blog", 200)}${service("wiki", 200, guard)}`)}`,
+  operator.run(
+    "deploy",
+    write("shop.toml", `name = "shop"${service("pay", 502)}${service("blog", 200)}${service("wiki", 200, guard)}`),
   );
 
 function visit(name: string, path: string): void {
@@ -51,7 +52,7 @@ beforeAll(async () => {
   expectExit(await operator.bootstrap(), exit.done);
   await aether(`ingress open n1 --address ${entrance.host} --http-port ${entrance.port} --https-port 18443`);
   await aether(`secret set staff @${write("htpasswd", `ada:$2y$05$${"a".repeat(20)}\n`)}`);
-  await deploy("");
+  expectExit(await deploy(""), exit.done);
   await aether("health");
 }, 180_000);
 afterAll(async () => {
@@ -64,8 +65,9 @@ it("a site that answers 502 and a closed route are findings, and a visitor who r
     visit("pay", "/");
     visit("blog", "/broken");
   }, 1_000);
-  const { stderr } = await deploy(', password_secret = "staff"');
-  expect.soft(stderr).toMatch(/warning: the route wiki.localhost.* is closed.*has a hash.*aether secret set staff -/);
+  const { code, stderr } = await deploy(', password_secret = "staff"');
+  expect.soft(code).toBe(exit.failed);
+  expect.soft(stderr).toMatch(/the route wiki.localhost.* is closed.*looks like a hash[^]*aether secret set staff -/);
   await expect.poll(health, patiently).toMatch(/(?=.*critical: the error rate of shop\/pay)(?=.*critical: wiki: the route)/s);
   expect(Object.fromEntries(statuses)).toEqual({ pay: 502, blog: 500 });
   expect((await aether("app list")).stdout).toMatch(/blog +running.*pay +failing.*wiki +failing/s);

@@ -279,6 +279,23 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     }
   });
 
+  it("signing out ends every session of that browser, and no other", async () => {
+    const makeLink = async (flags: string) => /\S+#code=\S+/.exec(await typed(`aether dashboard --print ${flags}`))![0];
+    const older = await Tab.open(browser, await makeLink(""));
+    onTestFinished(() => older.page.context().close());
+    await older.button("Sign out").waitFor();
+    const tokens = [await tokenOf(older), await linkedToken()];
+    const newer = await older.page.context().newPage();
+    await newer.goto(await makeLink("--role viewer"));
+    await newer.getByRole("button", { name: "Sign out" }).click();
+    await newer.getByText("You have signed out").waitFor();
+    expect(await Promise.all(tokens.map((token) => ask(token, "GET /session")))).toMatchObject([
+      { status: 401 },
+      { status: 200 },
+    ]);
+    await older.sees("Your session has ended");
+  });
+
   it("the page is reloaded while its member hangs, and when it is dead; signing out there ends the login", async () => {
     await tab.goTo("#/workloads");
     await typed("aether cluster scale --members 3");

@@ -12,7 +12,6 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { decodeOrFail } from "../../base/terminal/text-file.ts";
 import { withSecrets } from "./connection.ts";
-import { listPasswordWarnings } from "./route-passwords.ts";
 import { loginName, parseSecretPath } from "./show.ts";
 import { readValue } from "./value.ts";
 
@@ -34,7 +33,6 @@ export const set: Run = async (call, shell) => {
     printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
     if (changed && heldBy !== undefined)
       shell.err(`note: if the data in ${some(heldBy)} holds the earlier value, as a database does, change it there too\n`);
-    for (const warning of await listPasswordWarnings(api, name, value.toString())) shell.err(`warning: ${warning}\n`);
     return exit.done;
   });
 };

@@ -10,6 +10,7 @@
  * `ServiceRestored` replaces no instances. If the backup's release needs other instances than the stable one, the row keeps it as
  * `restored`. The service's controller then rolls back the deployment under way, and requests one for that release.
  */
+import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
 import { supports } from "../../cluster/cluster/state.ts";
@@ -25,12 +26,15 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { isRecord } from "../../kernel/json.ts";
 import type { BackupCodec, KeptPart } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
-import { runsTheSame, type ServiceRelease } from "../release/release.ts";
+import { runsTheSame, ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
 import { listReleaseControls } from "../release/route-ports.ts";
 import { mountedNamesakeRefusal } from "../../workloads/workload/restored-mounts.ts";
 import { splitRefusal } from "./split-restore.ts";
 import { listPreflightKeys, listRouteOptions } from "../routing/features.ts";
+import { guardTexts } from "../routing/guards.ts";
+import { routeText } from "../routing/plan.ts";
+import { withPresentGuards } from "./present-guards.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
 import { Desired, ServiceOrderBegun, ServiceRemovalOrdered, ServiceRestored, ServiceSlotsStopped } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
@@ -95,18 +99,33 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   findKeptPart,
 };
 
-/** A person has stopped the service, or closed it to visitors, for a reason that the backup cannot know, such as the repair of its data. */
+/** A person has protected the service, stopped it, or closed it to visitors, for a reason that the backup cannot know, such as the repair of its data. */
 function findKeptPart(world: World, { id, row }: Pick<Service, "id" | "row">, wanted: unknown): KeptPart {
   if (!isRecord(wanted) || wanted["removing"] === true || !Schema.is(Stops)(wanted)) return { goal: wanted, reasons: [] };
   const name = fullNameOf(world, id);
   const staysStopped = endsUpStopped(row) && wanted.stopped !== true;
-  const { goal, reasons } = keepStoppedSlots(name, row, { ...wanted, ...(staysStopped && { stopped: true }) });
+  const guarded = keepGuards(row, wanted);
+  const { goal, reasons } = keepStoppedSlots(name, row, { ...guarded.goal, ...(staysStopped && { stopped: true }) });
   const ofStop = staysStopped ? [`it is stopped, and ${startsNothingText}: aether app start ${name}`] : [];
   const ofMaintenance =
     world.get(routings, id)?.row.maintenance === undefined
       ? []
       : [`it is in maintenance, which no restore ends: aether ingress maintenance off ${name}`];
-  return { goal, reasons: [...ofStop, ...reasons, ...ofMaintenance] };
+  return { goal, reasons: [...guarded.reasons, ...ofStop, ...reasons, ...ofMaintenance] };
+}
+
+function keepGuards<W extends Readonly<Record<string, unknown>>>(row: ServiceRow, wanted: W): KeptPart & { readonly goal: W } {
+  const earlier = Option.getOrUndefined(Schema.decodeUnknownOption(ServiceRelease)(wanted["release"]));
+  // A release that cannot be read is not restored either.
+  if (earlier === undefined) return { goal: wanted, reasons: [] };
+  const release = withPresentGuards(earlier, row.restored ?? row.stable);
+  const kept = release.routes.filter((route) => !earlier.routes.some((own) => isSameJson(own, route)));
+  if (kept.length === 0) return { goal: wanted, reasons: [] };
+  const reasons = kept.map(
+    (route) =>
+      `the route ${routeText(route)} keeps its protection (${guardTexts(route).join(", ")}), which only a file changes: aether deploy FILE`,
+  );
+  return { goal: { ...wanted, release }, reasons };
 }
 
 /** The cluster may have got a load balancer since the service was staged. */

@@ -6,11 +6,7 @@ import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { deploymentId, routesMax, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { fastRollout } from "../release/rollout.ts";
-import { portOfRoute } from "../release/route-ports.ts";
 import { narrowGrant } from "../release/withdrawn-grant.ts";
-import { isGuarded, withGuardsOf } from "../routing/guards.ts";
-import { isHttp, routeText } from "../routing/plan.ts";
-import type { Route } from "../routing/spec.ts";
 import { visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
@@ -20,6 +16,7 @@ import { ServiceRemovalOrdered, ServiceScaled } from "./events.ts";
 import { isOwn } from "./deployment-retention.ts";
 import { revertJobs } from "./job-changes.ts";
 import { numbered, planService } from "./plan.ts";
+import { withPresentGuards } from "./present-guards.ts";
 import { hasSize, resizeForRollback } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
@@ -125,27 +122,6 @@ function earlierRelease(world: World, service: Pick<Service, "id" | "row">, to: 
   const hasFailed = all.some(({ release, state }) => release.number === previous?.number && state === "failed");
   const completed = all.filter(({ state }) => state === "completed").map(({ release }) => release);
   return [...(previous === null || hasFailed ? [] : [previous]), ...completed].find(isWanted) ?? null;
-}
-
-/** Going back to an earlier version of a program must not open a route that has been given a password or `allow` since. */
-function withPresentGuards(earlier: ServiceRelease, stable: ServiceRelease | null): ServiceRelease {
-  const guarded = new Map(stable?.routes.filter(isGuarded).map((route) => [routeText(route), route]));
-  const kept = earlier.routes.map((route) => withGuardsOf(route, guarded.get(routeText(route))));
-  for (const route of kept) guarded.delete(routeText(route));
-  // Without its own route, a guarded path would be served by the open route above it.
-  const added = [...guarded.values()].flatMap((route) => leadToRoutedPort(earlier, route) ?? []);
-  return { ...earlier, routes: [...kept, ...added] };
-}
-
-/** A port that the release's own routes never led to may be a debugger's, so it gets no visitors. Undefined if no port is left. */
-function leadToRoutedPort({ routes, spec }: ServiceRelease, route: Route): Route | undefined {
-  const port = portOfRoute(spec.template.ports, route);
-  if (port !== undefined && routes.some((own) => portOfRoute(spec.template.ports, own) === port)) return route;
-  if (!isHttp(route)) return undefined;
-  const httpRoutes = routes.filter(isHttp);
-  const above = httpRoutes.find(({ host }) => host === route.host) ?? httpRoutes[0];
-  const { to: _unrouted, ...toFirstPort } = route;
-  return above && { ...toFirstPort, ...(above.to !== undefined && { to: above.to }) };
 }
 
 export function withService<C extends Command>(

@@ -191,14 +191,17 @@ function hostConflict(world: World, id: string, own: Routes, route: HttpRoute): 
 
 /**
  * For the routing `id` of `tenant`. A wildcard and the names directly below it belong to one tenant too. Otherwise either would get requests,
- * or a certificate, that are meant for the other. The index `wildcard` finds the routings with names that the wildcard covers.
+ * or a certificate, that are meant for the other.
  */
 export function isHostOfOtherTenant(world: World, id: string, tenant: string | null, host: string): boolean {
-  const overlapping = isWildcard(host) ? world.by(routings, "wildcard", host) : world.by(routings, "host", wildcardOver(host));
-  return [...world.by(routings, "host", host), ...overlapping].some(
+  return [...world.by(routings, "host", host), ...listOverlapping(world, host)].some(
     (other) => other.id !== id && other.row.routing.tenant !== tenant,
   );
 }
+
+/** The routings with the wildcard above this name, or with a name below this wildcard. */
+export const listOverlapping = (world: World, host: string) =>
+  isWildcard(host) ? world.by(routings, "wildcard", host) : world.by(routings, "host", wildcardOver(host));
 
 const routesOnHost = (routes: readonly Route[], host: string): readonly HttpRoute[] =>
   routes.filter(isHttp).filter((route) => route.host === host);

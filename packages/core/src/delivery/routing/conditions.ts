@@ -1,11 +1,11 @@
-/** What keeps visitors from a service's routes, or lets the wrong ones in, whatever its instances do. */
+/** What keeps visitors from a service's routes, whatever its instances do. */
 import { agents } from "../../cluster/agent/state.ts";
 import { isDownOnPurpose } from "../../cluster/member/conditions.ts";
 import { nodeOrigin, type Condition, type Finding } from "../../kernel/condition.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
 import type { World } from "../../kernel/world.ts";
 import { entrances, liveEntrances, mayServe } from "../ingress/state.ts";
-import { findClosure, findPlainHashes } from "./closure.ts";
+import { findClosure } from "./closure.ts";
 import { passwordPathsOf } from "./guards.ts";
 import { routeText } from "./plan.ts";
 import type { RoutingRow } from "./state.ts";
@@ -35,23 +35,6 @@ export const routeClosed: Condition<RoutingRow> = {
     return (
       closure && { ...closure, summary: `${name}: ${closure.summary}`, ...(isPreview(world, name) && { severity: "warning" }) }
     );
-  },
-};
-
-export const hashAsPassword: Condition<RoutingRow> = {
-  name: "hash-as-password",
-  about: "a route's secret has a hash that cannot be checked, and whose text therefore is the password",
-  severity: "warning",
-  forMs: 0,
-  check(row, name, world) {
-    const found = findInReports(world, row, findPlainHashes);
-    if (found === undefined) return null;
-    const { route, path, text } = found;
-    return {
-      summary: `${name}: the route ${routeText(route)} takes what looks like a hash for the password itself, in its secret ${path}: ${text}`,
-      next: { when: "with those lines as htpasswd -nB USER writes them", command: `aether secret set ${shellWord(path)} -` },
-      needsPerson: true,
-    };
   },
 };
 
@@ -86,24 +69,24 @@ function chooseEntrance(world: World): Finding["next"] {
 }
 
 export function findClosedRoute(world: World, row: RoutingRow): Finding | null {
-  const found = findInReports(world, row, findClosure);
+  const found = findInReports(world, row);
   if (found === undefined) return null;
   const { route, path, text } = found;
   return {
     summary: `the route ${routeText(route)} is closed and answers 503, because of its secret ${path}: ${text}`,
-    next: { when: "with lines USER:PASSWORD, not hashed", command: `aether secret set ${shellWord(path)} -` },
+    next: { when: "with lines USER:PASSWORD, or those of htpasswd -nB USER", command: `aether secret set ${shellWord(path)} -` },
     origin: `secret/${path}`,
     needsPerson: true,
   };
 }
 
-/** The first route about whose secret `find` finds a text in the report of an entrance. */
-function findInReports(world: World, { routing }: RoutingRow, find: typeof findClosure) {
+/** The first route whose secret an entrance has reported a fault of. */
+function findInReports(world: World, { routing }: RoutingRow) {
   for (const route of routing.routes) {
     const [path] = passwordPathsOf({ ...routing, routes: [route] });
     if (path === undefined) continue;
     const messages = liveEntrances(world).map((node) => world.get(entrances, node)?.row.report?.state.message ?? "");
-    const [text] = messages.flatMap((message) => find(message, path) ?? []);
+    const [text] = messages.flatMap((message) => findClosure(message, path) ?? []);
     if (text !== undefined) return { route, path, text };
   }
   return undefined;

@@ -5,7 +5,7 @@ import { defineNoun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { instanceChecks } from "./checks.ts";
 import { ReportRouting } from "./commands.ts";
-import { hashAsPassword, routeClosed, routesUnserved } from "./conditions.ts";
+import { routeClosed, routesUnserved } from "./conditions.ts";
 import { routingRules } from "./decide.ts";
 import { routingEvents } from "./events.ts";
 import { listRouteOptions } from "./features.ts";
@@ -22,7 +22,7 @@ export const routing = defineNoun({
   evolve: evolveRouting,
   controller: passwordController,
   routes: [routingRoutes],
-  conditions: [routesUnserved, routeClosed, hashAsPassword],
+  conditions: [routesUnserved, routeClosed],
   view: {
     key: routingsInView,
     to: { agentsIn: entrances.name },

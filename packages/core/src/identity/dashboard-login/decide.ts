@@ -49,11 +49,16 @@ export const dashboardRules = [
     });
     return { events: [...ended, created], answer: { until } };
   }),
-  OpenDashboardSession.decidedBy((world, { id, linkHash, hash, from }, { at }) => {
+  OpenDashboardSession.decidedBy((world, { id, linkHash, hash, from, browser }, { at }) => {
     const link = world.get(dashboards, id);
     if (link?.row.state !== "link" || link.row.hash !== linkHash || !isValid(world, link, at)) return linkRefusal;
     const until = Math.min(at + link.row.ttlMs, link.row.notAfter);
-    return { events: [DashboardSessionOpened.of(id, { name: link.row.name, from, until, hash })], answer: { until } };
+    return {
+      events: [
+        DashboardSessionOpened.of(id, { name: link.row.name, from, until, hash, ...(browser !== undefined && { browser }) }),
+      ],
+      answer: { until },
+    };
   }),
   EndDashboardSession.decidedBy((world, { id }, context) => {
     const stored = world.get(dashboards, id);

@@ -28,11 +28,11 @@ export const DashboardLinkCreated = defineEvent({
   type: "DashboardLinkCreated",
   fields: { ...linkFields, until: Timestamp },
 });
-/** `from`: the IP address that used the link. */
+/** `from`: the IP address that used the link. `browser` (level 9): the hash of the cookie that tells which sessions end together. */
 export const DashboardSessionOpened = defineEvent({
   ...first,
   type: "DashboardSessionOpened",
-  fields: { name: text(64), from: text(64), until: Timestamp, hash: Hash },
+  fields: { name: text(64), from: text(64), until: Timestamp, hash: Hash, browser: Schema.optionalKey(Hash) },
 });
 export const DashboardSessionEnded = defineEvent({
   ...first,

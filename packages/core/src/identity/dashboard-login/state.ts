@@ -21,6 +21,8 @@ export interface DashboardRow {
   /** The index of the entry that made the link. */
   readonly created: number;
   readonly from: string | null;
+  /** Equal in the sessions of one browser. */
+  readonly browser?: string;
 }
 
 export const dashboards: Table<DashboardRow, "name" | "is"> = {
@@ -47,7 +49,14 @@ export function evolveDashboard(
     }
     case "DashboardSessionOpened":
       if (row?.state !== "link") throw new Error(`dashboard ${event.id} is no link`);
-      return { ...row, state: "session", hash: event.hash, until: event.until, from: event.from };
+      return {
+        ...row,
+        state: "session",
+        hash: event.hash,
+        until: event.until,
+        from: event.from,
+        ...(event.browser !== undefined && { browser: event.browser }),
+      };
     case "DashboardSessionEnded":
       return undefined;
     default:

@@ -1,4 +1,12 @@
-/** What a grant says besides its role and tenant. No imports, so that any client can load it. */
+/** What a grant says besides its role and tenant. It loads no Schema, so that any client can load it. */
+import { exactSizeText } from "../../kernel/text/parse-amount.ts";
+
+/** What the applications of a scope may reserve together. A missing key has its default. */
+export interface ResourceQuota {
+  readonly cpuMillis?: number;
+  readonly memoryBytes?: number;
+  readonly diskBytes?: number;
+}
 
 /** Confines somebody to some applications. */
 export interface AccessScope {
@@ -8,6 +16,7 @@ export interface AccessScope {
   readonly hosts?: readonly string[];
   /** Paths, or prefixes with a final `*`, that a file may name besides those that its application has. */
   readonly secrets?: readonly string[];
+  readonly quota?: ResourceQuota;
 }
 
 export interface Rights {
@@ -34,8 +43,15 @@ export const formatRights = ({ scope, proposes }: Rights): string =>
     ...(scope?.applications ?? []).map((pattern) => `app:${pattern}`),
     ...(scope?.hosts ?? []).map((pattern) => `host:${pattern}`),
     ...(scope?.secrets ?? []).map((pattern) => `secret:${pattern}`),
+    ...formatQuota(scope?.quota ?? {}),
     ...(proposes === true ? ["propose"] : []),
   ].join(",");
+
+const formatQuota = ({ cpuMillis, memoryBytes, diskBytes }: ResourceQuota): readonly string[] => [
+  ...(cpuMillis === undefined ? [] : [`cpu:${cpuMillis / 1_000}`]),
+  ...(memoryBytes === undefined ? [] : [`memory:${exactSizeText(memoryBytes)}`]),
+  ...(diskBytes === undefined ? [] : [`disk:${exactSizeText(diskBytes)}`]),
+];
 
 /** "operator,app:shop", as `--grant` takes it. */
 export const withRights = (role: string, rights: Rights): string =>

@@ -44,6 +44,7 @@ export function rightsRefusal(
 ): Rejection | null {
   if (!hasRights(grant)) return null;
   if (!supports(world, "accessScopes")) return refuseFeature("accessScopes");
+  if (grant.scope?.quota !== undefined && !supports(world, "scopeQuotas")) return refuseFeature("scopeQuotas");
   if (grant.tenant !== undefined)
     return reject("invalid", "a tenant's people cannot be limited to applications or to proposals", "leave the tenant out");
   if (grant.proposes === true && grant.role !== "viewer")

@@ -5,6 +5,7 @@
 import { parseSecretReference } from "../../config/references.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { Part } from "../../delivery/copies/parts.ts";
+import { listOverlapping } from "../../delivery/routing/change.ts";
 import { anyHost, isHttp } from "../../delivery/routing/plan.ts";
 import type { Route } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
@@ -112,11 +113,14 @@ function claimRoute({ world, scope, held }: Claimant, route: Route): readonly Cl
   const { host, path } = route;
   const claim: Claim = { kind: "route", text: `the route ${host}${path}` };
   // The longest path wins, so on a host that others serve too, any new path could take their visitors.
-  if (world.by(routings, "host", host).some(({ id }) => !ownsService(world, scope, id))) return [claim];
+  const isForeign = ({ id }: { readonly id: string }): boolean => !ownsService(world, scope, id);
+  if (world.by(routings, "host", host).some(isForeign)) return [claim];
   const isAbove = (own: Route): boolean =>
     isHttp(own) && own.host === host && (own.path === "/" || `${path}/`.startsWith(`${own.path}/`));
-  if (scope.hosts?.some((grant) => coversHost(grant, host)) === true || held.some(({ routes }) => routes.some(isAbove)))
-    return [];
+  if (held.some(({ routes }) => routes.some(isAbove))) return [];
+  // A name takes visitors from the wildcard above it. A wildcard gets the requests and the certificate of the names below it.
+  if (listOverlapping(world, host).some(isForeign)) return [claim];
+  if (scope.hosts?.some((grant) => coversHost(grant, host)) === true) return [];
   return [host === anyHost ? claim : { ...claim, flag: `--host ${shellWord(host)}` }];
 }
 

@@ -87,6 +87,18 @@ describe("through a file, a writer with a scope", () => {
     'routes = [{ host = "a.preview.example.com" }]',
   ])("may add %s", (keys) => expect(deploy(open(), blueprint("shop", keys))).toMatchObject(isAccepted));
 
+  it.for([
+    ["*.preview.example.com", "admin.preview.example.com"],
+    ["admin.preview.example.com", "*.preview.example.com"],
+  ])("beside another application's %s, does not gain %s", ([theirs, own]) => {
+    const bench = new ScopeBench();
+    bench.run(blueprint("blog", `routes = [{ host = "${theirs}" }]`));
+    expect(deploy(bench, blueprint("shop", `routes = [{ host = "${own}" }]`))).toMatchObject(forbidden(`the route ${own}/`));
+    bench.run(blueprint("shop", `routes = [{ host = "${own}" }]`));
+    const withPath = `routes = [{ host = "${own}" }, { host = "${own}", path = "/api" }]`;
+    expect(deploy(bench, blueprint("shop", withPath))).toMatchObject(isAccepted);
+  });
+
   it("gains nothing by a job, a new application, or a copy of a foreign one", () => {
     const job = `${imageLine("shop")}\n[[jobs]]\nname = "report"\nschedule = "0 3 * * *"\n${imageLine("shop")}\n${secretKeys("bank/key")}`;
     expect(deploy(open(), blueprint("shop", job))).toMatchObject(forbidden("bank/key"));

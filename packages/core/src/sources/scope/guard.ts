@@ -2,7 +2,7 @@
  * Keeps somebody with a scope within it (docs/internals/identity/access-scopes.md#writes). Before the rule, the command and its subject must
  * be theirs. After the rule, the application may have no claim that it did not have before, and the scope must keep to its quotas.
  */
-import { DeployApplication, RemoveService, RevertService } from "../../delivery/application/commands.ts";
+import { DeployApplication, RemoveService, RevertService, ScaleService } from "../../delivery/application/commands.ts";
 import { services } from "../../delivery/application/state.ts";
 import { everyAnswer } from "../../delivery/copies/commands.ts";
 import { readCopy, type Part } from "../../delivery/copies/parts.ts";
@@ -50,6 +50,7 @@ export function guardScope(proposal: Proposal): Decision {
       return command["dryRun"] === true ? (dryRunRefusal(proposal) ?? decision) : guardApplication(proposal, scope, command.id);
     case RemoveService.type:
     case RevertService.type:
+    case ScaleService.type:
     case RollBackDeployment.type:
       return guardApplication(proposal, scope, world.get(services, stemOf(command.id))?.row.application ?? "");
     case SetSecret.type:

@@ -7,7 +7,7 @@ import { extraCapabilities } from "../../workloads/spec/privileges.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { storageKey } from "../../workloads/spec/storage.ts";
 
-/** A tenant is refused these for the sake of its quota, which a scope does not have. */
+/** A tenant may use no more than it reserves. A scope's quota counts only reservations, because Compose services have higher limits. */
 const harmlessKeys = ["cpu_limit", "memory_limit"];
 const usualPriority = 50;
 

@@ -1,7 +1,10 @@
 import { hash } from "node:crypto";
 import { expect, it } from "vitest";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
+import { ScaleService } from "../../delivery/application/commands.ts";
 import { ServiceDeclared } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
+import { AddOperator } from "../../identity/operator/commands.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { SecretSet } from "../../workloads/secret/events.ts";
 import { sealedSample } from "../../workloads/secret/testing/samples.ts";
@@ -60,4 +63,40 @@ it("a scope with 2,000 artifacts uploads no other", () => {
   expect(uploadQuotaRefusal(bench.world, ciScope, digestOf(2_000))).toMatchObject(refusedFor("allows 2000 artifacts"));
   expect(uploadQuotaRefusal(bench.world, ciScope, digestOf(0))).toBeNull();
   expect(uploadQuotaRefusal(bench.world, { applications: ["bank"] }, digestOf(2_000))).toBeNull();
+});
+
+const volumeOf = (size: string): string => `volumes = [{ name = "data", path = "/data", size = "${size}" }]`;
+
+it.for([
+  ["cpu = 3\ninstances = 3", "allows 8 cores, and your applications would reserve 9 cores"],
+  ['memory = "45GiB"', "allows 16 GiB of memory"],
+  ["cpu = 1\nscaling = { max_instances = 9 }", "allows 8 cores"],
+  [volumeOf("201GiB"), "allows 200 GiB of disk"],
+] as const)("a scope is refused %s, unless an operator has deployed that", ([keys, text]) => {
+  const bench = new ScopeBench();
+  expect(bench.plan(blueprint("shop", keys), { as: ci })).toEqual([expect.stringContaining(text)]);
+  bench.run(blueprint("shop", keys));
+  expect(bench.tryFiles(blueprint("shop", `environment = { A = "1" }\n${keys}`), { as: ci })).toMatchObject(isAccepted);
+});
+
+it("the quota holds over all applications of a scope, for scaling by hand, and for the volumes of removed services", () => {
+  const bench = new ScopeBench();
+  bench.run(blueprint("shop", "cpu = 2"), { as: ci });
+  bench.run(blueprint("shop-pr-1", `cpu = 2\n${volumeOf("150GiB")}`), { as: ci });
+  const scale = (total: number) => bench.try(ScaleService.of("shop-web", { total, floor: total, cause: "a test" }), ci);
+  expect([scale(4), scale(3)]).toMatchObject([refusedFor("reserve 10 cores"), isAccepted]);
+  bench.must({ type: "RemoveService", id: "shop-pr-1-web" });
+  bench.settle();
+  expect(bench.plan(blueprint("shop-pr-2", volumeOf("150GiB")), { as: ci })).toEqual([
+    expect.stringContaining("300 GiB of disk"),
+  ]);
+});
+
+it("a grant can have a larger quota, once all members can store it", () => {
+  const bench = new ScopeBench();
+  const grant = AddOperator.of("big", { role: "operator", scope: { applications: ["shop"], quota: { memoryBytes: 2 ** 36 } } });
+  expect(bench.try(grant)).toMatchObject({ message: expect.stringContaining("level 9") });
+  bench.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
+  bench.must(grant);
+  expect(bench.tryFiles(blueprint("shop", 'memory = "45GiB"'), { as: { ...ci, name: "big" } })).toMatchObject(isAccepted);
 });

@@ -18,6 +18,7 @@ import { workloadsMax } from "../../workloads/workload/declare.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { confineWorld } from "../../workloads/scope/confined-world.ts";
 import { hasCloudTls } from "../../delivery/routing/features.ts";
+import { resourceQuotaRefusal } from "./resource-quota.ts";
 
 interface Quota {
   readonly things: string;
@@ -70,7 +71,11 @@ export function applicationQuotaRefusal(before: World, after: World, scope: Acce
     if (refusal !== null) return refusal;
   }
   const generated = listGenerated(after.by(services, "application", application));
-  return serviceQuotaRefusal(before, after, scope) ?? secretQuotaRefusal(before, scope, generated);
+  return (
+    serviceQuotaRefusal(before, after, scope) ??
+    secretQuotaRefusal(before, scope, generated) ??
+    resourceQuotaRefusal(before, after, scope)
+  );
 }
 
 /** The rows count, because a service whose first deployment has failed has no release. */

@@ -1,9 +1,12 @@
 /** Backups hold the sealed value. Only a cluster with the same name and cluster secret can open it. */
 import * as Schema from "effect/Schema";
+import { services } from "../../delivery/application/state.ts";
+import { routings } from "../../delivery/routing/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { volumes } from "../../storage/volume/state.ts";
+import { fullNameOf } from "../names/names.ts";
 import { Sealed, SecretRemoved, SecretSet } from "./events.ts";
 import { listHoldingVolumes } from "./holders.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
@@ -18,12 +21,15 @@ export const secretBackup: BackupCodec<SecretRow> = {
   wanted: ({ sealed }) => ({ sealed }),
   observed: ({ changes, untoldAfter, earlier }) => ({ changes, untoldAfter, ...(earlier && { earlier }) }),
   row: (wanted, observed) => ({ ...(wanted as typeof Desired.Type), ...(observed as Omit<SecretRow, "sealed">) }),
-  // A restore leaves the data of volumes as it is. Whoever names the secret with `--only`, and no volume, wants the earlier value all the same.
-  explainKept(world, id, isChosen) {
+  // A restore leaves the data of volumes as it is, and lets nobody back in whose password was taken away. Whoever names only the secret
+  // with `--only` wants the earlier value all the same.
+  explainKept(world, id, isChosen, goals) {
     if (sealedAt(world, id) === undefined) return null;
+    const remedy = `to restore it all the same: aether backup restore COMMIT --only secret/${id}`;
     const volume = listHoldingVolumes(world, id).find((each) => isChosen(volumes.name, each));
-    if (volume === undefined) return null;
-    return `it belongs to the data in ${volume}; to restore it all the same: aether backup restore COMMIT --only secret/${id}`;
+    if (volume !== undefined) return `it belongs to the data in ${volume}; ${remedy}`;
+    const routing = world.by(routings, "secret", id).find((each) => goals.get(services.name)?.has(each.id));
+    return routing === undefined ? null : `it holds the passwords of a route of ${fullNameOf(world, routing.id)}; ${remedy}`;
   },
   restore(id, now, wanted, world) {
     const keyId = now?.sealed?.keyId;

@@ -1,5 +1,6 @@
 /** What releases make of a route's port and guards, and what entrances get of them. */
 import { expect, it } from "vitest";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { RevertService } from "@aether/core/internal/delivery/application/commands";
@@ -10,6 +11,11 @@ import { routePasswordGrant } from "@aether/core/internal/delivery/routing/passw
 import { routing } from "@aether/core/internal/delivery/routing/routing";
 import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { routings } from "@aether/core/internal/delivery/routing/state";
+import { byName } from "@aether/core/internal/kernel/world";
+import { registry } from "@aether/core/internal/registry";
+import { SecretSet } from "@aether/core/internal/workloads/secret/events";
+import { sealedAt, secrets } from "@aether/core/internal/workloads/secret/state";
+import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { splitIntoParts } from "../../agent/delivery/ingress/parts.ts";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
@@ -104,4 +110,34 @@ it("refuses pages that would overfill the entrances' views", async () => {
   const site = await upgradedSite();
   const routes = Array.from({ length: 12 }, (_, at) => `{ path = "/${at}", error_html = "${"x".repeat(12_000)}" }`);
   expect(site.refusal(site.command(routed(1, routes.join(", "))))).toMatch(/^too_large: .*pages of a service/);
+});
+
+it.for([
+  { what: "the same release", release: 1, earlierPasswords: [] },
+  { what: "an earlier release and earlier passwords", release: 2, earlierPasswords: ["A"] },
+])("a restore to $what keeps the routes' guards and passwords, and its plan says so", async ({ release, earlierPasswords }) => {
+  const site = await upgradedSite();
+  site.apply(earlierPasswords.map((value) => SecretSet.of("staff", { sealed: sealedSample(value) })));
+  const nouns = [services.name, secrets.name];
+  const backup = nouns.flatMap((noun) =>
+    Array.from(site.world.all(byName(noun)), ({ id, row }) => ({ noun, id, wanted: registry.noun(noun)?.backup?.wanted(row) })),
+  );
+  site.apply([SecretSet.of("staff", { sealed: sealedSample("B") })]);
+  await site.deploy(routed(release, `{ ${web}, password_secret = "staff" }, { ${web}, path = "/admin", allow = ["::1"] }`));
+  await site.pass(600_000);
+  const guarded = site.routing()?.routes;
+
+  const { things, kept } = planRestore(registry, site.world, backup, (noun) => nouns.includes(noun));
+  site.apply(things.flatMap(({ events }) => events));
+  await site.pass(600_000);
+
+  expect(guarded).toMatchObject([{ passwordSecret: "staff" }, { allow: { length: 1 } }]);
+  expect(site.routing()?.routes).toEqual(guarded);
+  expect(site.world.get(services, "web")?.row.stable?.spec.template.environment).toMatchObject({ RELEASE: "1" });
+  expect(sealedAt(site.world, "staff")).toEqual(sealedSample("B"));
+  expect(kept.map(({ why }) => why)).toEqual([
+    expect.stringContaining("it holds the passwords of a route of"),
+    expect.stringContaining("web.example.com/ keeps its protection (password)"),
+    expect.stringContaining("web.example.com/admin keeps its protection (only from ::1"),
+  ]);
 });

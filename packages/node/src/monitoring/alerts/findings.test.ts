@@ -1,7 +1,7 @@
 /** Findings over the real controllers of deployments: what `health`, the alerts and the lists say of one fault. */
 import { showService } from "@aether/core/internal/delivery/application/show";
 import { services } from "@aether/core/internal/delivery/application/state";
-import { formatClosure, formatPlainHashes } from "@aether/core/internal/delivery/routing/closure";
+import { formatClosure } from "@aether/core/internal/delivery/routing/closure";
 import { noTraffic } from "@aether/core/internal/delivery/routing/traffic";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
 import { alerts } from "@aether/core/internal/monitoring/alert/state";
@@ -138,20 +138,6 @@ describe("routes", () => {
     ]);
     expect(describeProblem(showService(site.world, site.world.get(services, "web")!, site.clock.now()))).toMatch(/^the route /);
     expect(listFindings(site.world, { name: "bob@rival", role: "viewer" })).toEqual([]);
-    site.reportEntrance("serving");
-    await site.pass(2_000);
-    expect(site.findings).toEqual([]);
-  });
-
-  it("stay open, with a warning, when a hash counts as a password", async () => {
-    const site = new WatchedSite();
-    await site.deploy(serviceText(1).replace('.com" }', '.com", password_secret = "staff" }'));
-    site.reportEntrance("serving", `${formatPlainHashes("other", [1])}; ${formatPlainHashes("staff", [2, 5])}`);
-    // A deployment reads the findings 1.5 s after its routes are served.
-    await site.pass(1_000);
-    expect(listFindings(site.world, { name: "ada", role: "viewer" })).toMatchObject([
-      { id: "hash-as-password:web", severity: "warning", summary: expect.stringMatching(/web.example.com.*staff.*lines 2, 5$/) },
-    ]);
     site.reportEntrance("serving");
     await site.pass(2_000);
     expect(site.findings).toEqual([]);

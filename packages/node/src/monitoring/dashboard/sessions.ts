@@ -4,6 +4,7 @@
  */
 import { hash, randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { supports } from "@aether/core/internal/cluster/cluster/state";
 import {
   CreateDashboardLink,
   EndDashboardSession,
@@ -38,6 +39,12 @@ export interface SessionParts extends OperationDeps {
   readonly clock: () => number;
   /** Why this member refuses the person's certificate, or null. */
   readonly refusalOf: (person: Person) => Rejection | null;
+}
+
+export interface Browser {
+  readonly address: string;
+  /** From `identifyBrowser`. */
+  readonly id: string;
 }
 
 export type Session = Stored<DashboardRow>;
@@ -95,12 +102,13 @@ export class Sessions {
   }
 
   /** Only a code that this member's own rows accept reaches the leader, which decides who was first. */
-  async signIn(code: string, from: string): Promise<Opened | Rejection> {
+  async signIn(code: string, { address, id }: Browser): Promise<Opened | Rejection> {
     const link = await this.#find(code, "link");
     if ("rejected" in link) return link === signedOut ? linkRefusal : link;
     const secret = drawSecret();
+    const browser = supports(this.#parts.store.world, "browserSignOut") ? { browser: hashSecret(id) } : {};
     const written = await this.#submit(
-      OpenDashboardSession.of(link.id, { linkHash: link.row.hash, hash: hashSecret(secret), from }),
+      OpenDashboardSession.of(link.id, { linkHash: link.row.hash, hash: hashSecret(secret), from: address, ...browser }),
     );
     if ("rejected" in written) return written;
     return {
@@ -110,9 +118,9 @@ export class Sessions {
   }
 
   /** For somebody who has just logged in on the page. The link never leaves this member. */
-  async signInAs({ until, ...person }: LoginTerms, from: string): Promise<Opened | Rejection> {
+  async signInAs({ until, ...person }: LoginTerms, browser: Browser): Promise<Opened | Rejection> {
     const link = await this.createLink({ ...person, notAfter: until, ownLogin: true }, {});
-    return "rejected" in link ? link : this.signIn(link.code, from);
+    return "rejected" in link ? link : this.signIn(link.code, browser);
   }
 
   rightsOf(name: string): Rights {
@@ -136,7 +144,16 @@ export class Sessions {
     return !("rejected" in this.#verifySession(stored.id, stored.row.hash, stored.row.state));
   }
 
-  async signOut({ id }: Session): Promise<Rejection | null> {
+  /** Another tab may hold an earlier session with more rights. That one ends first, so that a failure leaves the page able to try again. */
+  async signOut(session: Session): Promise<Rejection | null> {
+    const { browser } = session.row;
+    const all = browser === undefined ? [] : [...this.#parts.store.world.all(dashboards)];
+    const others = all.filter(({ id, row }) => row.browser === browser && id !== session.id);
+    const refusals = await Promise.all(others.map((other) => this.#end(other)));
+    return refusals.find((refusal) => refusal !== null) ?? this.#end(session);
+  }
+
+  async #end({ id }: Session): Promise<Rejection | null> {
     const written = await this.#submit(EndDashboardSession.of(id, {}));
     if ("rejected" in written) return written.reason === "not_found" ? null : written;
     await this.#catchUp(written.index);
@@ -148,7 +165,7 @@ export class Sessions {
     const index = await readPoint(this.#parts, "linearizable");
     if (typeof index !== "number") return index;
     const session = this.#parts.store.world.get(dashboards, id);
-    return session?.row.name === name ? ((await this.signOut(session)) ?? { ended: true }) : { ended: false };
+    return session?.row.name === name ? ((await this.#end(session)) ?? { ended: true }) : { ended: false };
   }
 
   /** The link or the session that a code or a token stands for. */

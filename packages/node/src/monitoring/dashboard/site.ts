@@ -41,6 +41,7 @@ import {
   type Entry,
 } from "./browser-rules.ts";
 import { listRoutes, refuseSession, sessionRoutesOf, validateSessionRequest } from "./session-routes.ts";
+import { identifyBrowser } from "./browser-cookie.ts";
 import type { Opened, Session, Sessions } from "./sessions.ts";
 
 /** `onRequest` and `onUpgrade` carry out an admitted call of the API. `onRefused` records a refused attempt. */
@@ -189,7 +190,7 @@ export class Site {
     const code = body?.["code"];
     if (typeof code !== "string")
       return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
-    const opened = await this.#parts.sessions.signIn(code, addressOf(req));
+    const opened = await this.#parts.sessions.signIn(code, { address: addressOf(req), id: identifyBrowser(req, res) });
     // Only a code that is wrong, used or expired, or whose person has lost access, is recorded. Other failures, such as a member that lags,
     // say nothing against the caller.
     const isCodeInvalid = "rejected" in opened && opened.reason === "unauthenticated";
@@ -214,7 +215,7 @@ export class Site {
     if (path === loginStartPath) return sendUnlessRefusal(res, await logins.beginOnPage(origin, address));
     const terms = await logins.endOnPage(origin, body, address);
     if ("rejected" in terms) return terms;
-    const opened = await sessions.signInAs(terms, address);
+    const opened = await sessions.signInAs(terms, { address, id: identifyBrowser(req, res) });
     return this.#sendNewSession(opened, res, entry);
   }
 

@@ -18,6 +18,7 @@ import { readPoint, submitCommand, type Asked, type Consistency, type OperationD
 import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import type { Keys } from "./keyring.ts";
 import { resealing } from "./reseal.ts";
+import { routePasswordsRefusal } from "./route-passwords.ts";
 import { seal, deriveSealingKey } from "./seal.ts";
 import type { MemberSecrets } from "./service.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
@@ -73,7 +74,7 @@ async function sealValue(d: Deps, path: string, base64: string): Promise<Sealed 
   if (value.length === 0) return reject("invalid", "the value is empty", "to remove a secret: aether secret remove NAME");
   if (value.length > secretBytesMax)
     return reject("too_large", "a secret has at most 64 KiB", "split it, or keep only its key here");
-  const keys = ciphertextRefusal(value) ?? (await loadKeys(d));
+  const keys = ciphertextRefusal(value) ?? routePasswordsRefusal(d.store.world, path, value) ?? (await loadKeys(d));
   return "rejected" in keys ? keys : seal(keys[0], path, value);
 }
 

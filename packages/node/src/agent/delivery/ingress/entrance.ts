@@ -303,7 +303,7 @@ export class Entrance implements Work {
     const report = (phase: EntranceReport["phase"], message: string) => ({ phase, proxy, host, message: message.slice(0, 500) });
     const faults = [...(this.#applied?.faults ?? []), ...this.#passwords.faults, ...this.#certificates.faults];
     // Warnings come last, so that a message that is cut keeps the faults.
-    if (proxy !== null) return report("serving", [...faults, ...this.#passwords.warnings].join("; "));
+    if (proxy !== null) return report("serving", faults.join("; "));
     if (closing) return report("closed", "");
     if (this.#orders?.carries !== true) return report("waiting", "the node is drained");
     return this.#failure === null ? report("waiting", "it has no lease") : report("failed", this.#failure.why);

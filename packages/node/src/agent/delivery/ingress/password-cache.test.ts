@@ -1,4 +1,4 @@
-import { findClosure, findPlainHashes } from "@aether/core/internal/delivery/routing/closure";
+import { findClosure } from "@aether/core/internal/delivery/routing/closure";
 import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { expect, it } from "vitest";
 import { idlePorts } from "../../../testing/test-agent.ts";
@@ -24,17 +24,18 @@ it.each([
   `$$6$$salt$$${"a".repeat(86)}`,
   `$P$B${"a".repeat(30)}`,
   `staff:${"0f".repeat(16)}`,
-])("%s stays a password, and the entrance reports its line but not its text", async (password) => {
+  `_J9..rasm${"a".repeat(11)}`,
+])("the text of the hash %s opens no route, and the entrance reports its line but not its text", async (password) => {
   const cache = await fetchPasswords(`# staff\nbob:secret\nann:${password}`);
-  const message = cache.warnings.join("; ");
-  expect(cache.credentialsAt("staff")).toMatchObject({ digests: { length: 2 } });
-  expect([findPlainHashes(message, "staff"), findClosure(message, "staff"), cache.faults]).toEqual(["line 3", undefined, []]);
+  const message = cache.faults.join("; ");
+  expect(cache.credentialsAt("staff")).toBe("unavailable");
+  expect(findClosure(message, "staff")).toMatch(/^line 3 has what looks like a hash/);
   expect(message).not.toContain(password);
 });
 
 it.each(["$$1$$pass", "{braces}", "thirteenchars!", "rqXexS6ZhobKB", "0f".repeat(16), hashed.apache.hash])(
-  "%s is no reason for a warning",
+  "%s is a password or a hash that can be checked",
   async (password) => {
-    expect((await fetchPasswords(`ann:${password}`)).warnings).toEqual([]);
+    expect((await fetchPasswords(`ann:${password}`)).faults).toEqual([]);
   },
 );

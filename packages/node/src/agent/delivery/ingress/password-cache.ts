@@ -3,11 +3,11 @@
  * Passwords stay in use through an outage of the members, but not once the entrance knows that their secret has changed or is gone.
  */
 import { isDeepStrictEqual } from "node:util";
-import { formatClosure, formatPlainHashes } from "@aether/core/internal/delivery/routing/closure";
+import { formatClosure } from "@aether/core/internal/delivery/routing/closure";
 import { passwordPathsOf } from "@aether/core/internal/delivery/routing/guards";
 import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { listPlainHashes, parseCredentials, type Credentials } from "./passwords.ts";
+import { parseCredentials, type Credentials } from "./passwords.ts";
 import type { EntrancePorts } from "./ports.ts";
 
 interface CachedPasswords {
@@ -16,8 +16,6 @@ interface CachedPasswords {
   /** `revision` is the one that the view had when they were fetched. */
   held: { readonly revision: number; readonly credentials: Credentials } | null;
   fault: string | null;
-  /** The lines of the secret whose passwords look like hashes. */
-  plainHashes: readonly number[];
   isFetching: boolean;
   nextAt: number;
 }
@@ -52,13 +50,6 @@ export class PasswordCache {
     );
   }
 
-  /** Of secrets that are in use. */
-  get warnings(): readonly string[] {
-    return [...this.#byPath].flatMap(([path, { held, plainHashes }]) =>
-      held !== null && plainHashes.length > 0 ? [formatPlainHashes(path, plainHashes)] : [],
-    );
-  }
-
   credentialsAt = (path: string): Credentials | "unavailable" => this.#byPath.get(path)?.held?.credentials ?? "unavailable";
 
   /** Begins to fetch what is missing or outdated, and forgets what these routings do not name, also on the disk. */
@@ -84,7 +75,7 @@ export class PasswordCache {
   #fromCopy(path: string, revision: number): CachedPasswords {
     const stored = this.#copy.get(`${revision} ${path}`);
     const held = stored === undefined ? null : { revision, credentials: JSON.parse(stored) as Credentials };
-    return { revision, held, fault: null, plainHashes: [], isFetching: false, nextAt: 0 };
+    return { revision, held, fault: null, isFetching: false, nextAt: 0 };
   }
 
   async #fetch(path: string, cached: CachedPasswords): Promise<void> {
@@ -95,7 +86,6 @@ export class PasswordCache {
     try {
       const text = await this.#ports.readSecret(path);
       const parsed = parseCredentials(text, cached.held?.credentials.salt);
-      cached.plainHashes = listPlainHashes(text);
       cached.held = "fault" in parsed ? null : { revision, credentials: parsed };
       cached.fault = "fault" in parsed ? parsed.fault : null;
     } catch (error) {

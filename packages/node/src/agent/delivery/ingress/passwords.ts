@@ -15,8 +15,6 @@ interface HashedUser {
 }
 
 const usersMax = 100;
-/** What htpasswd writes. Release 0.7.0 took everything else for a password, so a longer list would close routes that work. */
-const passwordHash = /^(?:\$(?:2[abxy]?|apr1|[156]|y|argon2\w+)\$|\{SHA\})/;
 /** Caddy's bcrypt has the cost 14, and takes over a second. Each further step doubles that. */
 const supportedHashes = [
   /^\$2[aby]\$(?:0[4-9]|1[0-4])\$[./A-Za-z0-9]{53}$/,
@@ -24,12 +22,19 @@ const supportedHashes = [
   /^\{SHA\}[+/A-Za-z0-9]{27}=$/,
   /^\{SSHA\}[+/A-Za-z0-9]{28,128}={0,2}$/,
 ];
-/** A password may have one of these forms by chance, and 0.7.0 has accepted them. So they stay passwords, and get a warning. */
-const likelyHashes = [
+/**
+ * Taken as a password, the text of such a hash would open the route. A real password may have one of these forms by chance, and must then
+ * be given as a hash.
+ */
+const otherHashes = [
+  // What htpasswd writes, also if it is damaged.
+  /^(?:\$(?:2[abxy]?|apr1|[156]|y|argon2\w+)\$|\{SHA\})/,
   // DES crypt, of htpasswd -d. Its last character holds only four bits.
   /^[./A-Za-z0-9]{12}[.26AEIMQUYcgkosw](?::|$)/,
-  // LDAP's schemes.
-  /^\{[A-Za-z][\w-]+\}\S{13}/,
+  // BSD's extended DES.
+  /^_[./A-Za-z0-9]{19}(?::|$)/,
+  // The schemes of LDAP and nginx.
+  /^\{[A-Za-z][\w-]+\}\S/,
   // The schemes of crypt(3), also with each $ twice.
   /^\$\$?[\w,=-]+\$\S{20}/,
   // The realm and the digest of htdigest.
@@ -51,11 +56,10 @@ export function parseCredentials(text: string, salt = randomBytes(16).toString("
       hashes.push(hashed);
       continue;
     }
-    const password = passwordOf(line);
+    const password = /^[^:]+:(.+)$/.exec(line)?.[1];
     if (password === undefined) return { fault: `line ${at + 1} is not USER:PASSWORD, and has no hash that can be checked` };
-    // Taken as it is, the hash would be the password.
-    if (passwordHash.test(password))
-      return { fault: `line ${at + 1} has a hash that is damaged, or is none of bcrypt (up to cost 14), MD5 and SHA-1` };
+    if (otherHashes.some((pattern) => pattern.test(password.trim())))
+      return { fault: `line ${at + 1} has what looks like a hash, but is none of bcrypt (up to cost 14), MD5 crypt and SHA-1` };
     digests.push(digestOfToken(Buffer.from(line).toString("base64"), salt));
   }
   const users = digests.length + hashes.length;
@@ -63,17 +67,6 @@ export function parseCredentials(text: string, salt = randomBytes(16).toString("
   if (users > usersMax) return { fault: `it has more than ${usersMax} users` };
   return { salt, digests, ...(hashes.length > 0 && { hashes }) };
 }
-
-/** The numbers of the lines that `parseCredentials` takes for plain passwords, although they look like hashes. */
-export function listPlainHashes(text: string): readonly number[] {
-  return text.split(/\r?\n/).flatMap((line, at) => {
-    if (line.startsWith("#") || parseHashedUser(line) !== undefined) return [];
-    const password = passwordOf(line)?.trim() ?? "";
-    return likelyHashes.some((pattern) => pattern.test(password)) ? at + 1 : [];
-  });
-}
-
-const passwordOf = (line: string): string | undefined => /^[^:]+:(.+)$/.exec(line)?.[1];
 
 /** Reads htpasswd's USER:HASH or USER:HASH:COMMENT, and Caddy's USER HASH. Undefined: the line has no hash that can be checked. */
 function parseHashedUser(line: string): HashedUser | undefined {

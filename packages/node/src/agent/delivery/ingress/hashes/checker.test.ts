@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { digestOfToken, parseCredentials, type Credentials } from "../passwords.ts";
+import { parseCredentials, type Credentials } from "../passwords.ts";
 import { hashed } from "../testing/hashes.ts";
 import { HashChecker, waitingPerAddressMax } from "./checker.ts";
 
@@ -35,7 +35,9 @@ it.each([
   bcrypt.hash.replace("05", "15"),
   `${apache.hash},bob:${apache.hash}`,
 ])("%s is neither a hash that can be checked nor a password", (hash) =>
-  expect(parseCredentials(`ann:${hash}`)).toEqual({ fault: expect.stringContaining("line 1 has a hash") as string }),
+  expect(parseCredentials(`ann:${hash}`)).toEqual({
+    fault: expect.stringContaining("line 1 has what looks like a hash") as string,
+  }),
 );
 
 it("a flood of guesses holds up neither known visitors nor another site", async () => {
@@ -49,12 +51,3 @@ it("a flood of guesses holds up neither known visitors nor another site", async 
   expect(await Promise.race([Promise.all(guesses), Promise.resolve(atOtherSite)])).toBe("right");
   expect(await fromElsewhere).toBe("wrong");
 });
-
-it.each(["$$1$$pass", `$$6$$salt$$${"a".repeat(86)}`, `{MD5}${"A".repeat(22)}==`, `{SSHA256}${"A".repeat(48)}`])(
-  "%s stays the plain password that 0.7.0 took it for, and locks no other user out",
-  (password) => {
-    const lines = [`ann:${password}`, "bob:secret"];
-    const credentials = read(lines.join("\n"));
-    expect(credentials.digests).toEqual(lines.map((line) => digestOfToken(btoa(line), credentials.salt)));
-  },
-);
