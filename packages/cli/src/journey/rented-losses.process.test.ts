@@ -36,7 +36,7 @@ async function deployOnFirstDay(): Promise<void> {
   visitor = await NotesVisitor.arrive(lab);
   await Promise.all([buildNotesProject(dirname(composeFile)), ...hosts.map((name) => lab.on(name, readFirewallScript(true)))]);
   // The key of a certificate is a secret that a controller writes, and the drills must bear that.
-  rented.editCompose("{ host: notes.example.com }", "{ host: notes.example.com, tls: cluster }");
+  rented.editCompose("{ host: notes.example.com }", "{ host: notes.example.com, tls: cluster, redirect_https: false }");
   await rented.typeFromReadme("cluster init", operator.file);
   await rented.typeFromReadme("cluster bootstrap", operator.file);
   await rented.aether("node label n1 database=yes");

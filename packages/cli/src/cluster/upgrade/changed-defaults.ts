@@ -21,6 +21,7 @@ interface Workload {
 }
 
 const ofCluster = [
+  "from its next deployment, a route with a certificate redirects plain HTTP; to serve both, write redirect_https = false",
   "a route closes if its passwords have a hash that cannot be checked; the alert hash-as-password names such lines now",
   "access to single applications lets them grow to 8 cores, 16 GiB of memory and 200 GiB of disk",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",

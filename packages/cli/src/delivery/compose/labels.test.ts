@@ -15,7 +15,7 @@ function importing(labels: readonly string[], others: object = {}, keys: object 
 
 const router = "traefik.http.routers.web";
 const site = [`${router}.rule=Host(\`shop.example.com\`)`, `${router}.tls.certresolver=le`];
-const secure = { host: "shop.example.com", path: "/", tls: "acme", redirect_https: true };
+const secure = { host: "shop.example.com", path: "/", tls: "acme" };
 
 describe("Traefik's labels", () => {
   it("become a route to a private port, with a note", () => {
@@ -52,7 +52,7 @@ describe("Traefik's labels", () => {
 
   it("for HTTP and HTTPS are one route", () => {
     const plain = "traefik.http.routers.plain.rule=Host(`shop.example.com`)";
-    expect(importing([...site, plain]).routes).toEqual([{ host: secure.host, path: "/", tls: "acme" }]);
+    expect(importing([...site, plain]).routes).toEqual([{ ...secure, redirect_https: false }]);
     const redirect = ["traefik.http.routers.plain.middlewares=up", "traefik.http.middlewares.up.redirectscheme.scheme=https"];
     expect(importing([...site, plain, ...redirect]).routes).toEqual([secure]);
   });

@@ -45,7 +45,7 @@ memory = "128MiB"
 environment = { WORD = "\${secrets:word}" }
 restart.delay = "0s"
 readiness = { path = "/ready", timeout = "20s" }
-routes = [{ host = "${host}", tls = "cluster" }]
+routes = [{ host = "${host}", tls = "cluster", redirect_https = false }]
 `;
 
 afterAll(() => site.stop());

@@ -46,7 +46,7 @@ it("a dry run prints what each service and job would run", () => {
       image      example.org/web:2
       resources  cpu 0.5, memory 1 GiB
       placing    pool default, priority 50
-      routes     shop.example.com/ with TLS, b.io/ with TLS (redirects to https, redirects to c.io), */api (strips its path)
+      routes     shop.example.com/ with TLS (redirects to https), b.io/ with TLS (redirects to https, redirects to c.io), */api (strips its path)
       variables  A=two\\nlines
                  KEY=\${secrets:key}
       ports      http: http, any port on the node, 80 inside, 80 at the service's address

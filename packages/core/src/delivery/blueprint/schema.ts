@@ -185,7 +185,7 @@ export const routeKeys = {
     "none",
     'Instead: the secret that holds chain and key as PEM. With `tls = "cloud"`, it is uploaded.',
   ),
-  redirect_https: key(is.truth, "true", "`false`", "Plain HTTP is redirected to https."),
+  redirect_https: key(is.truth, "false", "true with a certificate, unless it is a cloud's", "Plain HTTP is redirected to https."),
   redirect_host: key(
     is.value(HostName, "a DNS name, without scheme, port and path"),
     '"shop.example.com"',

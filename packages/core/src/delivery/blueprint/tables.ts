@@ -12,6 +12,7 @@ import { nearest } from "../../kernel/nearest.ts";
 import { routesMax } from "../release/release.ts";
 import { stepsMax } from "../release/rollout.ts";
 import { portOfRoute, routePortFault, unnamedPortFault } from "../release/route-ports.ts";
+import { redirectsByDefault } from "../routing/features.ts";
 import { pathFault, withUpperEscapes } from "../routing/path.ts";
 import { isWildcard, anyHost, isHttp } from "../routing/plan.ts";
 import { Page, pageBytesMax, type HttpRoute, type Route } from "../routing/spec.ts";
@@ -160,6 +161,7 @@ function buildHttpRoute(reader: WorkloadReader, keys: HttpKeys, path: Path): Htt
     host,
     path: prefix,
     ...(tls !== undefined && { tls }),
+    ...((keys.redirect_https ?? redirectsByDefault(tls)) && { redirectHttps: true }),
     ...toRouteOptions(keys),
     ...(errorPage !== undefined && { errorPage }),
     ...(maintenancePage !== undefined && { maintenancePage }),
@@ -184,7 +186,6 @@ function readPage(reader: WorkloadReader, keys: HttpKeys, kind: "error" | "maint
 
 /** Defaults are left out, so that a route which spells them out needs no newer cluster. `protocol = "http"` is such a default. */
 const toRouteOptions = (keys: HttpKeys): Partial<HttpRoute> => ({
-  ...(keys.redirect_https === true && { redirectHttps: true }),
   ...(keys.redirect_host !== undefined && { redirectHost: keys.redirect_host }),
   ...(keys.strip_prefix === true && { stripPrefix: true }),
   ...(keys.protocol !== undefined && keys.protocol !== "http" && { protocol: keys.protocol }),

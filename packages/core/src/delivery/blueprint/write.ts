@@ -7,6 +7,7 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import type { DeclaredJob } from "../release/job.ts";
 import { inPlaceReason, type DeclaredService } from "../release/release.ts";
 import { whole, type Rollout } from "../release/rollout.ts";
+import { redirectsByDefault } from "../routing/features.ts";
 import { defaultDrain, isHttp } from "../routing/plan.ts";
 import type { Route } from "../routing/spec.ts";
 import { buildPolicy, scalingKeys, type ScalingTable } from "./scaling.ts";
@@ -100,11 +101,12 @@ function writeServiceTables(service: DeclaredService, options: WriteOptions): Ta
 function routeKeysOf(route: Route): object {
   if (!isHttp(route)) return route;
   const { host, path, tls, protocol } = route;
+  const redirects = route.redirectHttps === true;
   return {
     host,
     path,
     ...(typeof tls === "object" ? { ...(tls.cloud && { tls: "cloud" }), tls_secret: tls.secret } : { tls }),
-    redirect_https: route.redirectHttps,
+    redirect_https: redirects === redirectsByDefault(tls) ? undefined : redirects,
     redirect_host: route.redirectHost,
     strip_prefix: route.stripPrefix,
     protocol,

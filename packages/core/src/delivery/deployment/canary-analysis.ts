@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Index, text } from "../../kernel/fields.ts";
 import { whole, type Rollout } from "../release/rollout.ts";
-import { findMainClient, hasOnlyOneClient, withoutAllClients, withoutEachClient } from "../routing/clients.ts";
+import { findMainClient, hasCrowd, hasOnlyOneClient, withoutAllClients, withoutEachClient } from "../routing/clients.ts";
 import { addTraffic, noTraffic } from "../routing/counters.ts";
 import type { BothSides } from "../routing/release-probe.ts";
 import { latencyBoundsMs, latencyQuantileMs } from "../routing/traffic.ts";
@@ -151,7 +151,8 @@ function compareWithoutShared(stable: Traffic, candidate: Traffic, limits: Limit
 /**
  * Beside the main client, the others may be too few for a verdict of their own. If the candidate is broken for them too, the main client
  * counts. If not, it may still be a balancer: the candidate then neither fails nor passes, until a probe or a person decides.
- * The same holds where there are no others, or where a balancer hides them.
+ * The same holds where there are no others, or where a balancer hides them. Only a crowd that the candidate serves well outweighs the
+ * main client, so that a flood from one address cannot suspend a good release of a public site.
  */
 function compareWithoutEachClient(stable: Traffic, candidate: Traffic, limits: Limits): readonly Conclusion[] {
   const both = addTraffic(candidate, stable);
@@ -162,7 +163,8 @@ function compareWithoutEachClient(stable: Traffic, candidate: Traffic, limits: L
     const isMain = others.leftOut === mainClient;
     if (isMain && others.errors > 0 && others.errors >= brokenErrorRate * others.requests) return [];
     const { verdict, why } = compareSides(stable, others, limits);
-    if (isMain && gravity[verdict] === 0) return unconfirmed;
+    const servesCrowd = verdict === "fine" && hasCrowd(candidate);
+    if (isMain && gravity[verdict] === 0 && !servesCrowd) return unconfirmed;
     return { verdict, why: `${why}, not counting one client's requests` };
   });
 }

@@ -65,6 +65,11 @@ it.each([
   expect(evaluateCandidate(stable, candidate, { ...limits, isReproduced: true }).verdict).toBe(verdict);
 });
 
+it("a flood from one address does not hold up a release that serves a crowd, once that has made enough requests", () => {
+  const beside = (requests: number) => trafficOf(sent(9_000, 9_000), ...Array.from({ length: 6 }, () => sent(requests)));
+  expect([verdictInHold(beside(2)), verdictInHold(beside(20))]).toEqual(["little-traffic", "fine"]);
+});
+
 it("a few failed requests of others confirm what the busiest client gets, but their usual errors do not", () => {
   expect(verdictInHold(trafficOf(sent(1_000, 1_000), sent(6, 2)))).toBe("broken");
   expect(verdictInHold(trafficOf(sent(9_000, 9_000), sent(600, 3)))).toBe("little-traffic");

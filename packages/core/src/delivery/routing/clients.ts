@@ -9,6 +9,8 @@ import type { ClientTraffic, Traffic } from "./traffic-shape.ts";
 const otherRequestsMin = 5;
 /** More than half, because a burst of failing requests easily outnumbers the visitors of a quiet service. */
 const mainShare = 0.75;
+/** Of the eight groups. A balancer's own checks and a few monitors fill fewer. */
+const crowdGroupsMin = 6;
 
 /**
  * The group that has got most of the good answers, or has sent nearly all requests. It may be a balancer that nobody has declared, or
@@ -43,6 +45,10 @@ export function withoutEachClient(
     return { ...withoutClient(traffic, client), leftOut: group };
   });
 }
+
+/** Whether so many clients reach the entrances directly that the visitors are not all behind one of them. */
+export const hasCrowd = ({ clients = [] }: Traffic): boolean =>
+  clients.filter(({ requests }) => requests > 0).length >= crowdGroupsMin;
 
 /** Whether one client has sent all but a few of the requests. */
 export function hasOnlyOneClient({ clients = [] }: Traffic): boolean {

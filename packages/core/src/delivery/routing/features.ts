@@ -28,7 +28,12 @@ export const cloudTlsKey = 'tls = "cloud"';
 
 /** Whether a cloud's load balancer terminates the route's TLS, with an issued or an uploaded certificate. */
 export const hasCloudTls = (route: Route): route is HttpRoute & Required<Pick<HttpRoute, "tls">> =>
-  isHttp(route) && (typeof route.tls === "object" ? route.tls.cloud === true : route.tls === "cloud");
+  isHttp(route) && isCloudTls(route.tls);
+
+const isCloudTls = (tls: HttpRoute["tls"]): boolean => (typeof tls === "object" ? tls.cloud === true : tls === "cloud");
+
+/** A cloud may take hours to issue its certificate, and its load balancer takes no HTTPS for the host until then. */
+export const redirectsByDefault = (tls: HttpRoute["tls"]): boolean => tls !== undefined && !isCloudTls(tls);
 
 const controlKeys: Readonly<Record<string, (route: Route) => boolean>> = {
   "a route with to": ({ to }) => to !== undefined,

@@ -6,7 +6,7 @@ import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 const checked = (release: number): string =>
-  serviceText(release, 'health.path = "/up"').replace('.com" }', '.com", tls = "cluster" }');
+  serviceText(release, 'health.path = "/up"').replace('.com" }', '.com", tls = "cluster", redirect_https = false }');
 const routeOf = (site: Site, workload: string) => site.world.get(workloads, workload)?.row.spec.template.checkRoute;
 
 function setLevel(site: Site, level: number): void {

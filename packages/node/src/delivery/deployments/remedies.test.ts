@@ -8,11 +8,13 @@ const routed = (keys: string): string => serviceText(1).replace('.com" }', `.com
 it("a plan warns of a certificate that cannot be had", async () => {
   const site = await servingSite();
   const warnings = async (keys: string) => (await site.deploy(routed(keys), undefined, { dryRun: true })).warnings;
-  expect(await warnings('tls_secret = "no/such"')).toEqual([
+  expect(await warnings('tls_secret = "no/such", redirect_https = false')).toEqual([
     expect.stringMatching(/web.example.com .*aether secret set no\/such/),
   ]);
-  expect(await warnings('tls = "acme"')).toEqual([expect.stringMatching(/no ACME server.*aether ingress tls acme/)]);
-  expect(await warnings('tls = "cluster"')).toEqual([]);
+  expect(await warnings('tls = "acme", redirect_https = false')).toEqual([
+    expect.stringMatching(/no ACME server.*aether ingress tls acme/),
+  ]);
+  expect(await warnings('tls = "cluster", redirect_https = false')).toEqual([]);
 });
 
 it("a release that no node can run says when it is rolled back, and is so then", async () => {

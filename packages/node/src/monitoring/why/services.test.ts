@@ -264,7 +264,7 @@ by ops
   });
 
   it("blames no change for a certificate that has only run out, and the secret for one that was never good", async () => {
-    const site = await serving(serviceText(1).replace('.com" }', '.com", tls_secret = "pem" }'));
+    const site = await serving(serviceText(1).replace('.com" }', '.com", tls_secret = "pem", redirect_https = false }'));
     const host = "web.example.com";
     const give = (revision: number, notAfter: number): void => {
       site.setSecret("pem");

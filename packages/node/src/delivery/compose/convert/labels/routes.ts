@@ -141,7 +141,15 @@ const privateHost = /^[^.]+$|\.(?:localhost|local|lan|home|home\.arpa|internal|t
 function toRoute({ host, path, hasTls, hasPlain, isSelfSigned, stripsPrefix, allow }: LabelledRoute, to: unknown): Table {
   const authority = isSelfSigned === true || privateHost.test(host ?? "") ? "cluster" : "acme";
   const tls = hasTls && host !== undefined ? authority : undefined;
-  return { host, path, tls, redirect_https: (tls && !hasPlain) || undefined, strip_prefix: stripsPrefix || undefined, allow, to };
+  return {
+    host,
+    path,
+    tls,
+    redirect_https: tls && hasPlain ? false : undefined,
+    strip_prefix: stripsPrefix || undefined,
+    allow,
+    to,
+  };
 }
 
 /** Under Swarm a proxy reads `deploy.labels`, so they join the service's own. */
