@@ -1,5 +1,5 @@
 /** What every command passes after its own rule, in this order. The first refusal is the answer (docs/internals/guards.md). */
-import { ConfigureCluster } from "./cluster/cluster/commands.ts";
+import { ConfigureCluster, RaiseFeatureLevel } from "./cluster/cluster/commands.ts";
 import { SettleGeneration } from "./cluster/generation/commands.ts";
 import { ApplyRestore } from "./cluster/restoration/commands.ts";
 import { guardVisitorAddresses } from "./delivery/application/balancer-guard.ts";
@@ -26,7 +26,7 @@ import { admitInScope, guardScope } from "./sources/scope/guard.ts";
 import { isPersonRole } from "./kernel/person.ts";
 import { DeployApplication } from "./delivery/application/commands.ts";
 import { guardHandovers } from "./sources/scope/handovers.ts";
-import { guardJobProposals } from "./sources/proposal/guard.ts";
+import { guardJobProposals, guardUnsealedProposals } from "./sources/proposal/guard.ts";
 import { RemoveTrustRule, SetTrustRule } from "./identity/pipeline/commands.ts";
 import { RevokeOperator } from "./identity/operator/commands.ts";
 import { AdvanceRotation } from "./identity/rotation/commands.ts";
@@ -59,6 +59,9 @@ export const guards: readonly Guard[] = [
   // Does somebody's access end with it? These refuse nothing, and only add events.
   { check: guardHandovers, covers: only(DeployApplication, ApplyRestore) },
   { check: guardJobProposals, covers: only(SetTrustRule, RemoveTrustRule, RevokeOperator, AdvanceRotation) },
+
+  // Would a value stay in clear? This too only adds events.
+  { check: guardUnsealedProposals, covers: only(RaiseFeatureLevel) },
 
   // Would a deployment blame its release for it? This too only adds events.
   { check: guardStages, covers: only(ReconcileWorkload, ReportVolumeMigration, ReviewVolumeMigration) },

@@ -1,5 +1,5 @@
 /** The event store's interface for the layers above, and the small port through which it uses consensus. */
-import type { Command, Reason, Rejection } from "@aether/core/internal/kernel/command";
+import type { Command, DecideContext, Reason, Rejection, Unseal } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, Identity, RecordedEntry, RequestId } from "@aether/core/internal/kernel/event";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
 import type { Index, Membership, NodeId, Outcome, Role, SnapMeta, StateMachine } from "@aether/raft/internal/types";
@@ -146,6 +146,8 @@ export interface EventStoreOptions {
   readonly now: () => number;
   /** Draws 32 random hex digits, which the leader gives to the rule that decides a command. */
   readonly drawBits: () => string;
+  /** Gives the rule its `unseal`. */
+  readonly unsealFor?: ((world: World, context: DecideContext) => Unseal) | undefined;
   /** Applied changes are written to disk after this long, or at once when `flushRows` rows have changed. */
   readonly flushMs: number;
   readonly flushRows: number;

@@ -58,6 +58,12 @@ export class InvalidCommand extends Error {
   }
 }
 
+/** The text that a template would get for this secret. Undefined if the member cannot open it, or the caller may not test guesses of it. */
+export type Unseal = (
+  reference: { readonly path: string; readonly field?: string | undefined },
+  sealed: { readonly keyId: string; readonly data: string },
+) => string | undefined;
+
 /** What a rule may know besides the world: who asks, the leader's time (Unix ms), and bits that the proposer drew. */
 export interface DecideContext {
   readonly actor: Identity;
@@ -68,6 +74,10 @@ export interface DecideContext {
   readonly bits: string;
   /** The command is tried on a draft, and its events are written only as part of another command's (docs/internals/guards.md). */
   readonly isPlanStep?: true;
+  /** Of a plan's step: the size of the events of the steps before it, as JSON. */
+  readonly plannedBytes?: number;
+  /** Only for comparisons: no event and no answer may hold its result. */
+  readonly unseal?: Unseal | undefined;
   /** In the plan of a proposal: its author's scope. New ids depend on a scope, and must be those that were proposed. */
   readonly authorScope?: { readonly applications: readonly string[] } | undefined;
 }

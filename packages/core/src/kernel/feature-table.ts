@@ -288,4 +288,7 @@ export const featureTable = {
   sharedMounts: { level: 9, title: "mounted folders that all nodes share" },
 
   commandSecrets: { level: 9, agents: true, title: "secrets in commands" },
+
+  rewording: { level: 9, agents: true, title: "values that become secrets without a restart" },
+  ownLiterals: { level: 9, title: "Compose services whose literals stay readable" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -26,6 +26,8 @@ import { makePeerLog } from "./peer-log.ts";
 import type { Lifecycle } from "./phase.ts";
 import { startStaleServices, type StaleServices } from "./stale-services.ts";
 import { logRetention } from "../monitoring/history/retention.ts";
+import { unsealFor } from "../workloads/secrets/compare.ts";
+import { deriveSealingKey } from "../workloads/secrets/seal.ts";
 
 export type Usable = Extract<FolderFound, { v: "usable" }>;
 
@@ -58,6 +60,8 @@ export async function openMember(
   else d.log.info("verdict", { verdict: verdict.v, last: last.index, term: hard.term });
   warnOfNeedrestart(d);
   const snapshots = await openSnapshots(join(dataDir, "snap"));
+  // A rule cannot wait for a file. A member without a key says so to whoever uses a secret.
+  await d.tls.caKeys().catch(() => undefined);
   return startMember({
     member,
     dataDir,
@@ -69,6 +73,7 @@ export async function openMember(
     keepEntries: () => settings.settings.history.keep,
     retention: logRetention(() => settings.settings.history.keep),
     now: d.clock.now,
+    unsealFor: (world, context) => unsealFor(() => d.tls.lastCaKeys.map(deriveSealingKey), world, context),
     makeTransport: (store) => makeTransport(d, store, snapshots, member),
     addressOf: (store, id) => d.dialAddressOf(store, id),
     vouch: (store) => {

@@ -5,6 +5,7 @@ import type { ClusterServices } from "../cluster/module.ts";
 import { certificateIssuer } from "./certificates/controller.ts";
 import { certificateInspector } from "./certificates/inspector.ts";
 import { secretGenerator } from "./deployments/secret-generator.ts";
+import { valueSealer } from "./deployments/value-sealer.ts";
 import { deploymentHandlers } from "./deployments/handlers.ts";
 import { canaryAnalysisController } from "./deployments/canary-analysis-controller.ts";
 import { serviceController } from "./deployments/service-controller.ts";
@@ -40,6 +41,7 @@ export const deliveryModule = defineModule({
         }),
         certificateInspector({ readSecrets: (references) => secrets.forAgent(references) }),
         secretGenerator(secrets.keyring),
+        valueSealer(secrets.keyring),
         ...scaling.controllers,
       ],
       interrupt: () => scaling.stop(),

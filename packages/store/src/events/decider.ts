@@ -220,7 +220,9 @@ export class Decider {
     }
     const clock = this.parts.options.now();
     const at = Math.max(clock, this.at, this.parts.state().at);
-    const decision = type.decide(this.overlay, command, { actor, at, clock, bits: this.parts.options.drawBits() });
+    const context = { actor, at, clock, bits: this.parts.options.drawBits() };
+    const unseal = this.parts.options.unsealFor?.(this.overlay, context);
+    const decision = type.decide(this.overlay, command, { ...context, unseal });
     if (isRejection(decision)) {
       if (decision.gate !== undefined) this.parts.options.onDenied?.(s, decision);
       this.observe(this.refused(decision), done);

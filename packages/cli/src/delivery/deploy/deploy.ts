@@ -209,6 +209,7 @@ async function buildRequest(blueprint: Blueprint, { connection, call, shell }: F
     services,
     ...(jobs.length > 0 && { jobs }),
     ...(blueprint.renames && { renames: blueprint.renames }),
+    ...(blueprint.offered && { offered: blueprint.offered }),
     replace: call.switched("replace"),
     force: call.switched("force"),
     dryRun,

@@ -3,12 +3,14 @@ import * as Schema from "effect/Schema";
 import { copyFields } from "../copies/commands.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
-import { listOf, matching, text } from "../../kernel/fields.ts";
+import { hex, listOf, matching, text } from "../../kernel/fields.ts";
 import { consentFields } from "../../storage/consent/commands.ts";
 import { DeclaredJob, jobsMax } from "../release/job.ts";
 import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 import { Renames } from "../rename/commands.ts";
+import { Offer } from "../../workloads/secret/commands.ts";
+import { Sealed } from "../../workloads/secret/events.ts";
 
 const optional = Schema.optionalKey;
 const operator = { roles: ["operator"], tenants: "own" } as const;
@@ -21,6 +23,8 @@ export const deployFields = {
   jobs: optional(listOf(DeclaredJob, jobsMax)),
   /** Feature level 7. They are carried out first, in the same entry. */
   renames: optional(Renames),
+  /** Feature level 9. They are only compared, so that a plan can tell a new wording from a change before any secret is set. */
+  offered: optional(listOf(Offer, 1_000)),
   /** Rolls back the application's deployments that are under way. */
   replace: optional(Schema.Boolean),
   /** Releases also what has not changed. */
@@ -81,3 +85,11 @@ export const RestartWorkloadInstance = defineCommand({
 
 /** The next step is planned inside the command, so none rests on an earlier read. */
 export const ReconcileService = defineCommand({ type: "ReconcileService", roles: ["member"], id: ServiceName, fields: {} });
+
+/** The id is a service's or a job's. `sealed` holds the values of its next step in sealing.ts, and `digest` says which those were. */
+export const SealValues = defineCommand({
+  type: "SealValues",
+  roles: ["member"],
+  id: Name,
+  fields: { suffix: hex(8, 8), digest: hex(64, 64), sealed: Sealed },
+});

@@ -2,7 +2,7 @@
  * `DeployApplication`: compares a blueprint with what runs. All of it is accepted, or none, and the first refusal is the answer.
  *
  * 1. The blueprint as a whole is admitted: its caller, tenant, size and stage, the service policies, and its jobs. Its names are
- *    bound to ids there, so in this file a `name` is an id.
+ *    bound to ids there, so in this file a `name` is an id. What it only words differently counts as unchanged.
  * 2. Each service is compared with its stable release, and with the deployment that is under way. A blueprint that differs from what the
  *    application's deployments under way will bring is refused, unless `replace` rolls all of these back.
  * 3. Each service is checked, also one that has not changed.
@@ -68,6 +68,7 @@ import { countWanted, perNodeChangeRefusal } from "./per-node.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
 import { unlessOnlyVolumesAreRequired } from "../../workloads/spec/required-volumes.ts";
+import { BlueprintWording } from "./blueprint-wording.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -100,9 +101,11 @@ interface Comparison {
 }
 
 export const deployRule = DeployApplication.decidedBy((world, given, context) => {
-  const command = admitBlueprint(world, context, given);
-  if ("rejected" in command) return command;
-  const jobs = admitJobs(world, context.actor, command);
+  const admitted = admitBlueprint(world, context, given);
+  if ("rejected" in admitted) return admitted;
+  const wording = new BlueprintWording({ world, unseal: context.unseal, offered: given.offered });
+  const command = { ...admitted, services: admitted.services.map((each) => inWording(world, wording, each, given.force)) };
+  const jobs = admitJobs(world, context.actor, command, wording);
   if ("rejected" in jobs) return jobs;
 
   // One refusal names all that the blueprint lacks, so that one command grants it.
@@ -156,8 +159,22 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     ...jobChanges.flatMap((change) => change.events),
     ...copy.events,
   ];
-  return { events, answer };
+  return { events: [...events, ...wording.events(events, context)], answer };
 });
+
+/** The service in the wording of the release that it heads for, if that is all that would give it new instances. */
+function inWording(world: World, wording: BlueprintWording, declared: BoundService, force: boolean | undefined): BoundService {
+  const { name, content } = declared;
+  const underWay = deploymentsOf(world, name, "open").find(({ row }) => isForward(row.state))?.row.release;
+  const release = force === true ? null : (underWay ?? world.get(services, name)?.row.stable);
+  const spec = wording.choose(name, content.spec, release?.spec, (kept) => {
+    if (release == null) return false;
+    // Any other change replaces a deployment under way, with a release that must have the blueprint's own wording.
+    const isSame = underWay === undefined ? runsTheSame : isSameContent;
+    return isSame(release, comparableTo(release, { ...content, spec: kept }));
+  });
+  return { ...declared, content: { ...content, spec } };
+}
 
 function compareBlueprint(
   world: World,
@@ -394,9 +411,10 @@ function changedFields(from: ServiceRelease, to: ServiceRelease): readonly strin
   return Object.keys({ ...before, ...after }).filter((key) => !isSameJson(before[key] ?? null, after[key] ?? null));
 }
 
-/** The fields of the release, of its spec and of its template in one record, without the release's number. */
+/** The fields of the release, of its spec and of its template in one record, without the release's number and the marks of its wording. */
 function flattenRelease(release: ServiceRelease): Readonly<Record<string, unknown>> {
   const { number: _number, spec, ...releaseFields } = release;
   const { template, ...specFields } = spec;
-  return { ...template, ...specFields, ...releaseFields };
+  const { hasOwnLiterals: _hasOwnLiterals, commandSecrets: _commandSecrets, ...templateFields } = template;
+  return { ...templateFields, ...specFields, ...releaseFields };
 }

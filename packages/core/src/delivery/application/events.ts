@@ -4,8 +4,9 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { listOf, text } from "../../kernel/fields.ts";
 import { Origin, ServiceLifetimeSet, ServiceOriginSet } from "../copies/events.ts";
 import { ServiceName, ServiceRelease, Settings, Total } from "../release/release.ts";
-import { Name } from "../../workloads/spec/spec.ts";
+import { Name, Template } from "../../workloads/spec/spec.ts";
 import { StoppedSlots } from "../../workloads/workload/events.ts";
+import { levelFor } from "../../kernel/features.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -77,6 +78,16 @@ export const ServiceOrderEnded = defineEvent({ ...stops, type: "ServiceOrderEnde
 /** From now on these instances, and no others, are stopped one by one, in every release. */
 export const ServiceSlotsStopped = defineEvent({ ...stops, type: "ServiceSlotsStopped", fields: { slots: StoppedSlots } });
 
+export const ReleasePlace = Schema.Literals(["stable", "previous", "restored"]);
+
+/** The template of this release is worded differently, and gives the same texts. */
+export const ServiceReworded = defineEvent({
+  type: "ServiceReworded",
+  v: 1,
+  level: levelFor("rewording"),
+  fields: { place: ReleasePlace, template: Template },
+});
+
 export const serviceEvents = [
   ServiceDeclared,
   ServiceScaled,
@@ -92,5 +103,6 @@ export const serviceEvents = [
   ServiceOrderBegun,
   ServiceOrderEnded,
   ServiceSlotsStopped,
+  ServiceReworded,
 ];
 export type ServiceEvent = EventOf<(typeof serviceEvents)[number]>;

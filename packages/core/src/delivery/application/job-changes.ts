@@ -24,11 +24,12 @@ import { allJobsOf, isBusy, jobsOf, activateStagedJob } from "./jobs.ts";
 import type { JobPlanned } from "./shapes.ts";
 import { services, type Service } from "./state.ts";
 import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
+import type { BlueprintWording } from "./blueprint-wording.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
 /** The blueprint's jobs as they will be stored. */
-export function admitJobs(world: World, actor: Identity, command: Deploy): readonly DeclaredJob[] | Rejection {
+export function admitJobs(world: World, actor: Identity, command: Deploy, wording: BlueprintWording): readonly DeclaredJob[] | Rejection {
   const { id: application, tenant, jobs = [], dryRun } = command;
   const [fault] = jobFaults(jobs, command.services);
   if (fault !== undefined) return reject("invalid", fault.message, fault.hint);
@@ -52,7 +53,9 @@ export function admitJobs(world: World, actor: Identity, command: Deploy): reado
       );
     const refusal = declareRefusal(world, actor, name, spec, dryRun);
     if (refusal !== null) return refusal;
-    admitted.push({ name, spec: unlessOnlyTagIsMissing(spec, row?.staged?.spec ?? row?.spec) });
+    const stored = own.has(name) ? (row?.staged?.spec ?? row?.spec) : undefined;
+    const worded = wording.choose(name, spec, stored, (kept) => isSameJson(unlessOnlyTagIsMissing(kept, stored), stored));
+    admitted.push({ name, spec: unlessOnlyTagIsMissing(worded, row?.staged?.spec ?? row?.spec) });
   }
   return admitted;
 }

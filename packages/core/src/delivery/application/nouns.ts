@@ -21,17 +21,18 @@ import { renameRules } from "../rename/rules.ts";
 import { instanceRules } from "./instance-rules.ts";
 import { stopRoutes } from "./stop-routes.ts";
 import { stopRules } from "./stop-rules.ts";
+import { sealValuesRule, valuesUnsealed } from "./sealing.ts";
 
 export const appService = defineNoun({
   ...services,
   events: serviceEvents,
-  commands: [deployRule, ...serviceRules, ...stopRules, ...instanceRules, ...renameRules, ...expiryRules, generateSecretRule],
+  commands: [deployRule, ...serviceRules, ...stopRules, ...instanceRules, ...renameRules, ...expiryRules, generateSecretRule, sealValuesRule],
   controller: lifetimeController,
   evolve: evolveService,
   broadcast: { render: renderServiceName },
   routes: [applicationRoutes, scalingRoutes, stopRoutes, renameRoutes],
   backup: serviceBackup,
-  conditions: [serviceDown],
+  conditions: [serviceDown, valuesUnsealed],
 });
 
 export const deployment = defineNoun({

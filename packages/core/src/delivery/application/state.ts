@@ -5,10 +5,11 @@ import type { Stored, Table, World } from "../../kernel/world.ts";
 import { inTenant } from "../../workloads/spec/secrets.ts";
 import type { Lifetime } from "../copies/events.ts";
 import { lifetimeOf, isExpired, nextLifetimeCheck, withLifetime, withOrigin } from "../copies/state.ts";
-import { floorOf, runsTheSame, type ServiceRelease } from "../release/release.ts";
+import { floorOf, runsTheSame, withTemplate, type ServiceRelease } from "../release/release.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { formerNamesMax, type Desired, type OrderKind, type ServiceEvent, type ServiceRenamed, type Sizing } from "./events.ts";
 import { withStoppedSlots } from "../../workloads/workload/state.ts";
+import { mayHoldClearValues } from "../../old-data/clear-values.ts";
 
 export interface ServiceRow extends Omit<Desired, "release"> {
   /** Null until the first deployment has completed. */
@@ -34,7 +35,7 @@ export type Service = Stored<ServiceRow>;
 
 export const services: Table<
   ServiceRow,
-  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "formerApplication" | "copyOf" | "generating" | "generates"
+  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "formerApplication" | "copyOf" | "generating" | "generates" | "unsealed"
 > = {
   name: "app-service",
   indexes: {
@@ -46,6 +47,8 @@ export const services: Table<
     formerApplication: ({ formerNames = [] }) => [...new Set(formerNames.flatMap((name) => name.split("/", 1)))],
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
     scaling: ({ settings }) => (settings.scaling === undefined ? [] : [""]),
+    unsealed: ({ stable, previous, restored }) =>
+      [stable, previous, restored].some((each) => each !== null && mayHoldClearValues(each.spec)) ? [""] : [],
     artifact: ({ stable, previous, restored, settings }) => [
       ...new Set(
         [stable, previous, restored]
@@ -112,6 +115,10 @@ export function evolveService(
         : { ...settled(row), stable: event.release, previous: row.stable };
     case "ServiceRenamed":
       return renamed(row, event);
+    case "ServiceReworded": {
+      const release = row[event.place];
+      return { ...row, [event.place]: release && withTemplate(release, event.template) };
+    }
     case "ServiceOrderQueued":
       return { ...row, order: { kind: event.kind, hasBegun: false } };
     case "ServiceOrderBegun": {

@@ -7,6 +7,8 @@ import { sidesMax } from "../routing/bounds.ts";
 import { SideReading } from "../routing/traffic.ts";
 import { Judgement } from "./canary-analysis.ts";
 import { states, triggers, waitReasons } from "./transitions.ts";
+import { levelFor } from "../../kernel/features.ts";
+import { Template } from "../../workloads/spec/spec.ts";
 
 const first = { v: 1, level: 4 } as const;
 export const servicesMax = 64;
@@ -55,6 +57,13 @@ export const DeploymentStandInChanged = defineEvent({
 });
 /** An order has taken all instances from a candidate with all traffic. Its stage is measured anew once they are back. */
 export const DeploymentStageInterrupted = defineEvent({ v: 1, level: 8, type: "DeploymentStageInterrupted", fields: {} });
+/** The template of its release is worded differently, and gives the same texts. */
+export const DeploymentReworded = defineEvent({
+  type: "DeploymentReworded",
+  v: 1,
+  level: levelFor("rewording"),
+  fields: { template: Template },
+});
 export const DeploymentForgotten = defineEvent({ ...first, type: "DeploymentForgotten", fields: {} });
 
 export const deploymentEvents = [
@@ -65,5 +74,6 @@ export const deploymentEvents = [
   DeploymentStandInChanged,
   DeploymentStageInterrupted,
   DeploymentForgotten,
+  DeploymentReworded,
 ];
 export type DeploymentEvent = EventOf<(typeof deploymentEvents)[number]>;

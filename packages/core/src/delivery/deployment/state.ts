@@ -1,13 +1,14 @@
 /** A deployment: the way of one service from its stable release to a candidate. Its id is SERVICE.NUMBER. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import { serviceOf } from "../release/release.ts";
+import { serviceOf, withTemplate } from "../release/release.ts";
 import type { Step } from "../release/rollout.ts";
 import type { TrafficReading } from "../routing/traffic.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { DeploymentAdvanced, reasonCharsMax, type DeploymentEvent, type DeploymentRequested } from "./events.ts";
 import type { Judgement } from "./canary-analysis.ts";
 import { allows, isFinal, type State, type Trigger, type WaitReason } from "./transitions.ts";
+import { mayHoldClearValues } from "../../old-data/clear-values.ts";
 
 /** A stage is the period in which traffic is measured at one split. The split is the candidate's share of requests. */
 export interface Stage {
@@ -78,7 +79,7 @@ const retryEvaluations = 6;
 /** A stable release that fails the client once may have had a passing fault. If it does so again, the client is the cause. */
 const retriesMax = 2;
 
-export const deployments: Table<DeploymentRow, "artifact" | "service" | "open" | "measured" | "state"> = {
+export const deployments: Table<DeploymentRow, "artifact" | "service" | "open" | "measured" | "state" | "unsealed"> = {
   name: "deployment",
   indexes: {
     // A queued deployment has no workload yet that refers to its artifacts, and it may wait long for a job.
@@ -86,6 +87,7 @@ export const deployments: Table<DeploymentRow, "artifact" | "service" | "open" |
     service: (_row, id) => [serviceOf(id)],
     open: (row, id) => (isFinal(row.state) ? [] : [serviceOf(id)]),
     state: ({ state }) => [state],
+    unsealed: ({ release }) => (mayHoldClearValues(release.spec) ? [""] : []),
     // All deployments that have a stage, under the one key "".
     measured: (row) => (row.stage === null ? [] : [""]),
   },
@@ -186,6 +188,8 @@ export function evolveDeployment(
       const { servesSince: _servesSince, ...suspension } = row.suspension;
       return { ...row, suspension: event.isServing ? { ...suspension, servesSince: at } : suspension };
     }
+    case "DeploymentReworded":
+      return { ...row, release: withTemplate(row.release, event.template) };
     case "DeploymentForgotten":
       return undefined;
     default:

@@ -4,7 +4,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { between, listOf, matching } from "../../kernel/fields.ts";
 import { instancesMax, Route, Routing } from "../routing/spec.ts";
 import { ScalingPolicy } from "../scaling/policy.ts";
-import { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { WorkloadSpec, type Template } from "../../workloads/spec/spec.ts";
 import { Rollout } from "./rollout.ts";
 import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
 
@@ -48,6 +48,11 @@ export type Settings = typeof Settings.Type;
 
 export const DeclaredService = Schema.Struct({ name: ServiceName, settings: Settings, content: Content });
 export type DeclaredService = typeof DeclaredService.Type;
+
+export const withTemplate = (release: ServiceRelease, template: Template): ServiceRelease => ({
+  ...release,
+  spec: { ...release.spec, template },
+});
 
 /** Volumes belong to a workload's name, so releases in place share one. */
 export const workloadName = (service: string, { number, inPlace }: Pick<ServiceRelease, "number" | "inPlace">): string =>

@@ -61,7 +61,7 @@ export class Attempt {
   decide(input: Command): Decision {
     const command = this.parse(input);
     if (!("type" in command)) return command;
-    return this.#typeOf(input).decide(this.draft, command, { ...this.context, isPlanStep: true });
+    return this.#typeOf(input).decide(this.draft, command, { ...this.context, isPlanStep: true, plannedBytes: this.eventBytes });
   }
 
   /**

@@ -33,7 +33,7 @@ function decideApproval(registry: Registry, world: World, id: string, context: D
   if ("rejected" in row) return row;
   const planned =
     approverRefusal(world, id, row, context.actor) ??
-    planObjects(registry, world, row.request, { ...context, authorScope: row.scope });
+    planObjects(registry, world, row.request, { ...context, authorScope: row.scope, unseal: undefined });
   if ("rejected" in planned) return planned;
   const approved = ProposalApproved.of(id, { author: row.author, revision: row.revision });
   const refusal = planRefusal(id, row, planned.plan) ?? authorScopeRefusal(registry, world, id, row, context.at);

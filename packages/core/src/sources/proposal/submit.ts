@@ -48,7 +48,8 @@ export function decideSubmission(
   if (refusal !== null) return refusal;
 
   const request = { ...command.request, objects: command.request.objects.map(withoutAnswers) };
-  const planned = planObjects(registry, world, request, { ...context, actor: { ...actor, role: "operator" } });
+  // Author and approver must get the same plan, whichever secrets each of them may compare.
+  const planned = planObjects(registry, world, request, { ...context, actor: { ...actor, role: "operator" }, unseal: undefined });
   if ("rejected" in planned) return planned;
   const planRefusal = validatePlan(planned.plan);
   if (planRefusal !== null) return planRefusal;

@@ -64,8 +64,10 @@ export function bindSpec(world: World, scope: Scope, subject: string, spec: Work
 }
 
 /** The spec as its file wrote it. */
-export const specAsWritten = (spec: WorkloadSpec): WorkloadSpec =>
-  spec.template.bindings === undefined ? spec : { ...spec, template: asWritten(spec.template) };
+export function specAsWritten(spec: WorkloadSpec): WorkloadSpec {
+  const { hasOwnLiterals: _hasOwnLiterals, ...template } = spec.template;
+  return { ...spec, template: template.bindings === undefined ? template : asWritten(template) };
+}
 
 /** What the name meant in the first of these templates that wrote it. */
 export function earlierId(templates: readonly Template[], key: BoundKey, written: string): string | undefined {

@@ -12,6 +12,10 @@ export const OfferSecret = defineCommand({
   type: "OfferSecret",
   fields: { sealed: Sealed, dryRun: Schema.Boolean },
 });
+/** A value that somebody is about to offer, as the offer's dry run has answered it. */
+export const Offer = Schema.Struct({ path: SecretPath, sealed: Sealed });
+export type Offer = typeof Offer.Type;
+
 export const RemoveSecret = defineCommand({ ...byPeople, type: "RemoveSecret", fields: { force: Schema.Boolean } });
 
 /**

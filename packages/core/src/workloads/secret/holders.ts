@@ -3,7 +3,8 @@
  *
  * The *holders* of a secret are workloads that write to a volume. The first rule that fits chooses them:
  *
- * 1. What the cluster needs itself has none. An earlier value would lock it out of its backups or of a registry.
+ * 1. What the cluster needs itself has none. An earlier value would lock it out of its backups or of a registry. Nor have the
+ *    values that an upgrade has sealed: they belong to a release, and never change.
  * 2. A database's first password is held by that database, whatever else names it.
  * 3. A login at a database is held by the databases that its clients use. A database outside the cluster is none of these.
  * 4. What another party has issued, such as a key to an API, has none. That party may have revoked the earlier value.
@@ -28,11 +29,12 @@ import { isRemoved } from "../workload/transitions.ts";
 import { owningTenant } from "./names.ts";
 import { hasFirstPassword, isDatabaseLogin, isIssuedElsewhere, listPlaces, takesAsFirstPassword } from "./places.ts";
 import { sealedAt } from "./state.ts";
+import { isSealedSecret } from "../../old-data/clear-values.ts";
 
 type Workload = Stored<WorkloadRow>;
 
 export function listHolders(world: World, path: string): readonly Workload[] {
-  if (isUsedByCluster(world, path)) return [];
+  if (isUsedByCluster(world, path) || isSealedSecret(path)) return [];
   const naming = world.by(workloads, "secret", path).filter(({ row }) => listPlaces(row.spec, path).length > 0);
   const writers = withoutClients(naming.filter((workload) => isWriter(world, workload)));
   const databases = writers.filter(

@@ -35,6 +35,8 @@ import { hostAccessRefusal } from "../host-grant/refusal.ts";
 import { listLimitKeys } from "../spec/limits.ts";
 import { unlessOnlyTagIsMissing } from "../spec/image-tag.ts";
 import { unlessOnlyVolumesAreRequired } from "../spec/required-volumes.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { adoptsWording, announceNewSecrets, inStoredWording, listPlacesOfWorkload, rewordPlaces } from "./rewording.ts";
 
 export const workloadsMax = 100_000;
 const tenantWorkloadsMax = 1_000;
@@ -74,11 +76,26 @@ export function declareWorkload(
   const row = world.get(workloads, id)?.row;
   // An earlier template counts too, so that the former file takes a refused update back.
   const running = row === undefined ? [] : [row.spec, ...row.earlier].map(({ template }) => template);
-  const wanted = unlessOnlyTagIsMissing(unlessOnlyVolumesAreRequired(spec, running), row?.spec);
-  const changes = eventsTo(id, row, { spec: wanted, state: "running" });
+  const { spec: worded, rewordings } = chooseWording(world, id, spec, context);
+  const wanted = unlessOnlyTagIsMissing(unlessOnlyVolumesAreRequired(worded, running), row?.spec);
+  const changes = [...eventsTo(id, row, { spec: wanted, state: "running" }), ...rewordings];
   // The recorded reasons of a failed auction are about the former spec, so that auction is closed.
   const closesAuction = changes.length > 0 && world.get(auctions, id) !== undefined;
   return { events: closesAuction ? [...changes, AuctionClosed.of(id, {})] : changes };
+}
+
+/** A template that only words the present one differently is declared in the present wording, and then reworded in place. */
+function chooseWording(world: World, id: string, spec: WorkloadSpec, { unseal }: DecideContext) {
+  const asGiven = { spec, rewordings: [] };
+  const workload = world.get(workloads, id);
+  if (workload === undefined || !supports(world, "rewording")) return asGiven;
+  const stored = workload.row.spec;
+  const kept = inStoredWording({ world, unseal }, spec, stored);
+  if (kept === undefined || !isSameJson(unlessOnlyVolumesAreRequired(kept, [stored.template]).template, stored.template))
+    return asGiven;
+  if (!adoptsWording(world, [workload], spec, stored)) return { spec: kept, rewordings: [] };
+  const rewordings = rewordPlaces(listPlacesOfWorkload(workload), stored, spec.template);
+  return { spec: kept, rewordings: [...rewordings, ...announceNewSecrets(world, spec, stored)] };
 }
 
 function bindWorkload(world: World, id: string, spec: WorkloadSpec): WorkloadSpec | Rejection {

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
-import { Name, WorkloadSpec } from "../spec/spec.ts";
+import { Name, Template, WorkloadSpec } from "../spec/spec.ts";
 import { levelFor } from "../../kernel/features.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -89,6 +89,14 @@ export const WorkloadFormerNameRecorded = defineEvent({
   fields: { formerName: text(255), until: Schema.optionalKey(Timestamp) },
 });
 
+/** The template at this place is worded differently, and gives the same texts. A number is a revision. No run starts. */
+export const WorkloadReworded = defineEvent({
+  type: "WorkloadReworded",
+  v: 1,
+  level: levelFor("rewording"),
+  fields: { place: Schema.Union([Index, Schema.Literals(["staged", "previous"])]), template: Template },
+});
+
 export const workloadEvents = [
   WorkloadDeclared,
   WorkloadStarted,
@@ -111,5 +119,6 @@ export const workloadEvents = [
   WorkloadScheduleResumed,
   WorkloadHandedOver,
   WorkloadFormerNameRecorded,
+  WorkloadReworded,
 ];
 export type WorkloadEvent = EventOf<(typeof workloadEvents)[number]>;

@@ -12,12 +12,13 @@ import { findDataFolder } from "../spec/node-folders.ts";
 import { portKey } from "../spec/needs.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import type { Staged, WorkloadEvent, WorkloadReleased, WorkloadRenamed } from "./events.ts";
+import type { Staged, WorkloadEvent, WorkloadReleased, WorkloadRenamed, WorkloadReworded } from "./events.ts";
 import { allows, workloadTransitions, type Step, type Wanted } from "./transitions.ts";
 import { applicationVolumeIds } from "../spec/storage.ts";
 import { serviceOfUsed } from "../spec/roles.ts";
 import { publishedPortsOf } from "../spec/private-ports.ts";
 import { hasScratchRoot } from "../spec/scratch-root.ts";
+import { mayHoldClearValues } from "../../old-data/clear-values.ts";
 
 export interface WorkloadRow {
   readonly spec: WorkloadSpec;
@@ -97,11 +98,7 @@ export const workloads: Table<
     service: ({ spec }) => (spec.service === undefined ? [] : [spec.service]),
     shortName: ({ spec }) => (spec.shortName === undefined ? [] : [spec.shortName]),
     type: ({ spec }) => [spec.type],
-    has: ({ spec, earlier }) => [
-      ...([spec, ...earlier].some(({ template }) => hasMetricsPort(template)) ? ["metrics-port"] : []),
-      ...([spec, ...earlier].some(({ template }) => publishedPortsOf(template).length > 0) ? ["published-port"] : []),
-      ...([spec, ...earlier].some(({ template }) => hasScratchRoot(template)) ? ["scratch-root"] : []),
-    ],
+    has: listTraits,
     uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => listUsedServices(template)))],
     awaits: ({ spec, earlier }) => [
       ...new Set([spec, ...earlier].flatMap(({ template }) => listOnlyAwaited(template).map(serviceOfUsed))),
@@ -109,6 +106,30 @@ export const workloads: Table<
   },
   due: (row) => row.purgeAt ?? (wantsInstances(row) ? null : row.nextRunAt),
 };
+
+function listTraits(row: WorkloadRow): readonly string[] {
+  const templates = [row.spec, ...row.earlier].map(({ template }) => template);
+  const isOfApplication = (row.spec.service ?? row.spec.application) !== undefined;
+  return [
+    ...(templates.some((template) => hasMetricsPort(template)) ? ["metrics-port"] : []),
+    ...(templates.some((template) => publishedPortsOf(template).length > 0) ? ["published-port"] : []),
+    ...(templates.some((template) => hasScratchRoot(template)) ? ["scratch-root"] : []),
+    ...(isOfApplication && listStoredSpecs(row).some(({ spec }) => mayHoldClearValues(spec)) ? ["unsealed"] : []),
+  ];
+}
+
+type Place = (typeof WorkloadReworded.Type)["place"];
+
+/** Every spec that the row holds. An earlier revision has only its template, so it comes with the rest of the present spec. */
+export function listStoredSpecs(row: WorkloadRow): readonly { readonly place: Place; readonly spec: WorkloadSpec }[] {
+  const { spec, revision, earlier, staged, released } = row;
+  return [
+    { place: revision, spec },
+    ...earlier.map((each) => ({ place: each.revision, spec: { ...spec, template: each.template } })),
+    ...(staged?.spec ? [{ place: "staged" as const, spec: staged.spec }] : []),
+    ...(released?.previous ? [{ place: "previous" as const, spec: released.previous }] : []),
+  ];
+}
 
 /** Whether the workload should have instances now. A job should only during a run. */
 export const wantsInstances = ({ wanted, outcome, dueAt, spec }: WorkloadRow): boolean =>
@@ -161,6 +182,8 @@ export function evolveWorkload(
     }
     case "WorkloadRenamed":
       return renamed(row, event);
+    case "WorkloadReworded":
+      return reworded(row, event);
     case "WorkloadSlotsStopped":
       return withStoppedSlots(row, event.slots);
     case "WorkloadSchedulePaused":
@@ -232,6 +255,15 @@ function renamed(row: WorkloadRow, { application, shortName }: typeof WorkloadRe
     // A rollback brings this spec back, and must not bring back the name.
     ...(released && { released: { ...released, previous: released.previous && rename(released.previous) } }),
   };
+}
+
+function reworded(row: WorkloadRow, { place, template }: typeof WorkloadReworded.Type): WorkloadRow {
+  const { spec, revision, earlier, staged, released } = row;
+  if (place === revision) return { ...row, spec: { ...spec, template } };
+  if (place === "staged" && staged?.spec) return { ...row, staged: { ...staged, spec: { ...staged.spec, template } } };
+  if (place === "previous" && released?.previous)
+    return { ...row, released: { ...released, previous: { ...released.previous, template } } };
+  return { ...row, earlier: earlier.map((each) => (each.revision === place ? { ...each, template } : each)) };
 }
 
 const unstaged = ({ staged: _staged, ...row }: WorkloadRow): WorkloadRow => row;

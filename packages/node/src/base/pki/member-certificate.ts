@@ -26,6 +26,8 @@ export class MemberCertificate implements TlsMaterial {
   certificate: string;
   /** Why the last renewal failed; null when none did. */
   fault: string | null = null;
+  /** The last answer of {@link caKeys}, for a caller that cannot wait. The leader asks every second while the cluster has secrets. */
+  lastCaKeys: readonly string[] = [];
   readonly #configuration: Configuration;
   readonly #log: Log;
   readonly #trust: MemberTrust;
@@ -67,8 +69,9 @@ export class MemberCertificate implements TlsMaterial {
   }
 
   /** The private keys of its CAs, the signing one first. Rejects like {@link authority}. */
-  caKeys(): Promise<readonly string[]> {
-    return this.#trust.keys();
+  async caKeys(): Promise<readonly string[]> {
+    this.lastCaKeys = await this.#trust.keys();
+    return this.lastCaKeys;
   }
 
   get authorityVersion(): unknown {

@@ -11,7 +11,7 @@ import { defaultDriverOptions } from "@aether/raft/internal/driver/default-optio
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import type { LogStorage, NodeId, OpenVerdict, SnapshotStore, Transport } from "@aether/raft/internal/types";
 import { openEventStore, StateLost } from "@aether/store/internal/events/open";
-import type { EventStore, LogRetention, Submission } from "@aether/store/internal/types";
+import type { EventStore, EventStoreOptions, LogRetention, Submission } from "@aether/store/internal/types";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import { sharedTimer } from "../../host/shared-timer.ts";
 
@@ -32,6 +32,7 @@ export interface MemberParts<T extends Transport> {
   readonly retention?: LogRetention;
   /** The time that entries get from this member while it leads, Unix milliseconds. */
   readonly now: () => number;
+  readonly unsealFor?: EventStoreOptions["unsealFor"];
   /** Called once the store is open, because its rows have the members' addresses. */
   readonly makeTransport: (store: EventStore) => T;
   readonly addressOf: (store: EventStore, member: NodeId) => string | undefined;
@@ -126,6 +127,7 @@ async function openStore(p: MemberParts<Transport>): Promise<EventStore | StateR
     dir: join(p.dataDir, "state"),
     now: p.now,
     drawBits: makeBitSource(),
+    unsealFor: p.unsealFor,
     get keepEntries() {
       return p.keepEntries();
     },

@@ -20,6 +20,7 @@ export const samples = [
   events.ServiceOrderBegun.of("web", { kind: "stop" }),
   events.ServiceOrderEnded.of("web", {}),
   events.ServiceSlotsStopped.of("web", { slots: ["2"] }),
+  events.ServiceReworded.of("web", { place: "stable", template: releaseOf(1).spec.template }),
   events.ServiceRemovalOrdered.of("web", {}),
   events.ServiceRemoved.of("web", {}),
   ServiceOriginSet.of("web", { copyOf: "shop", generatedSecrets: ["shop-pr-12/db"] }),

@@ -6,6 +6,7 @@ import {
   DeploymentForgotten,
   DeploymentJudged,
   DeploymentRequested,
+  DeploymentReworded,
   DeploymentStageInterrupted,
   DeploymentStandInChanged,
 } from "../events.ts";
@@ -31,5 +32,6 @@ export const samples = [
   }),
   DeploymentStandInChanged.of("web.2", { isServing: true }),
   DeploymentStageInterrupted.of("web.2", {}),
+  DeploymentReworded.of("web.2", { template: releaseOf(2).spec.template }),
   DeploymentForgotten.of("web.2", {}),
 ];

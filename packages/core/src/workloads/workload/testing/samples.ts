@@ -25,4 +25,5 @@ export const samples = [
   events.WorkloadReleased.of("report", { deployments: ["web.2"], at: next, position: 0, previous: specOf() }),
   events.WorkloadFormerNameRecorded.of("report", { formerName: "shop/report" }),
   events.WorkloadRenamed.of("report", { application: "store", shortName: "summary" }),
+  events.WorkloadReworded.of("web", { place: 1, template: specOf().template }),
 ];

@@ -12,6 +12,7 @@ import { RunningMachineHook } from "./running-machine.ts";
 import { SecretsHook } from "./secrets.ts";
 import { UsedServicesHook } from "./used-services.ts";
 import { SharedNetworkHook } from "./shared-network.ts";
+import { WordingHook } from "./wording.ts";
 
 /**
  * Hooks are asked in this order:
@@ -19,6 +20,7 @@ import { SharedNetworkHook } from "./shared-network.ts";
  * - disks, the running machine and the shared network before secrets, whose step is chosen again and again while their source is away;
  * - used services and the private address before secrets, so that a start which waits for either fetches no secrets;
  * - used services and the private address before the peers, so that a group adds no member that cannot start yet;
+ * - the wording before secrets, which are fetched for the wording that the task has;
  * - the running task's link after all other steps of a running task, since it has a step whenever it is asked;
  * - the last lines before the drain, so that a rollback shows them without waiting for connections;
  * - the spec's own hook before the drain, since a leader that hands over takes its clients along.
@@ -31,6 +33,7 @@ export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new UsedServicesHook(context),
   new AddressWaitHook(context),
   new PeersHook(context),
+  new WordingHook(context),
   new SecretsHook(context),
   new RunningLinkHook(context),
   new LastLinesHook(context),
