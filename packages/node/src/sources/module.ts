@@ -22,8 +22,11 @@ export const sourcesModule = defineModule({
     };
   },
   handlers: (serve) => {
-    serve(planHandlers, (s) => ({ ...s.operations, agents: s.agents }));
-    serve([...fileHandlers, ...proposalHandlers], (s) => ({ ...s.operations, agents: s.agents, secrets: s.secrets }));
+    serve([...planHandlers, ...fileHandlers, ...proposalHandlers], (s) => ({
+      ...s.operations,
+      agents: s.agents,
+      secrets: s.secrets,
+    }));
     serve(gitHandlers, (s) => ({ ...s.operations, git: s.git }));
   },
 });

@@ -17,6 +17,7 @@ async function plan(text: string, more: Partial<FileRequest> = {}, bench = new A
     clock: () => bench.now,
     agents: { ask: async () => [] },
     secrets: {
+      keyring: async () => [],
       forAgent: async (asked: { path: string }[]) =>
         asked.flatMap(({ path }) => logins.get(path) ?? []).map((login) => ({ value: btoa(login) })),
     },

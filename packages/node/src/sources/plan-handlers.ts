@@ -17,8 +17,10 @@ import { backupPolicyOf } from "@aether/core/internal/workloads/spec/default-bac
 import { operatorRoutes } from "@aether/core/internal/identity/operator/routes";
 import { listReach, warnOfLeftovers } from "@aether/core/internal/sources/scope/reach";
 import { warnOfNetwork } from "@aether/core/internal/sources/scope/network";
+import { unsealFor } from "../workloads/secrets/compare.ts";
+import type { MemberSecrets } from "../workloads/secrets/service.ts";
 
-export type PlanParts = WorldParts & AgentParts;
+export type PlanParts = WorldParts & AgentParts & { readonly secrets: Pick<MemberSecrets, "keyring"> };
 
 export const scopeReachHandler: Handler<OperationDeps> = handle(operatorRoutes.routes.reach, async (d, { query }) => {
   const at = await readPoint(d, "linearizable");
@@ -42,7 +44,7 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
   }),
   handle(stakesRoutes.routes.preview, async (d, { payload, caller }) => {
     const at = await readPoint(d, "linearizable");
-    return typeof at === "number" ? previewStakes(registry, d.store.world, payload, asOperator(d, caller)) : at;
+    return typeof at === "number" ? previewStakes(registry, d.store.world, payload, await asComparing(d, caller)) : at;
   }),
   scopeReachHandler,
 ];
@@ -54,13 +56,23 @@ const asOperator = (d: PlanParts, caller: Identity): DecideContext => ({
   bits: "0".repeat(32),
 });
 
+/** The plan compares wordings as the leader will. The caller's own role decides which secrets it may open for that. */
+async function asComparing(d: PlanParts, caller: Identity): Promise<DecideContext> {
+  const context = asOperator(d, caller);
+  const keys = await d.secrets.keyring().catch(() => []);
+  return { ...context, unseal: unsealFor(() => keys, d.store.world, { ...context, actor: caller }) };
+}
+
+/** `proposal`: the request is a proposal's, whose plan opens no secret. */
 export async function makePlan(
   d: PlanParts,
   payload: PlanRequest & { readonly fit?: boolean },
   caller: Identity,
-  authorScope?: DecideContext["authorScope"],
+  proposal?: { readonly scope?: DecideContext["authorScope"] },
 ): Promise<PlanAnswer | Rejection> {
-  const planned = planObjects(registry, d.store.world, payload, { ...asOperator(d, caller), authorScope });
+  const context =
+    proposal === undefined ? await asComparing(d, caller) : { ...asOperator(d, caller), authorScope: proposal.scope };
+  const planned = planObjects(registry, d.store.world, payload, context);
   if ("rejected" in planned) return planned;
   const { plan, after } = planned;
   if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };

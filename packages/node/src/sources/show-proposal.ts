@@ -22,7 +22,7 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
   });
   if (row.state !== "open") return answer(null, null);
 
-  const plan = await makePlan(parts, row.request, caller, row.scope);
+  const plan = await makePlan(parts, row.request, caller, row);
   if ("rejected" in plan) return answer(null, plan);
   // Another plan than the proposed one is not shown, because nobody can approve it.
   const refusal = planRefusal(id, row, plan) ?? authorScopeRefusal(registry, world, id, row, parts.clock());

@@ -8,6 +8,7 @@ import type { WorkloadSummary } from "@aether/core/internal/workloads/workload/s
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { nullIfNotFound, readWorkload, workloadsRoute } from "../../base/placement/read.ts";
+import { mayHoldClearValues } from "@aether/core/internal/workloads/spec/sealed-values";
 
 export interface ChangedDefault {
   readonly change: string;
@@ -71,6 +72,10 @@ const ofWorkloads: readonly { readonly change: string; readonly appliesTo: (spec
     change:
       "it keeps the node whose folder it writes to, also in an outage; if all nodes share the folder, write shared_mounts = true",
     appliesTo: (spec) => findDataFolder(spec) !== undefined,
+  },
+  {
+    change: "its variables and commands move into a secret, without a restart; the next deployment makes its literals readable",
+    appliesTo: (spec) => (spec.service ?? spec.application) !== undefined && mayHoldClearValues(spec),
   },
   {
     change: "from its next start the process cannot remove the links to its volumes, and a new volume's path is only its own",

@@ -5,8 +5,7 @@
 import { supports } from "../../cluster/cluster/state.ts";
 import type { DecideContext } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import type { World } from "../../kernel/world.ts";
-import { withOwnLiterals } from "../../old-data/clear-values.ts";
+import { withOwnLiterals } from "../../workloads/spec/sealed-values.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import {

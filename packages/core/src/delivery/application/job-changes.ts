@@ -29,7 +29,12 @@ import type { BlueprintWording } from "./blueprint-wording.ts";
 type Deploy = typeof DeployApplication.Type;
 
 /** The blueprint's jobs as they will be stored. */
-export function admitJobs(world: World, actor: Identity, command: Deploy, wording: BlueprintWording): readonly DeclaredJob[] | Rejection {
+export function admitJobs(
+  world: World,
+  actor: Identity,
+  command: Deploy,
+  wording: BlueprintWording,
+): readonly DeclaredJob[] | Rejection {
   const { id: application, tenant, jobs = [], dryRun } = command;
   const [fault] = jobFaults(jobs, command.services);
   if (fault !== undefined) return reject("invalid", fault.message, fault.hint);

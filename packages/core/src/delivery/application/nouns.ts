@@ -26,7 +26,16 @@ import { sealValuesRule, valuesUnsealed } from "./sealing.ts";
 export const appService = defineNoun({
   ...services,
   events: serviceEvents,
-  commands: [deployRule, ...serviceRules, ...stopRules, ...instanceRules, ...renameRules, ...expiryRules, generateSecretRule, sealValuesRule],
+  commands: [
+    deployRule,
+    ...serviceRules,
+    ...stopRules,
+    ...instanceRules,
+    ...renameRules,
+    ...expiryRules,
+    generateSecretRule,
+    sealValuesRule,
+  ],
   controller: lifetimeController,
   evolve: evolveService,
   broadcast: { render: renderServiceName },

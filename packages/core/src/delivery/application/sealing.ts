@@ -10,7 +10,7 @@ import { nothing } from "../../kernel/command.ts";
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { mayHoldClearValues, nameSealedSecret, sealTemplate } from "../../old-data/clear-values.ts";
+import { mayHoldClearValues, nameSealedSecret, sealTemplate } from "../../workloads/spec/sealed-values.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { decideSetSecret, secretRoomRefusal } from "../../workloads/secret/decide.ts";
 import { SecretAnnounced } from "../../workloads/secret/events.ts";

@@ -31,14 +31,12 @@ export function listSpecPlaces(world: World, owner: string): readonly OwnedPlace
     if (spec === undefined) return [];
     return [{ spec, application, isPast: false, reword: (template) => ServiceReworded.of(owner, { place, template }) }];
   });
-  const ofDeployments = deploymentsOf(world, owner).map(
-    ({ id, row }): OwnedPlace => ({
-      spec: row.release.spec,
-      application,
-      isPast: isFinal(row.state),
-      reword: (template) => DeploymentReworded.of(id, { template }),
-    }),
-  );
+  const ofDeployments = deploymentsOf(world, owner).map(({ id, row }): OwnedPlace => ({
+    spec: row.release.spec,
+    application,
+    isPast: isFinal(row.state),
+    reword: (template) => DeploymentReworded.of(id, { template }),
+  }));
   const ofWorkloads = listOwnedWorkloads(world, owner).flatMap((workload) =>
     listPlacesOfWorkload(workload).map((place) => ({
       ...place,

@@ -9,7 +9,7 @@ import { floorOf, runsTheSame, withTemplate, type ServiceRelease } from "../rele
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { formerNamesMax, type Desired, type OrderKind, type ServiceEvent, type ServiceRenamed, type Sizing } from "./events.ts";
 import { withStoppedSlots } from "../../workloads/workload/state.ts";
-import { mayHoldClearValues } from "../../old-data/clear-values.ts";
+import { mayHoldClearValues } from "../../workloads/spec/sealed-values.ts";
 
 export interface ServiceRow extends Omit<Desired, "release"> {
   /** Null until the first deployment has completed. */
@@ -35,7 +35,16 @@ export type Service = Stored<ServiceRow>;
 
 export const services: Table<
   ServiceRow,
-  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "formerApplication" | "copyOf" | "generating" | "generates" | "unsealed"
+  | "application"
+  | "tenant"
+  | "artifact"
+  | "scaling"
+  | "shortName"
+  | "formerApplication"
+  | "copyOf"
+  | "generating"
+  | "generates"
+  | "unsealed"
 > = {
   name: "app-service",
   indexes: {

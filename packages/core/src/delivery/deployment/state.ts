@@ -8,7 +8,7 @@ import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { DeploymentAdvanced, reasonCharsMax, type DeploymentEvent, type DeploymentRequested } from "./events.ts";
 import type { Judgement } from "./canary-analysis.ts";
 import { allows, isFinal, type State, type Trigger, type WaitReason } from "./transitions.ts";
-import { mayHoldClearValues } from "../../old-data/clear-values.ts";
+import { mayHoldClearValues } from "../../workloads/spec/sealed-values.ts";
 
 /** A stage is the period in which traffic is measured at one split. The split is the candidate's share of requests. */
 export interface Stage {

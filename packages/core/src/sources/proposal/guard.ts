@@ -13,7 +13,7 @@ import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
 import { levelSupports } from "../../kernel/features.ts";
 import { isRecord } from "../../kernel/json.ts";
-import { mayHoldClearValues } from "../../old-data/clear-values.ts";
+import { mayHoldClearValues } from "../../workloads/spec/sealed-values.ts";
 
 export function guardJobProposals({ world, decision }: Proposal): Decision {
   const rules = decision.events.filter((event) => endsAccess(world, event)).map(({ id }) => id);

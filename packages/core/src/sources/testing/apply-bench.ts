@@ -35,7 +35,7 @@ export class ApplyBench extends OperationBench {
   /** Throws if the request as a whole is refused. */
   planned(texts: Texts, { as = operator, choices, ...options }: Options = {}): Planned & { readonly request: PlanRequest } {
     const request = { objects: objectsIn(texts, this.world, as, choices), ...options };
-    const planned = planObjects(registry, this.world, request, { actor: as, at: this.now, bits: "0".repeat(32) });
+    const planned = planObjects(registry, this.world, request, this.contextOf(as, "0".repeat(32)));
     if ("rejected" in planned) throw new Error(planned.message);
     return { ...planned, request };
   }

@@ -29,7 +29,7 @@ import { isRemoved } from "../workload/transitions.ts";
 import { owningTenant } from "./names.ts";
 import { hasFirstPassword, isDatabaseLogin, isIssuedElsewhere, listPlaces, takesAsFirstPassword } from "./places.ts";
 import { sealedAt } from "./state.ts";
-import { isSealedSecret } from "../../old-data/clear-values.ts";
+import { isSealedSecret } from "../spec/sealed-values.ts";
 
 type Workload = Stored<WorkloadRow>;
 

@@ -68,7 +68,7 @@ export const Template = Schema.Struct(
     references: optional(Schema.Literal(true)),
     /** Its commands and backup hooks may hold `${secrets:…}`, and are stored as its variables are: `$${` is a plain `${`. Feature level 9. */
     commandSecrets: optional(Schema.Literal(true)),
-    /** Set by the cluster: its file has chosen what stands in clear, so nothing is sealed (old-data/clear-values.ts). Feature level 9. */
+    /** Set by the cluster: its file has chosen what stands in clear, so nothing is sealed (sealed-values.ts). Feature level 9. */
     hasOwnLiterals: optional(Schema.Literal(true)),
     /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
     checkRoute: optional(

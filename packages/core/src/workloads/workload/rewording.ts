@@ -8,7 +8,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DecideContext } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { mayHoldClearValues, namesSealedSecret } from "../../old-data/clear-values.ts";
+import { mayHoldClearValues, namesSealedSecret } from "../spec/sealed-values.ts";
 import type { Workload } from "../placement/instances.ts";
 import { placements } from "../placement/state.ts";
 import { volumesOfWorkload } from "../placement/volume-users.ts";
@@ -18,7 +18,15 @@ import { secrets } from "../secret/state.ts";
 import { specFaults } from "../spec/rules.ts";
 import { inTenant, secretPathsOf } from "../spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { hasSameTextPlaces, hasSameWording, joinLiterals, listTexts, splitText, withWording, type Piece } from "../spec/wording.ts";
+import {
+  hasSameTextPlaces,
+  hasSameWording,
+  joinLiterals,
+  listTexts,
+  splitText,
+  withWording,
+  type Piece,
+} from "../spec/wording.ts";
 import { WorkloadReworded } from "./events.ts";
 import { listStoredSpecs, workloads } from "./state.ts";
 
@@ -51,7 +59,12 @@ export function inStoredWording(comparer: Comparer, wanted: WorkloadSpec, stored
 }
 
 /** A secret that both texts name is not opened, so it may also be one of a node or of an outside store. */
-function givesSameText(comparer: Comparer, tenant: string | undefined, wanted: readonly Piece[], stored: readonly Piece[]): boolean {
+function givesSameText(
+  comparer: Comparer,
+  tenant: string | undefined,
+  wanted: readonly Piece[],
+  stored: readonly Piece[],
+): boolean {
   const fill = (pieces: readonly Piece[], other: readonly Piece[], side: Side) =>
     joinLiterals(
       pieces.map((piece) => {

@@ -18,7 +18,7 @@ import { applicationVolumeIds } from "../spec/storage.ts";
 import { serviceOfUsed } from "../spec/roles.ts";
 import { publishedPortsOf } from "../spec/private-ports.ts";
 import { hasScratchRoot } from "../spec/scratch-root.ts";
-import { mayHoldClearValues } from "../../old-data/clear-values.ts";
+import { mayHoldClearValues } from "../spec/sealed-values.ts";
 
 export interface WorkloadRow {
   readonly spec: WorkloadSpec;

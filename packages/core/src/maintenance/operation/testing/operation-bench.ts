@@ -28,6 +28,7 @@ import { operations, targetId, targets } from "../state.ts";
 import { ordersFor } from "../view.ts";
 import { guards } from "../../../guards.ts";
 import { withGuards } from "../../../kernel/guard.ts";
+import type { DecideContext } from "../../../kernel/command.ts";
 
 export type Answer = Omit<OrderReceipt, "operation" | "step" | "attempt">;
 export const operationId = "0000abcd";
@@ -89,7 +90,11 @@ export class OperationBench {
     const command = type.parse(input);
     if ("rejected" in command) throw new Error(JSON.stringify(command));
     const bits = (++this.#sequence).toString(16).padStart(8, "0").repeat(4);
-    return this.#commit(type.decide(this.world, command, { actor, at: this.now, bits }), actor);
+    return this.#commit(type.decide(this.world, command, this.contextOf(actor, bits)), actor);
+  }
+
+  contextOf(actor: Identity, bits: string): DecideContext {
+    return { actor, at: this.now, bits };
   }
 
   must(input: Command, actor: Identity = operator): Done {

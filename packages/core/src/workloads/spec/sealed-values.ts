@@ -1,18 +1,12 @@
-/**
- * Until 0.8.0, the values of a Compose project's `.env` went into its templates in clear, unless their names looked like passwords. No row
- * tells them from the file's own literals, so all are sealed: they move into one secret, a JSON object with a field for each.
- */
-import { secretPathsOf } from "../workloads/spec/secrets.ts";
-import type { Template, WorkloadSpec } from "../workloads/spec/spec.ts";
-import { listTexts, splitText, withTexts, type Piece } from "../workloads/spec/wording.ts";
-
-/** Every converter has put its containers into a peer group, which `x-aether` can undo. That of 0.8.0 has also labelled its services. */
-const isOfCompose = ({ template, labels }: WorkloadSpec): boolean =>
-  template.container?.peerGroup !== undefined || "compose-converter" in labels;
+/** Moves the values that an earlier release may have left in clear out of a template: into one secret, a JSON object with a field for each. */
+import { mayBeOfEarlierCompose } from "../../old-data/compose-values.ts";
+import { secretPathsOf } from "./secrets.ts";
+import type { Template, WorkloadSpec } from "./spec.ts";
+import { listTexts, splitText, withTexts, type Piece } from "./wording.ts";
 
 export function mayHoldClearValues(spec: WorkloadSpec): boolean {
   const { template } = spec;
-  if (template.hasOwnLiterals === true || !isOfCompose(spec)) return false;
+  if (!mayBeOfEarlierCompose(spec)) return false;
   return listSealableTexts(template).some((text) => splitText(template, text).some((piece) => isValue(template, piece)));
 }
 
