@@ -15,6 +15,7 @@ const partsOf = (bench: ProposalBench) =>
     gateway: { barrier: async () => 1 },
     clock: () => bench.now,
     agents: { ask: async () => [] },
+    secrets: { keyring: async () => [] },
   }) as unknown as FilePlanParts;
 
 const having = (text: string): unknown => expect.arrayContaining([expect.stringContaining(text)]);

@@ -110,6 +110,6 @@ export const valuesUnsealed: Condition = {
     if (sealing.kind === "done") return null;
     const summary = `${fullNameOf(world, id)} still has variables or commands in clear, also in new backups of the cluster`;
     if (sealing.kind === "blocked") return { summary: `${summary}: ${sealing.cause}`, next: sealing.next, needsPerson: true };
-    return { summary, next: { when: "to see whether the leader is sealing them", command: "aether events" } };
+    return { summary, next: { when: "to check the leader, which seals them", command: "aether cluster status" } };
   },
 };
