@@ -1,4 +1,4 @@
-/** Ends open proposals: those of a trust rule's jobs with those jobs' access, and those with values in clear with the upgrade that seals such values. */
+/** Ends open proposals: those of a trust rule's jobs with those jobs' access, and those with values in clear with the upgrade. */
 import { TrustRuleRemoved, TrustRuleSet, TrustRuleSuspended } from "../../identity/pipeline/events.ts";
 import { trustRules } from "../../identity/pipeline/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
