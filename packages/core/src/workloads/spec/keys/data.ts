@@ -229,7 +229,7 @@ export const volumesSection = {
   stored: field("template.volumes", listOf(Volume, 32), { default: [] }),
 } satisfies WorkloadSection;
 
-/** The engine follows a link that another container puts in the subpath's place after the agent has checked it. */
+/** A node's agent may be older than its cluster, and then lets the engine follow a link that has replaced the subpath. */
 const noParts = operatorsOnly("mounts of a volume's parts");
 
 const volumeMountKeys = {

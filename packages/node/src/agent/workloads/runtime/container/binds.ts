@@ -1,9 +1,9 @@
 /** The files and folders of the node that a container gets, under either engine. */
 import { readdirSync } from "node:fs";
-import { join } from "node:path";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import type { Inputs, Task } from "../runtime.ts";
 import { assetPath } from "./assets.ts";
+import { partPathOf } from "./filling/parts.ts";
 import type { MountedPaths } from "@aether/core/internal/workloads/spec/required-volumes";
 
 export interface Bind {
@@ -36,9 +36,10 @@ export function listBinds(task: Task, { files }: Inputs): readonly Bind[] {
 function listVolumeBinds(task: Task, volume: Task["template"]["volumes"][number]): readonly Bind[] {
   const { path: top = "", isOwned } = task.volumes[volume.name] ?? {};
   const parts = (task.template.container?.volumeMounts ?? []).filter((mount) => mount.volume === volume.name);
-  const whole = volume.path === "" ? [] : [{ path: volume.path, subpath: "", readOnly: false }];
-  return [...whole, ...parts].map(({ path, subpath = "", readOnly }) => ({
-    source: subpath === "" ? top : join(top, subpath),
+  const whole = volume.path === "" ? [] : [{ path: volume.path, source: top, readOnly: false }];
+  const further = parts.map((part) => ({ ...part, source: part.subpath === undefined ? top : partPathOf(task, part) }));
+  return [...whole, ...further].map(({ path, source, readOnly }) => ({
+    source,
     path,
     isReadOnly: readOnly || volume.readOnly === true,
     // Any volume may get a reader while its writer runs, and a private label would lock that out. NFS has one label for all.

@@ -19,6 +19,7 @@ import { DockerEngine } from "./docker/engine.ts";
 import { chooseEngine, engineFile, mayHaveContainer } from "./engine-choice.ts";
 import type { Engine } from "./engine.ts";
 import { withFilledVolumes } from "./filling/fill.ts";
+import { unmountParts } from "./filling/parts.ts";
 import { Images, unusedMsMax } from "./images.ts";
 import { PodmanEngine } from "./podman-engine.ts";
 import { requireProcessor } from "./processor.ts";
@@ -192,6 +193,7 @@ export class ContainerRuntime implements Runtime {
     this.#folders.delete(task.id);
     await this.#images.touch(task);
     await this.#engine.remove(task);
+    await unmountParts(task);
     // A start that has failed leaves the container of the run before it.
     if (existsSync(engineFile(task.folder)) && !existsSync(keptFolder(task))) await this.discardKept(task);
     await rm(engineFile(task.folder), { force: true });

@@ -103,6 +103,25 @@ describe("a seed", () => {
   });
 });
 
+it.skipIf(process.getuid?.() !== 0)(
+  "an engine gets the part that the agent has opened, although a link replaces it",
+  async () => {
+    const volume = newVolume();
+    const outside = newVolume();
+    sh(volume, `mkdir sub; echo own | tee sub/file >file; echo outside >${outside}/file`);
+    const volumeMounts = ["sub", "file"].map((subpath) => ({ volume: "data", subpath, path: `/${subpath}`, readOnly: false }));
+    const task = userOf(volume, { path: "" }, { container: { volumeMounts } });
+    let seen = "";
+    await withFilledVolumes(task, { engine: "podman", id: "unused" }, async (filled) => {
+      sh(volume, `mv sub sub.old; ln -s ${outside} sub; mv file file.old; ln -s ${outside}/file file`);
+      const [sub, file] = listBinds(filled, noInputs).map(({ source }) => source);
+      seen = sh(volume, `cat ${sub}/file ${file}`);
+    });
+    expect(seen).toBe("own\nown");
+    expect(sh("/", "cat /proc/self/mountinfo")).not.toContain(task.folder);
+  },
+);
+
 it("no container starts on a volume whose import was interrupted", async () => {
   const volume = newVolume();
   sh(volume, "mkdir .aether-replacing");

@@ -1,14 +1,15 @@
 /** What a container's volumes get before it starts: docs/internals/storage/volume-filling.md. */
 import { mkdir, stat } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { fillingNames, isReader } from "@aether/core/internal/workloads/spec/storage";
 import { removeTree } from "../../remove-tree.ts";
 import type { Task } from "../../runtime.ts";
 import { appendNote, logName } from "../../log-format.ts";
 import { failureMessage, runTool } from "../../tool.ts";
-import { fillVolume, finishFill, writeNewFile } from "./first-fill.ts";
+import { fillVolume, finishFill } from "./first-fill.ts";
 import { withImageFolder, type Image } from "./image-files.ts";
-import { canSetOwners, ifErrno, OpenFolder } from "./open-folder.ts";
+import { canSetOwners } from "./open-folder.ts";
+import { withParts } from "./parts.ts";
 import { readManifest, stageSeed, updateFiles, writeManifest } from "./seed.ts";
 
 type Entry = Task["template"]["volumes"][number];
@@ -45,13 +46,11 @@ async function fillAndRun(task: Task, image: Image, run: (task: Task) => Promise
   for (const entry of task.template.volumes) {
     const disk = task.volumes[entry.name];
     if (disk === undefined) continue;
-    const filling = { task, entry, volume: disk.path };
-    const isGiven = isReader(entry) ? undefined : await fill(filling, image);
-    await makeParts(filling);
+    const isGiven = isReader(entry) ? undefined : await fill({ task, entry, volume: disk.path }, image);
     const mayOwn = entry.owner === undefined && entry.readOnly !== true;
     if (isGiven !== undefined) volumes[entry.name] = { ...disk, isOwned: !(isGiven && mayOwn) };
   }
-  await run({ ...task, volumes });
+  await withParts(task, () => run({ ...task, volumes }));
   for (const entry of task.template.volumes.filter(({ seed, readOnly }) => seed !== undefined && readOnly !== true)) {
     const manifest = await readManifest(folderOf(task, entry));
     // The container runs, so a failure must not fail its start. The next start then gives the files to its user once more.
@@ -117,29 +116,6 @@ async function fillFromSeed(
     await writeManifest(volume, { ...manifest, isNew: before.isNew });
     return before.isNew;
   });
-}
-
-/** The engine would follow a link, and so show the container whatever that names on the node. */
-async function makeParts({ task, entry, volume }: Filling): Promise<void> {
-  for (const { subpath, fileMode } of partsOf(task, entry)) {
-    if (subpath === undefined) continue;
-    const steps = subpath.split("/");
-    const makes = !isReader(entry);
-    const isFit = await OpenFolder.use(`${volume}/.`, (top) =>
-      top.below(steps.slice(0, -1), makes, async (folder) => {
-        const name = basename(subpath);
-        const found = await folder.inspect(name);
-        if (found !== undefined || !makes) return found?.isFile() === true || found?.isDirectory() === true;
-        if (fileMode === undefined) return folder.below([name], true, () => Promise.resolve(true));
-        const { uid, gid } = await folder.handle.stat();
-        return writeNewFile(folder.at(name), "", { uid, gid, mode: fileMode }).then(() => true);
-      }),
-    ).catch(ifErrno("ENOENT", "ENOTDIR", "ELOOP"));
-    if (isFit !== true)
-      throw new Error(
-        `${subpath} in its volume ${entry.name} is no plain file or folder; replace the link, or mount what it names`,
-      );
-  }
 }
 
 async function withStage<T>({ folder }: Task, work: (stage: string) => Promise<T>): Promise<T> {
