@@ -12,6 +12,7 @@ import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import type { Journal } from "../base/home/journal.ts";
 import { builtCommand, compileCache } from "./built-command.ts";
 import { declineDefaults } from "./decline-defaults.ts";
+import { asTestUser } from "@aether/node/internal/testing/workload-user";
 
 export interface Ended {
   readonly code: number | null;
@@ -42,7 +43,7 @@ export class Operator {
   /** What runs it. */
   node = process.execPath;
   /** For every command. */
-  readonly env: Record<string, string> = { USER: "admin", AETHER_DNS_UPSTREAM: "none" };
+  readonly env: Record<string, string> = { USER: "admin", ...asTestUser, AETHER_DNS_UPSTREAM: "none" };
 
   /** `toml` is the cluster file; `{name}` in it stands for this cluster's own name. */
   constructor(cluster: string, toml: string) {

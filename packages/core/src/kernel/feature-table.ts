@@ -283,6 +283,8 @@ export const featureTable = {
 
   keptRootDisks: { level: 9, agents: true, title: "root disks of machines and files of containers that outlast a restart" },
 
+  processUsers: { level: 9, agents: true, title: "a user for each application's processes" },
+
   requiredVolumes: { level: 9, agents: true, title: "checks of an image's volumes before a container is replaced" },
 
   sharedMounts: { level: 9, title: "mounted folders that all nodes share" },

@@ -27,6 +27,7 @@ import { lazyLinks, type FindLinks } from "./network/tasks/lazy-links.ts";
 import type { NodeWorkOptions } from "./node-work-options.ts";
 import { closeMs, everyMs, firstSampleMs, pressureGraceMs, pressureRestFactor, restFactor } from "./node-work-times.ts";
 import type { Orders, Work } from "./ports.ts";
+import { watchUserFiles } from "./workloads/runtime/user-files.ts";
 import { repeat } from "./repeat.ts";
 import { NodeVolumes } from "./storage/node-volumes.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
@@ -108,6 +109,7 @@ export class NodeWork implements Work {
       work.names,
       work.#bridged,
       engineRules(o.folder.path, () => work.#supervisor.tasks),
+      watchUserFiles(runtimes.launcher, () => work.#supervisor.tasks),
     ];
     for (const filter of filters) void work.#repeat(everyMs.use, 1, () => filter.check());
     const measure = (): Promise<void> => {

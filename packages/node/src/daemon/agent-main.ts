@@ -4,6 +4,8 @@ import { access } from "node:fs/promises";
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { sharedUserName } from "../agent/workloads/runtime/confinement.ts";
+import { isOnTrial } from "../cluster/upgrade/trial-process.ts";
 import { memberRegistryVariable, watchMember } from "@aether/cloud/internal/local/member-watch";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
@@ -67,8 +69,9 @@ Environment:
                       of the private network; default: the workloads' address,
                       and the one that the members see
   AETHER_WORKLOAD_USER
-                      the user of processes that name none; default: the
-                      agent's own. Aether's systemd units set it to nobody
+                      one user for all processes that name none; default, and
+                      with nobody: each application has a user of its own, if
+                      the agent runs as root
   AETHER_WORKLOAD_DENY
                       IP addresses or networks, with commas between them, that
                       workloads cannot reach. It needs systemd and cgroup v2
@@ -95,6 +98,9 @@ Exit codes:
 
 export async function agentMain(args: readonly string[], env: NodeJS.ProcessEnv): Promise<ExitCode> {
   keepMallocVariablesFromChildren(env);
+  // A local cluster's processes run as its owner. AETHER_INSTANCE marks its agents, and a trial inherits its supervisor's choice.
+  if (process.getuid?.() === 0 && env["AETHER_INSTANCE"] === undefined && !isOnTrial())
+    env["AETHER_WORKLOAD_USER"] ||= sharedUserName;
   try {
     if (args.includes("--help") || args.includes("-h")) process.stdout.write(usage);
     // The agent starts its helpers as this same program: the ingress proxy, the relay, the DNS proxy, and the stand-in resolver.

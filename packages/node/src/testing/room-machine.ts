@@ -10,6 +10,7 @@ import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
 import { bundleMark, paths } from "../cluster/enrollment/start-script.ts";
 import { readUserData } from "../cluster/enrollment/user-data.ts";
 import { parseUnit, type UnitFile } from "./unit-file.ts";
+import { asTestUser } from "./workload-user.ts";
 
 export interface MachineParts {
   /** A folder that is first in PATH. */
@@ -202,6 +203,7 @@ export class RoomMachine {
     const PATH = `${this.#parts.tools}:${process.env["PATH"] ?? "/usr/bin:/bin"}`;
     return {
       AETHER_DNS_UPSTREAM: "none",
+      ...asTestUser,
       ...this.#parts.env(),
       PATH,
       HOME: this.root,

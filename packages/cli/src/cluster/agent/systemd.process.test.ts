@@ -5,6 +5,7 @@ import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { moduleFiles } from "@aether/node/internal/cluster/upgrade/modules";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { agentUnitText } from "../../base/bundle/agent-unit.ts";
+import { ownUserIds } from "@aether/core/internal/workloads/placement/assignment";
 
 const obstacle = labObstacle();
 const checkout = join(import.meta.dirname, "../../../../..");
@@ -53,13 +54,13 @@ systemctl enable --now aether-agent`);
       ).toBe("");
     });
 
-    it("a workload runs as nobody, outlives a restart of the unit, and ends with a leave", async () => {
+    it("a workload runs as a user of its own, outlives a restart of the unit, and ends with a leave", async () => {
       const file = `command = "cat key >data/copy; id -un; cat $AETHER_VOLUME_DATA/copy; setsid sleep 600 & wait"
 constraints = { nodes = ["worker"] }
 health = { command = "test -O data/copy" }
 files = [{ path = "key", content = "\${secrets:key}\\n" }]
 volumes = [{ name = "data", path = "data", size = "1MiB" }]`;
-      const processes = () => on("find /proc -maxdepth 1 -user nobody -exec grep -ls 600 {}/cmdline ';' || true");
+      const processes = () => on(`find /proc -maxdepth 1 -uid +${ownUserIds.from - 1} -exec grep -ls 600 {}/cmdline ';' || true`);
       await on(`${made.command} --name worker; echo hidden >/root/key; install -D /root/key /var/lib/aether-agent/secrets/key
 printf %s ${quoted(file)} >/root/w.toml; aether run /root/w.toml`);
       const before = await processes();

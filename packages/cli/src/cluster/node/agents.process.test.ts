@@ -19,6 +19,7 @@ import { builtCommand, compileCache } from "../../testing/built-command.ts";
 import { Operator, type Running } from "../../testing/operator.ts";
 import type { TopRow } from "./top-text.ts";
 import type { NodeChange } from "./watch.ts";
+import { asTestUser } from "@aether/node/internal/testing/workload-user";
 
 type Token = Record<"id" | "token" | "command", string> & { readonly expires: number; readonly addresses: readonly string[] };
 
@@ -52,7 +53,7 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
   const startBox = (name: string, addresses = token.addresses.join(",")): void => {
     const env = { AETHER_JOIN: addresses, AETHER_TOKEN: token.token, AETHER_NODE_NAME: name, NODE_COMPILE_CACHE: compileCache };
     const words = [join(dirname(builtCommand), "aetherd.js"), "agent", "--data-dir", join(operator.folder, name)];
-    boxes.set(name, spawn(process.execPath, words, { env, stdio: "ignore" }));
+    boxes.set(name, spawn(process.execPath, words, { env: { ...env, ...asTestUser }, stdio: "ignore" }));
   };
   const killBox = async (name: string): Promise<void> => {
     const box = boxes.get(name);

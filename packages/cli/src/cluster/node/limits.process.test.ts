@@ -15,6 +15,7 @@ import { readContexts } from "../../base/context/contexts.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { builtCommand, compileCache } from "../../testing/built-command.ts";
 import { Operator } from "../../testing/operator.ts";
+import { asTestUser } from "@aether/node/internal/testing/workload-user";
 
 const operator = new Operator("limits", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
 const shopHome = join(operator.folder, "shop");
@@ -47,7 +48,7 @@ async function joinBox(): Promise<void> {
   const { token, addresses } = await operator.json<{ token: string; addresses: string[] }>("agent", "token", "create");
   const env = { AETHER_JOIN: addresses.join(), AETHER_TOKEN: token, AETHER_NODE_NAME: "box", AETHER_DNS_UPSTREAM: "none" };
   box = spawn(process.execPath, [join(dirname(builtCommand), "aetherd.js"), "agent", "--data-dir", dataDir], {
-    env: { ...env, PATH: process.env["PATH"], NODE_COMPILE_CACHE: compileCache },
+    env: { ...env, ...asTestUser, PATH: process.env["PATH"], NODE_COMPILE_CACHE: compileCache },
     stdio: "ignore",
   });
   await expect.poll(() => admin("node list"), patiently).toMatch(/^box .* on-duty +reachable/m);

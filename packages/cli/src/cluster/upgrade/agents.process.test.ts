@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { asTestUser } from "@aether/node/internal/testing/workload-user";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { askAgent } from "@aether/node/internal/agent/control";
 import { hasStandIn } from "@aether/node/internal/agent/delivery/dns/stand-in";
@@ -120,7 +121,9 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
     for (const one of [supervisor, child!]) if (signalProcess(one, "SIGKILL")) await awaitEnd(one, 10_000);
     process.kill(member.pid, "SIGSTOP");
     onTestFinished(() => void process.kill(member.pid, "SIGCONT"));
-    const booted = spawn(process.execPath, [join(root, "packages/node/dist/aetherd.js"), "agent", "--data-dir", dataDir]);
+    const booted = spawn(process.execPath, [join(root, "packages/node/dist/aetherd.js"), "agent", "--data-dir", dataDir], {
+      env: { ...process.env, ...asTestUser },
+    });
     onTestFinished(() => void booted.kill("SIGKILL"));
     await expect.poll(() => askAgent(dataDir, { t: "status" }), slowly).toMatchObject({ version, member: null, workloads: 1 });
     booted.kill();

@@ -1,6 +1,8 @@
 /** What behaves differently after an upgrade to feature level 9, although no file has changed. The plan of the upgrade lists it. */
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { impliesKeepAll } from "@aether/core/internal/old-data/backup-retention";
+import { takesOwnUser } from "@aether/core/internal/workloads/placement/process-user";
+import { isReader, mountsApplicationVolume } from "@aether/core/internal/workloads/spec/storage";
 import { findDataFolder } from "@aether/core/internal/workloads/spec/node-folders";
 import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -29,6 +31,7 @@ const ofCluster = [
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",
   "a service's next instance restarts only when the one before has been ready for healthy_for",
+  'from its next update or move a process has its own user and /tmp; if it needs the host\'s files of nobody, write user = "nobody"',
 ];
 
 const hasRepository = ({ backup }: WorkloadSpec): boolean => backup?.repository !== undefined;
@@ -80,6 +83,10 @@ const ofWorkloads: readonly { readonly change: string; readonly appliesTo: (spec
   {
     change: "from its next start the process cannot remove the links to its volumes, and a new volume's path is only its own",
     appliesTo: ({ template }) => template.kind === "process" && template.volumes.length > 0,
+  },
+  {
+    change: "processes that share a volume get their own user only when all of them have been stopped together",
+    appliesTo: ({ template }) => takesOwnUser(template) && (mountsApplicationVolume(template) || template.volumes.some(isReader)),
   },
 ];
 

@@ -82,7 +82,7 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry()).each(["podman", "doc
     // Nobody tells the agent which engine it has.
     if (engine === "docker") await guest.run("rm /bin/podman").then(() => startDockerd(guest));
     await guest.run(`AETHER_JOIN=${addresses.join(",")} AETHER_TOKEN=${token} AETHER_WORKLOAD_HOST=${node} AETHER_DNS_UPSTREAM=none \\
-        setsid node aetherd-agent.js agent --data-dir /var/lib/agent >agent.log 2>&1 &
+        AETHER_WORKLOAD_USER=root setsid node aetherd-agent.js agent --data-dir /var/lib/agent >agent.log 2>&1 &
       until grep -q 'info joined' agent.log; do kill -0 $! || { cat agent.log; exit 1; }; sleep 2; done`);
   }, 900_000);
 

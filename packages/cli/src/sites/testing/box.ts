@@ -96,7 +96,9 @@ export class Box {
   }
 
   async startAgent(): Promise<void> {
-    const settings = Object.entries({ NODE_COMPILE_CACHE: "/data/cache", ...this.settings }).map((pair) => pair.join("="));
+    const settings = Object.entries({ NODE_COMPILE_CACHE: "/data/cache", AETHER_WORKLOAD_USER: "root", ...this.settings }).map(
+      (pair) => pair.join("="),
+    );
     await this.run(
       `${settings.join(" ")} setsid node aetherd.js agent --data-dir /data/agent >>/data/agent.log 2>&1 & echo $! >agent.pid`,
     );

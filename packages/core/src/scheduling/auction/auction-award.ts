@@ -1,4 +1,5 @@
 /** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
+import { agents, isKnownToLack } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import { levelFor } from "../../kernel/features.ts";
 import type { Reservation } from "../../workloads/bid/protocol.ts";
@@ -9,6 +10,7 @@ import type { NicOffer } from "../../workloads/network/allocate.ts";
 import { cutOffChooser } from "../../workloads/placement/cut-off.ts";
 import { attachedDisks } from "../../workloads/placement/disks.ts";
 import { PlacementMade } from "../../workloads/placement/events.ts";
+import { chooseProcessUser } from "../../workloads/placement/process-user.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
 import { templateFeatureLevel } from "../../workloads/spec/feature-level.ts";
 import { isSingleton } from "../../workloads/spec/lease.ts";
@@ -35,6 +37,7 @@ export class Awards {
   readonly #chooseWhenCutOff: ReturnType<typeof cutOffChooser>;
   /** The feature level at which an agent knows all keys of the template. */
   readonly #agentLevel: number;
+  readonly #processUser: ReturnType<typeof chooseProcessUser>;
 
   constructor(batch: Batch, workload: Workload, reservation: Reservation, fixedPorts: readonly string[]) {
     this.#batch = batch;
@@ -43,6 +46,7 @@ export class Awards {
     this.#fixedPorts = fixedPorts;
     this.#chooseWhenCutOff = cutOffChooser(batch.world, workload);
     this.#agentLevel = templateFeatureLevel(workload.row.spec.template);
+    this.#processUser = supports(batch.world, "processUsers") ? chooseProcessUser(batch.world, workload) : undefined;
   }
 
   /**
@@ -132,6 +136,8 @@ export class Awards {
     const disks = attachedDisks(world, `${this.#workload.id}.${slot}`);
     const rebound = reboundOf(world, claimant);
     const takesFilesOf = fileHolders.at(-1)?.row.node === node ? fileHolders.filter(({ row }) => row.node === node) : [];
+    // An older agent runs the process as its default user, and the next choice must know that.
+    const processUser = isKnownToLack(world.get(agents, node)?.row, "processUsers") ? undefined : this.#processUser;
     return PlacementMade.of(id, {
       node,
       incarnation,
@@ -158,6 +164,7 @@ export class Awards {
       ...(disks.length > 0 && !isExclusiveBySpec && { exclusiveForDisks: true }),
       ...(rebound.length > 0 && { rebound }),
       ...(takesFilesOf.length > 0 && { takesFilesOf: takesFilesOf.map((holder) => holder.id) }),
+      ...(processUser && { processUser }),
     });
   }
 }

@@ -11,6 +11,9 @@ export interface Preload {
   readonly image?: NonNullable<Template["image"]>;
 }
 
+/** The range of `userId`. No host account has such an id, and no workload file can name one, because `user` has at most nine digits. */
+export const ownUserIds = { from: 0x60_00_00_00, to: 0x6f_ff_ff_ff } as const;
+
 export interface Assignment {
   /** It never goes back to "running". */
   readonly wanted: "running" | "stopped";
@@ -55,6 +58,8 @@ export interface Assignment {
   readonly unplugs?: readonly { readonly volume: string; readonly index: number; readonly force: boolean }[];
   /** The ended placements on this node whose own files it starts with, newest first. Level 9. */
   readonly takesFilesOf?: readonly string[];
+  /** The user id of a process that names no user. Absent: it has the node's default user. Level 9. */
+  readonly userId?: number;
   readonly reservation: Reservation;
   readonly template: Template;
 }

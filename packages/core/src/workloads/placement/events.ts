@@ -73,6 +73,8 @@ export const madeFields = {
   rebound: optional(Schema.Array(Rebound)),
   /** The ended placements on its node whose own files it starts with, newest first. Level 9. */
   takesFilesOf: optional(Schema.Array(text(200))),
+  /** The user id of its process, and the application that has it: see process-user.ts. Level 9. */
+  processUser: optional(Schema.Struct({ id: Index, application: optional(Name), isBorrowed: optional(Schema.Literal(true)) })),
 };
 export const PlacementMade = defineEvent({ ...first, type: "PlacementMade", fields: madeFields });
 

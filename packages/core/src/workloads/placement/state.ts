@@ -81,6 +81,10 @@ const openDisksOf = ({ disks = [], report }: PlacementRow): readonly string[] =>
 export const nicsOf = ({ nic, furtherNics = [] }: Pick<PlacementRow, "nic" | "furtherNics">): readonly Nic[] =>
   nic === undefined ? furtherNics : [nic, ...furtherNics];
 
+/** The user id of its process, unless that is another workload's. */
+export const ownUserIdOf = ({ processUser }: PlacementRow): number | undefined =>
+  processUser?.isBorrowed === true ? undefined : processUser?.id;
+
 type PlacementIndex =
   | "workload"
   | "instance"
@@ -99,6 +103,7 @@ type PlacementIndex =
   | "staying"
   | "lastLines"
   | "ownFiles"
+  | "userId"
   | "state";
 
 /** `view` finds all of a node's placements, and `node` only those that have not ended. `instance` has only the exclusive ones. */
@@ -123,6 +128,7 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
     staying: (row) => (row.stay === true && isActive(row) ? [row.node] : []),
     lastLines: (row) => (row.lastLines === undefined ? [] : [runKey(row)]),
     ownFiles: (row) => (keptFilesOf(row) === "root-disk" ? ["root-disk"] : []),
+    userId: (row) => [ownUserIdOf(row) ?? []].flat().map(String),
     state: (row) => (row.ended === null ? [placementState(row)] : []),
   },
   sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },

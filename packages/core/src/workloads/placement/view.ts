@@ -59,6 +59,7 @@ export function renderAssignment(world: World, row: PlacementRow, level = featur
     ...(row.arrival && { arrival: row.arrival }),
     ...(unplugs.length > 0 && { unplugs }),
     ...(row.takesFilesOf && { takesFilesOf: row.takesFilesOf }),
+    ...(row.processUser && { userId: row.processUser.id }),
     reservation,
     template:
       row.singleton === true

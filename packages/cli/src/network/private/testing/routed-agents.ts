@@ -53,7 +53,7 @@ export class RoutedAgents {
     const host = `192.0.2.${agentNames.indexOf(name) + 1}`;
     const settings = `${this.#join} AETHER_NODE_NAME=${name} AETHER_WORKLOAD_HOST=${host} AETHER_DNS_UPSTREAM=none`;
     const command = `"$@" agent --data-dir ${data} >>${data}.log 2>&1`;
-    const script = `echo $$ >/run/${name}.pid; exec env ${settings} ${command}`;
+    const script = `echo $$ >/run/${name}.pid; exec env AETHER_WORKLOAD_USER=root ${settings} ${command}`;
     this.site.start(name, ["sh", "-c", script, "sh", process.execPath, agentProgram]);
   }
 

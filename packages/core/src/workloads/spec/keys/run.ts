@@ -73,7 +73,7 @@ export const runKeys = {
     tenants: free,
   },
   user: {
-    ...key(is.user, '"www-data"', "the node's default, or the image's own", "The user of a process or container."),
+    ...key(is.user, '"www-data"', "its application's own, or the image's", "The user of a process or container."),
     stored: field("template.user", optional(User)),
     tenants: operatorsByRule("of a process"),
   },

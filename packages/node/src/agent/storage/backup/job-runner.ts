@@ -272,7 +272,7 @@ export class JobRunner {
       const { place, files } = await this.#locate(volume);
       await claimEpoch(place, swap, files);
       // The new data may be from a time when the volume had another owner.
-      await new DataNotes({ place, files }).set("owner", null);
+      for (const key of ["owner", "user"] as const) await new DataNotes({ place, files }).set(key, null);
     }
     for (const { volume, driver } of arrivingBy(this.#order))
       if (!isShared(driver)) await notePromotion(this.#ports.folder.path, volume, swap);

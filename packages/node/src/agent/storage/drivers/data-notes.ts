@@ -13,9 +13,11 @@ import { namesIn } from "@aether/system/internal/read-or-empty";
  * that fills it, until its commit. `made`: the epoch for which it was made. `seed` and `trial`: see drbd/kernel-device.ts.
  * `times`: "trusted" while a backup may skip the files whose times have not changed (backup/mapped-files.ts).
  * `owner`: UID:GID, as the workload's file had it at the last start. `copy-of`: the volumes whose paths its restored data may hold.
+ * `user`: UID:GID of the process that has got the files of its predecessors.
  */
 type Key =
   | "owner"
+  | "user"
   | "copy-of"
   | "tenant"
   | "application"

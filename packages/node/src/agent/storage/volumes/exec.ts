@@ -5,7 +5,7 @@ import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { resolveAccount } from "../../workloads/runtime/account.ts";
-import { isTenantUid } from "../../workloads/runtime/confinement.ts";
+import { isGeneratedId } from "../../workloads/runtime/confinement.ts";
 import { execute } from "../../workloads/runtime/execution.ts";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
 import { systemPath } from "../../workloads/runtime/shim.ts";
@@ -17,7 +17,7 @@ export const confined = fillScript(embed(import.meta.url, "./in-volume.sh"), {
   set_nosymfollow: embed(import.meta.url, "./set-nosymfollow.pl"),
 });
 
-/** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container or a tenant. */
+/** The command begins in the volume's top folder: as the process's user, or as that folder's owner for a container or a generated user. */
 export async function execInVolume(
   { runtimes, view, node, dataDir }: Pick<VolumeSources, "runtimes" | "view" | "node" | "dataDir">,
   { id, writes, kind, user, setsOwners }: VolumeAccess,
@@ -35,6 +35,8 @@ export async function execInVolume(
     throw new Error(`the data of volume ${id} is missing`);
   // The files come with owners of their own, which the next start hands over.
   if (setsOwners === true) await new DataNotes({ place, files }).set("owner", null);
+  // In a folder that is open to all, the command may have another user than the process.
+  if (writes && kind === "process") await new DataNotes({ place, files }).set("user", null);
   const disk = await (writes ? disks.attach(id, order.sizeBytes, "folder") : disks.attachReader(id));
   if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
   // Such a copy moves the volume's content away, and deletes it.
@@ -44,7 +46,7 @@ export async function execInVolume(
   // No confinement without root: such a workload can reach all of the agent's files anyway, and its node may allow no namespaces.
   if (!isRoot && kind === "process") return execute({ command, environment, cwd: disk.path });
   const { uid = 0, gid = 0 } = (kind === "process" ? await resolveAccount(user) : undefined) ?? {};
-  const isOfOwner = kind === "process" ? isTenantUid((await stat(disk.path)).uid) : setsOwners !== true;
+  const isOfOwner = kind === "process" ? isGeneratedId((await stat(disk.path)).uid) : setsOwners !== true;
   const asUserFromRoot = isOfOwner ? "" : `--reuid=${uid} --regid=${gid} --clear-groups`;
   const asUser = isRoot ? asUserFromRoot : "--keep-groups";
   const namespaces = ["unshare", "--mount", "--propagation=slave", ...(isRoot ? [] : ["--map-root-user"])];

@@ -17,7 +17,7 @@ import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/v
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { View } from "../../ports.ts";
 import { resolveAccount } from "../../workloads/runtime/account.ts";
-import { tenantAccountOf } from "../../workloads/runtime/confinement.ts";
+import { ownAccountOf } from "../../workloads/runtime/confinement.ts";
 import { timeText } from "../drivers/content.ts";
 import {
   refuseOtherApplication,
@@ -44,7 +44,7 @@ import type { AttachedDisk, NodeAssignment, Task } from "../../workloads/runtime
 import { runTool } from "../../workloads/runtime/tool.ts";
 import type { VolumeFaults } from "./faults.ts";
 import { findOriginals } from "./originals.ts";
-import { handOverFiles, ownerText, parseOwner, readOwner } from "../../workloads/runtime/owners.ts";
+import { handOverFiles, ownerText, parseOwner, readOwner, takeOverFiles } from "../../workloads/runtime/owners.ts";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 
 type Entry = Assignment["template"]["volumes"][number];
@@ -202,6 +202,7 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const isShielded = !needsClosing || (await closeToOthers(dirname(place)));
   const mode = entry.mode ?? (isOpen && isShielded ? 0o755 : undefined);
   if (mode !== undefined) await runTool("chmod", [mode.toString(8), "--", disk.path]);
+  await takeOver(assignment, disk.path, notes);
   if (entry.owner !== undefined) return giveTo(entry.owner, disk.path, notes).then(() => ({ ...disk, isOwned: true }));
   // A reader must not take the files from their writers, and nor must one of several writers with different accounts.
   if (entry.ofApplication !== undefined && (entry.readOnly === true || isWritableByAll(entry.mode)))
@@ -333,6 +334,19 @@ async function giveTo(owner: string, folder: string, notes: DataNotes): Promise<
   await notes.set("owner", ownerText(next)).catch(() => undefined);
 }
 
+/**
+ * Gives a process with a user of its own what its predecessors have written: once for each user and node, and again after a restore. The note
+ * comes last, so an agent that is killed meanwhile does it again.
+ */
+async function takeOver(assignment: Assignment, folder: string, notes: DataNotes): Promise<void> {
+  if (assignment.template.kind !== "process") return;
+  const account = ownAccountOf(assignment);
+  const user = account === undefined ? null : ownerText(account);
+  if (account !== undefined && !(await notes.values("user")).includes(ownerText(account))) await takeOverFiles(folder, account);
+  // A volume must also start on a full disk.
+  await notes.set("user", user).catch(() => undefined);
+}
+
 const isEmpty = async (folder: string): Promise<boolean> =>
   (await runTool("find", [`${folder}/`, "-maxdepth", "0", "-empty"], { timeout: 30_000 }).catch(() => "")) !== "";
 
@@ -340,6 +354,6 @@ const isEmpty = async (folder: string): Promise<boolean> =>
 async function isOwned(assignment: Assignment, folder: string): Promise<boolean> {
   const { template } = assignment;
   if (template.kind === "container") return !(await isEmpty(folder));
-  const account = tenantAccountOf(assignment) ?? (await resolveAccount(template.user));
+  const account = ownAccountOf(assignment) ?? (await resolveAccount(template.user));
   return account === undefined || (await readOwner(folder)).uid === account.uid;
 }

@@ -11,7 +11,7 @@ import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { runToEnd } from "@aether/system/internal/run-to-end";
 import type { View } from "../../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
-import { isConfined, tmpFolderOf } from "../runtime/confinement.ts";
+import { hasOwnUser, tmpFolderOf } from "../runtime/confinement.ts";
 import { replicaFolder, volumeFolder } from "../../storage/drivers/folder.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import { workFolderOf } from "../runtime/work-folder.ts";
@@ -196,7 +196,7 @@ export class Meter {
       const { kind, resources } = task.template;
       if (resources.diskBytes > 0) folders.set(kind === "process" ? workFolderOf(task) : task.folder, resources.diskBytes);
       // It shares the reservation of the working folder.
-      if (resources.diskBytes > 0 && isConfined(task)) folders.set(tmpFolderOf(task), 0);
+      if (resources.diskBytes > 0 && hasOwnUser(task)) folders.set(tmpFolderOf(task), 0);
     }
     for (const [id, { driver, location, sizeBytes, holders }] of volumesOf(view)) {
       if (location !== undefined || (driver !== "folder" && driver !== "qcow2")) continue;

@@ -1,5 +1,5 @@
 /** Gives tasks their ports, volumes, artifacts, files and secrets. This is the supervisor's `resources` interface on a real node. */
-import { chmod, readFile, rm, writeFile } from "node:fs/promises";
+import { chmod, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Assignment, Preload } from "@aether/core/internal/workloads/placement/assignment";
 import type { VolumePaths } from "@aether/core/internal/workloads/placement/report";
@@ -8,10 +8,12 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { artifactsStillNeeded } from "@aether/core/internal/workloads/spec/artifacts";
 import { listTriedNeeds } from "@aether/core/internal/workloads/spec/needs";
 import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
+import { MountInTheWay } from "@aether/system/internal/mounts";
 import type { NodeNames } from "../../delivery/dns/node-names.ts";
 import type { PrivatePorts } from "../private-ports/private-ports.ts";
 import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
+import { appendNote, logName } from "../runtime/log-format.ts";
 import { fillCommand, fillText } from "../runtime/references.ts";
 import type { Inputs, NodeAssignment, Task } from "../runtime/runtime.ts";
 import type { SecretOutage, WorkPorts } from "../tasks/ports.ts";
@@ -60,7 +62,24 @@ export class Resources {
     this.ports = new PortClaims(sources.holds);
   }
 
+  /**
+   * A volume with a share mounted inside cannot change hands, and the share's files are those of the default user. So its process stays that
+   * user, and its log says so.
+   */
   async acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
+    const { userId, ...asDefaultUser } = assignment;
+    try {
+      return await this.#acquire(id, assignment, signal);
+    } catch (error) {
+      if (!(error instanceof MountInTheWay) || userId === undefined) throw error;
+      const task = await this.#acquire(id, asDefaultUser, signal);
+      await mkdir(task.folder, { recursive: true, mode: 0o700 });
+      appendNote(join(task.folder, logName), `it gets no user of its own: ${error.message}`);
+      return task;
+    }
+  }
+
+  async #acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
     const { template } = assignment;
     // Check again, because the bid may not have waited for a slow probe.
     await requireNeeds(this.#sources, [runtimeNameOf(assignment), ...listTriedNeeds(template)]);

@@ -1,7 +1,7 @@
 /**
  * Runs a process as another user than the agent's (docs/internals/workloads/runtimes.md, "Users").
  * That user cannot pass through the agent's data folder. So the process gets a mount namespace of its own, in which its working folder and
- * volumes are bound into its run folder, a folder in memory. A confined task is a tenant's process, which runs as the tenant's own user.
+ * volumes are bound into its run folder, a folder in memory. confinement.ts has the users that Aether makes up.
  */
 import { chmod, mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import type { Assignment } from "@aether/core/internal/workloads/placement/assig
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { textIn } from "@aether/system/internal/read-or-empty";
-import { confinementLines, isConfined, prepareConfinement, tenantAccountOf } from "./confinement.ts";
+import { hasOwnUser, hidingLines, ownAccountOf, ownUserLines, prepareOwnUser } from "./confinement.ts";
 import { runPath } from "./launcher.ts";
 import { withGuardedVolumes } from "./guarded-volumes.ts";
 import { mountLines, withResolver } from "./resolver-mounts.ts";
@@ -38,9 +38,10 @@ export async function resolveAccount(user = process.env["AETHER_WORKLOAD_USER"] 
 
 /** The user that the assignment's process runs as; undefined for the agent's own. Rejects for a tenant's process that cannot be confined. */
 export async function accountFor(assignment: Assignment): Promise<Account | undefined> {
-  const own = tenantAccountOf(assignment);
+  const own = ownAccountOf(assignment);
   if (own === undefined) return assignment.template.kind === "process" ? resolveAccount(assignment.template.user) : undefined;
-  const why = await whyCannotSwitchUser(own);
+  // For other processes the runtime's probe has tried that.
+  const why = assignment.tenant === null ? null : await whyCannotSwitchUser(own);
   if (why === null) return own;
   throw new Error(`this node cannot confine a tenant's process (${why}); use a container, or let an operator name its user`);
 }
@@ -105,7 +106,7 @@ export const linkTargetOf = (task: Task, name: string): string =>
 export async function handOver(task: Task, account: Account, runFolder: string): Promise<void> {
   const { uid, gid } = account;
   await chmod(runFolder, 0o711);
-  if (isConfined(task)) await prepareConfinement(task, account, homeOf(task));
+  if (hasOwnUser(task)) await prepareOwnUser(task, account, homeOf(task));
   for (const { folder, mountPoint, isOwned } of listMounts(task)) {
     await mkdir(mountPoint, { recursive: true });
     if (isOwned ?? (await stat(folder)).uid === uid) continue;
@@ -150,11 +151,12 @@ export function asAccount(task: Task, program: Program): Program {
     ...pinLinkLines(task),
     ...bindLines(task),
     ...mountLines(task.resolver?.files),
+    ...(hasOwnUser(task) ? ownUserLines(task) : []),
     ...stableMountLines(task, listStableMounts(task), `setpriv ${setprivOptions(account).join(" ")}`),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout or /dev/stderr.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
     `if [ -p /proc/self/fd/2 ]; then chown +${account.uid} /proc/self/fd/2; fi`,
-    ...(isConfined(task) ? confinementLines(task) : []),
+    ...(hasOwnUser(task) ? hidingLines(task) : []),
     `exec setpriv ${[...setprivOptions(account), ...capabilities].join(" ")} "$@"`,
   ];
   const asUser = [

@@ -1,6 +1,6 @@
 /**
  * The runtime for processes: a program of the node, or an artifact, that runs in a working folder of its own.
- * A task with an `account` runs as that user, and a confined task as its tenant's user. An open task (`isOpen`) runs as root, but sees its
+ * A task with an `account` runs as that user. An open task (`isOpen`) runs as root, but sees its
  * folder at a path that children which drop privileges can pass.
  */
 import { access, chmod, chown, constants, copyFile, mkdir, stat, symlink } from "node:fs/promises";
@@ -10,7 +10,7 @@ import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
 import { asAccount, handOver, homeOf, lackOfUser, openUp } from "./account.ts";
-import { isConfined, tenantUserName, tmpFolderOf } from "./confinement.ts";
+import { hasOwnUser, isConfined, ownUserName, tmpFolderOf } from "./confinement.ts";
 import { isInitShell, startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
 import type { Launcher } from "./launcher.ts";
@@ -44,7 +44,7 @@ export class ProcessRuntime implements Runtime {
   }
 
   async probe(): Promise<string | null> {
-    return (await lackOfProgram("setsid")) ?? (await lackOfProgram("dd")) ?? lackOfUser();
+    return (await lackOfProgram("setsid")) ?? (await lackOfProgram("dd")) ?? lackOfDefaultUser();
   }
 
   async prepare(task: Task, signal?: AbortSignal): Promise<void> {
@@ -140,6 +140,11 @@ export class ProcessRuntime implements Runtime {
   }
 }
 
+async function lackOfDefaultUser(): Promise<string | null> {
+  const why = await lackOfUser();
+  return why && `${why.slice(0, 120)}; to run processes as the agent's user, name that in AETHER_WORKLOAD_USER`;
+}
+
 /** Why a workload could not run it, or null. */
 export async function lackOfProgram(program: string, path = searchPath, cwd = "/"): Promise<string | null> {
   const isPath = program.includes("/");
@@ -176,7 +181,7 @@ function buildCommand({ template: { command, artifact } }: Task): readonly strin
 }
 
 function buildProgram(task: Task, { environment }: Inputs, command: readonly string[]): Program {
-  const name = isConfined(task) ? tenantUserName(task) : (task.account?.name ?? null);
+  const name = hasOwnUser(task) ? ownUserName(task) : (task.account?.name ?? null);
   const own = { PATH: searchPath, LANG: "C.UTF-8", HOME: homeOf(task), ...(name !== null && { USER: name, LOGNAME: name }) };
   return { command, environment: { ...own, ...environment }, cwd: workFolderOf(task) };
 }

@@ -47,10 +47,11 @@ export function explainUserNamespaces(isRoot = process.getuid?.() === 0, procFol
 export async function remount(
   task: Pick<Task, "resolver" | "account"> & Partial<Pick<Task, "folder">>,
   pid: number | undefined,
+  wanted = task.resolver?.files ?? {},
 ): Promise<void> {
-  const { resolver, folder = "" } = task;
+  const { folder = "" } = task;
   const mounted = pid === undefined ? "" : textIn(`/proc/${pid}/mountinfo`);
-  const lost = Object.entries(resolver?.files ?? {}).filter(([, source]) => !mounted.includes(`/${basename(source)} `));
+  const lost = Object.entries(wanted).filter(([, source]) => !mounted.includes(`/${basename(source)} `));
   if (mounted === "" || lost.length === 0) return;
   const namespace = await open(`/proc/${pid}/ns/mnt`);
   try {
