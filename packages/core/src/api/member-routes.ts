@@ -38,6 +38,8 @@ export const MemberAnswer = named(
     release: Schema.optional(MemberRelease),
     /** The cluster's feature level; members of the first release do not say so. */
     featureLevel: Schema.optional(Count),
+    /** The IP address from which this request came. Since 0.9.0. */
+    callerAddress: Schema.optional(Schema.String),
     pid: Count,
     /** When this program began, Unix milliseconds; members of the first release do not say so. */
     started: Schema.optional(Count),

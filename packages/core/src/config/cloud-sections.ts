@@ -150,8 +150,7 @@ export const cloud = struct({
     optional(truth),
     "true",
     inNewCluster("true"),
-    "Whether agents' new machines get the login of `aether node ssh`, as members' do. Their workloads then cannot reach the vendor's " +
-      "metadata service, which holds the machine's host key.",
+    "Whether agents' new machines get the login of `aether node ssh`, as members' do. Their user data then has a host key.",
   ),
   heal_after: key(
     defaulted(checked("text", Schema.String, healFits, "off, or a duration from 10s to 7d"), "off"),

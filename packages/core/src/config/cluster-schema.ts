@@ -84,6 +84,14 @@ const sources = is.optional(
   is.checked("list of texts", Schema.Array(Schema.String), areSources, `at most ${allowedSourcesMax} IP addresses or subnets`),
 );
 
+/** Each costs two of the 60 rules that AWS allows a security group. An empty list would lock everybody out. */
+const adminSourcesMax = 16;
+const areAdminSources = (list: readonly string[]): boolean =>
+  list.length > 0 && list.length <= adminSourcesMax && areSources(list);
+const adminSources = is.optional(
+  is.checked("list of texts", Schema.Array(Schema.String), areAdminSources, `1 to ${adminSourcesMax} IP addresses or subnets`),
+);
+
 /** Routers cannot forward what lies in 0.0.0.0/8 or 127.0.0.0/8, or from 224.0.0.0 on. */
 function isRange(text: string): boolean {
   const subnet = parseSubnet(text);
@@ -130,6 +138,12 @@ const network = struct({
     '["10.0.8.0/24"]',
     "none",
     "Who else reaches all private ports, such as a monitoring server, or the public address of a node behind NAT.",
+  ),
+  admin_from: key(
+    adminSources,
+    '["203.0.113.7", "2001:db8:1::/48"]',
+    is.inNewCluster("everybody"),
+    "[Who reaches ssh and the API.](../guides/cluster/admin-from.md) The cluster's nodes need no entry.",
   ),
 });
 

@@ -56,6 +56,15 @@ export function withoutCreatedResources(configuration: unknown): unknown {
   return { ...sections, [provider]: Object.fromEntries(ofFile) };
 }
 
+/** Whether the file gives the machines a firewall of its own. */
+export function namesFirewall(configuration: unknown): boolean {
+  const sections = sectionsOf(withoutCreatedResources(configuration));
+  const provider = sections.cloud?.provider;
+  if (provider === undefined || !Object.hasOwn(vendorKeys, provider)) return false;
+  const ofFirewall = Object.entries(vendorKeys[provider]({ cluster_id: "", firewall: "any" }));
+  return ofFirewall.some(([key, value]) => value !== undefined && sections[provider]?.[key] !== undefined);
+}
+
 const vendorKeys: Readonly<Record<CloudName, (created: CreatedResources) => Section>> = {
   hetzner: ({ network, firewall }) => ({ network, firewalls: firewall && [firewall] }),
   aws: ({ firewall, identity }) => ({ security_groups: firewall && [firewall], instance_profile: identity }),

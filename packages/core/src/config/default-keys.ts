@@ -38,6 +38,7 @@ const keptKeys: readonly KeptKey[] = [
   { section: "network", name: "range" },
   { section: "network", name: "port" },
   { section: "network", name: "blocked" },
+  { section: "network", name: "admin_from" },
 ];
 
 const sectionsOf = (configuration: unknown): Sections => (configuration ?? {}) as Sections;

@@ -4,6 +4,7 @@
 export interface NetworkSection {
   readonly private_ports?: boolean;
   readonly allow_from?: readonly string[];
+  readonly admin_from?: readonly string[];
   readonly mode?: NetworkMode | "off";
   readonly range?: string;
   readonly port?: number;

@@ -293,4 +293,8 @@ export const featureTable = {
 
   rewording: { level: 9, agents: true, title: "values that become secrets without a restart" },
   ownLiterals: { level: 9, title: "Compose services whose literals stay readable" },
+
+  vlanNeeds: { level: 9, agents: true, title: "bids that depend on a tenant's VLAN" },
+  cloudMetadata: { level: 9, agents: true, title: "workloads with `cloud_metadata`" },
+  adminSources: { level: 9, agents: true, title: "limits of ssh and the API to some addresses" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -8,6 +8,7 @@ import { monitoringModule } from "./monitoring/module.ts";
 import { networkModule } from "./network/module.ts";
 import type { Work } from "./ports.ts";
 import { workloadsModule } from "./workloads/module.ts";
+import { sshFilterModule } from "./workloads/private-ports/ssh-filter.ts";
 import { factsModule } from "./sites/facts/module.ts";
 import { storageModule } from "./storage/module.ts";
 import { volumeUsageModule } from "./storage/volumes/usage-module.ts";
@@ -19,6 +20,7 @@ const modules: readonly AgentModule[] = [
   volumeUsageModule,
   deliveryModule,
   networkModule,
+  sshFilterModule,
   monitoringModule,
   logSinkModule,
   maintenanceModule,

@@ -33,6 +33,7 @@ import { NodeVolumes } from "./storage/node-volumes.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
 import type { PortClaims } from "./workloads/resources/addresses.ts";
 import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts";
+import { guardMetadata, type MetadataGuard } from "./workloads/metadata/guard.ts";
 import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
 import { engineRules } from "./workloads/runtime/container/engine-rules.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
@@ -45,7 +46,7 @@ import { TaskSecrets } from "./workloads/resources/task-secrets.ts";
 import { TaskStore } from "./workloads/resources/task-store.ts";
 import { execInVolume } from "./storage/volumes/exec.ts";
 import { WritingSessions } from "./storage/volumes/sessions.ts";
-import { Runtimes } from "./workloads/runtime/list.ts";
+import { isRuntimeName, Runtimes } from "./workloads/runtime/list.ts";
 import { evictSquatters } from "./workloads/resources/evict-squatters.ts";
 import { hasOwnInterface } from "./workloads/runtime/own-interface.ts";
 import type { ExecRequest, Execution, Task } from "./workloads/runtime/runtime.ts";
@@ -83,6 +84,7 @@ export class NodeWork implements Work {
   readonly #jobs: LazyJobs;
   readonly #moves: LazyMoves;
   readonly #bridged: BridgedMachines;
+  readonly #metadata: MetadataGuard;
   readonly #migrations: LazyMigrations | undefined;
   readonly listTasks = (): Supervisor["tasks"] => this.#supervisor.tasks;
   readonly #listDiskUsers = () => this.#supervisor.tasks.filter((task) => isWatched(task) && this.runtimes.launcher.runs(task));
@@ -106,6 +108,7 @@ export class NodeWork implements Work {
     const filters = [
       work.network,
       work.privatePorts,
+      work.#metadata,
       work.names,
       work.#bridged,
       engineRules(o.folder.path, () => work.#supervisor.tasks),
@@ -144,13 +147,12 @@ export class NodeWork implements Work {
       if (isNetworkNeed(need)) return (await this.network.findLack(need)) ?? runtimes.findLack("network", null);
       if (need.startsWith(`${peerAddressNeed}:`)) return lackOfPeerAddress(need, this.network, options.address);
       if (need === privatePortsNeed) return this.privatePorts.findLack();
-      return probeNeed(need, runtimes, readSecret, this.#supervisor.tasks);
+      // Every workload needs one runtime, so that need carries a lack which holds for all.
+      const lackOfAll = isRuntimeName(need) ? await this.#metadata.findLack() : null;
+      return lackOfAll ?? probeNeed(need, runtimes, readSecret, this.#supervisor.tasks);
     });
-    this.#risks = new Risks({
-      ...options,
-      labels: runtimes.nodeLabels,
-      things: () => this.#view.things,
-    });
+    this.#metadata = guardMetadata({ ...ofNode, tasks: this.listTasks });
+    this.#risks = new Risks({ ...options, labels: runtimes.nodeLabels, things: () => this.#view.things });
     this.meter = new Meter(options.folder.path, runtimes.launcher);
     this.pools = new StoragePools({ ...options, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
     const foldersOf = async (task: Task) => (await runtimes.of(task)).foldersOf?.(task).catch(() => []) ?? [];
@@ -242,6 +244,7 @@ export class NodeWork implements Work {
         clearImmediate(this.#change);
         this.#change = setImmediate(() => {
           this.#bridged.sync();
+          this.#metadata.tasksChanged();
           this.#options.onChange();
         });
       },
@@ -258,6 +261,7 @@ export class NodeWork implements Work {
     this.names.obey(orders);
     this.logs.obey(orders);
     this.privatePorts.obey(orders.view);
+    this.#metadata.viewChanged();
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#options.node)?.watchdog);
     const view = this.#migrations?.take(orders) ?? orders.view;
     this.#supervisor.obey({ ...orders, view, leaseUntil: leaseCounts ? orders.leaseUntil : 0 });
@@ -374,7 +378,7 @@ export class NodeWork implements Work {
       ),
       sleep(closeMs, undefined, { ref: false }),
     ]);
-    await Promise.all([this.#deadman.close(), this.names.close(), this.privatePorts.close(), this.network.close()]);
+    await Promise.all([this.#deadman, this.names, this.privatePorts, this.#metadata, this.network].map((part) => part.close()));
     await this.ports.close();
   }
 

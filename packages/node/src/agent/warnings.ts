@@ -19,6 +19,8 @@ const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsM
   ["other-machine", {}],
   ["tenants-not-filtered", { endedBy: "tenants-filtered" }],
   ["ports-not-private", { endedBy: "ports-private" }],
+  ["metadata-not-closed", { endedBy: "metadata-closed" }],
+  ["ssh-not-limited", { endedBy: "ssh-limited" }],
   ["forwarding-blocked", { endedBy: "forwarding-open" }],
   ["volume-not-deleted", { lastsMs: 60_000 }],
   ["view-damaged", { lastsMs: 3_600_000 }],

@@ -1,5 +1,6 @@
 /** Opens the daemon's HTTPS server and joins it to the handlers. */
 import { routeGroups } from "@aether/core/internal/api/routes";
+import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { defaultRequestsPerSecond } from "@aether/core/internal/workloads/tenant/quotas";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";
 import { refusingThePast } from "../monitoring/history/handlers.ts";
@@ -41,7 +42,8 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
     host: d.configuration.listen.host,
     port: d.configuration.listen.port,
     tls: d.tls,
-    refusalOf: (who) => d.revocations.refusalOf(who),
+    refusalOf: (who, address) =>
+      d.revocations.refusalOf(who) ?? (isPersonRole(who.role) ? d.revocations.refusalOfAddress(address) : null),
     rightsOf: (who) => d.revocations.rightsOf(who),
     clusterId: d.configuration.cluster.id,
     connections: ownConnections((facts) => d.log.warn("connections-full", { ...facts, next: fullHint })),

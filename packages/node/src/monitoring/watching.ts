@@ -87,6 +87,7 @@ export function startWatching(
     tls: d.tls,
     files: pageFiles,
     logins,
+    admitsAddress: (address) => d.revocations.refusalOfAddress(address) === null,
     refusalOf: (person) => d.revocations.refusalOf(person),
     onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
     onRequest: (...request) => d.router?.onRequest(...request),

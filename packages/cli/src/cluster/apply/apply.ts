@@ -6,8 +6,9 @@ import { levelSupports } from "@aether/core/internal/kernel/features";
 import { value as reveal } from "effect/Redacted";
 import { changeOf, type Difference } from "@aether/core/internal/config/changes";
 import { packageKeyNames } from "@aether/core/internal/config/package-settings";
+import { refuseLockout } from "../provision/admin-sources.ts";
 import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
-import { clientOf, once, type ClusterAnswer } from "../../base/context/api.ts";
+import { clientOf, once, type ClusterAnswer, type MemberAnswer } from "../../base/context/api.ts";
 import { connectContext, resolveContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts, type Context } from "../../base/context/contexts.ts";
 import { refuseWithoutSpare } from "../../base/members/restart-members.ts";
@@ -111,10 +112,12 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
   const { shell, plan, connection } = a;
   const changes = await withSecretCompared(a, differencesFrom(cluster, plan));
   const { configurationIndex = 0 } = cluster;
+  const members = await askMembers(a);
   // Members that an interrupted run has left with an older Raft timing, and that still wait for their restart.
-  const waiting = (await askMembers(a)).filter(wantsRestart).map(({ node }) => node);
+  const waiting = members.filter(wantsRestart).map(({ node }) => node);
   if (call.output !== "json" && changes.length > 0) shell.out(differenceTable(changes));
   refuseFixed(changes);
+  if (changes.some(({ key }) => key === "network.admin_from")) await refuseAdminSources(plan, members);
   if (plan.hosts !== undefined)
     await (await import("../hosts/inventory-change.ts")).refuseDropped(plan.hosts, connection, shell.home);
   if (plan.hosts !== undefined && !call.switched("skip-route-check"))
@@ -216,6 +219,13 @@ async function openPortOfNewNetwork({ plan, shell }: Applying, inForce: unknown)
   if (plan.cloud === null || network === undefined || networkSettingsIn(inForce) !== undefined) return;
   const { openTunnelPort } = await import("../../base/provider/tunnel-port.ts");
   await openTunnelPort(plan.name, plan.cloud, network.port, shell);
+}
+
+async function refuseAdminSources({ configuration, cloud }: ClusterPlan, members: readonly MemberAnswer[]): Promise<void> {
+  refuseLockout(configuration, members);
+  if (cloud === null || (await import("@aether/cloud/internal/contract/resource-request")).hasLeaderCredentials(cloud)) return;
+  const message = `the leader has no identity at ${cloud.provider}, so it cannot change the firewall for admin_from`;
+  throw new Failure(exit.rejected, message, "leave admin_from as it was, and change the firewall's rules at the vendor");
 }
 
 /** Refuses keys that can never change. Their `change` is an object with the reason, where the others have a word. */

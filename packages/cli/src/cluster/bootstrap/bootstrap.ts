@@ -12,6 +12,7 @@ import { machineFault } from "../../base/terminal/machine-fault.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
 import { refuseHalfRecovered } from "../../base/home/recover-journal.ts";
 import { noteInheritedAgents } from "../node/inherited-agents.ts";
+import { limitAdminSources, takeAdminSources } from "./admin-sources.ts";
 import { clusterFileHere } from "./init.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { providerFor } from "../../base/provider/provider-call.ts";
@@ -124,6 +125,7 @@ async function bootstrap(
   const wanted = planToBootstrap(file, await readJournal(folder.journal), asked.restored);
   await steps.open(wanted, folder);
   const plan = planInForce(wanted, steps.journal);
+  await takeAdminSources(steps, plan);
   const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
   const cloud = await steps.run("preflight", () => runPreflight(asked, shell, steps, plan, folder));
   const provisioner = await provisionerFor(plan);
@@ -184,6 +186,7 @@ async function build(begun: Bootstrap, { from, withArtifacts, ...options }: Aske
   const identity = await steps.run("start nodes", () => provisioner.start(b, decided));
   const peers = await steps.run("discover peers", () => discoverPeers(b, identity));
   try {
+    await limitAdminSources(b, identity, peers);
     await steps.run("form consensus", () => formConsensus(b, identity, peers));
     const { node: leader } = await steps.run("elect a leader and reach quorum", () => awaitLeader(b, peers));
     await steps.run("initialise the store", () => initialiseStore(b, identity, peers));

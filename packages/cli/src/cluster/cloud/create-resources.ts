@@ -4,6 +4,7 @@ import { fail, type Effect } from "effect/Effect";
 import type { CloudResource, ResourceKind } from "@aether/cloud/internal/contract/infrastructure";
 import type { CloudError } from "@aether/cloud/internal/contract/provider";
 import { hasLeaderCredentials, resourceRequestFor, resourcesToCreate } from "@aether/cloud/internal/contract/resource-request";
+import { withAdminSources } from "@aether/core/internal/config/admin-sources";
 import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import {
   createdResourcesIn,
@@ -48,7 +49,9 @@ export async function createResources(
   let created: CreatedResources = { cluster_id: clusterId };
   for (const kind of kinds) {
     b.steps.say(`creating the ${kindText(kind)}`);
-    const owner = { name: b.plan.name, id: clusterId, configuration: withCreatedResources(b.plan.configuration, created) };
+    // `limitAdminSources` narrows the firewall, once it is known that this computer stays in.
+    const open = withAdminSources(b.plan.configuration, undefined);
+    const owner = { name: b.plan.name, id: clusterId, configuration: withCreatedResources(open, created) };
     const asked = await attempt(ensureResource(kind, owner, b.shell));
     if ("done" in asked) {
       resources.push(asked.done);

@@ -108,6 +108,22 @@ it("the leader makes firewall and load balancer follow the entrances, and only f
   expect(stage.vendor.violations()).toEqual([]);
 });
 
+it("admin_from limits ssh and the API from the bootstrap on, and the leader follows a change", async () => {
+  await open(hetzner);
+  editFile("[raft]", '[network]\nadmin_from = ["203.0.113.7"]\n[raft]');
+  const sourcesOf = (port: number) =>
+    [...stage.vendor.fake.traffic().firewalls.values()]
+      .flat(2)
+      .flatMap(({ ports, sources }) => (ports?.[0] === port ? sources : []));
+  expectExit(await stage.bootstrap(), exit.done);
+  const nodePort = Number(/^node_port = (\d+)/m.exec(readFileSync(stage.operator.file, "utf8"))?.[1] ?? 7400);
+  expect([22, nodePort].map(sourcesOf)).toEqual([["203.0.113.7/32"], ["203.0.113.7/32"]]);
+  editFile("203.0.113.7", "2001:db8::/48");
+  expectExit(await stage.run("cluster", "apply", stage.operator.file, "--yes"), exit.done);
+  await expect.poll(() => sourcesOf(22), soon).toEqual(["2001:db8::/48"]);
+  expect(stage.vendor.violations()).toEqual([]);
+});
+
 it("the role that Aether has created at AWS follows load_balancer", async () => {
   const atAws = await CloudStage.open("prod", 1, aws);
   stage = atAws;

@@ -27,6 +27,9 @@ const ofCluster = [
   "from its next deployment, a route with a certificate redirects plain HTTP; to serve both, write redirect_https = false",
   "a route closes if its passwords have a hash that cannot be checked; the alert hash-as-password names such lines now",
   "access to single applications lets them grow to 8 cores, 16 GiB of memory and 200 GiB of disk",
+  "an upgraded agent closes the cloud's metadata service to its workloads. If one uses its machine's role, first run " +
+    "aether node label NODE allow-cloud-metadata=yes; after --finalize, give it cloud_metadata = true and remove the label",
+  "a container or machine of a tenant with a VLAN no longer starts on a node without AETHER_UPLINK; set it, or remove the VLAN",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",

@@ -102,6 +102,7 @@ export function specFacts(spec: WorkloadSpec): Facts {
     command: commandText(template.command),
     args: commandText(template.container?.args ?? []),
     user: template.user,
+    metadata: template.cloudMetadata && "reaches the cloud's metadata service",
     container: template.container && containerText(template.container),
     resources: [resourcesText(template.resources), ...describeLimits(template, bytesText)].join(", "),
     placing: placing.flat().join(", "),

@@ -12,7 +12,7 @@ import { isCloud } from "../../kernel/grammar.ts";
 import type { World } from "../../kernel/world.ts";
 import type { ConfigureCluster } from "./commands.ts";
 import { ClusterConfigured } from "./events.ts";
-import { networkRefusal } from "./port-policy.ts";
+import { adminSourcesRefusal, networkRefusal } from "./port-policy.ts";
 import { clusters, type ClusterRow } from "./state.ts";
 import { keepCreatedResources } from "../../config/created-resources.ts";
 import { poolsRefusal } from "./pool-changes.ts";
@@ -62,7 +62,9 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
   if (!levelSupports(row.featureLevel, "oneBackupPolicy") && usesMergedRetention(volumeBackupIn(configuration)))
     return refuseFeature("oneBackupPolicy", "keep_all, or a keep_ rule of 0,");
   return (
-    poolsRefusal(world, changes) ?? networkRefusal(world, changes) ?? { events: [ClusterConfigured.of(id, { configuration })] }
+    poolsRefusal(world, changes) ??
+    networkRefusal(world, changes) ??
+    adminSourcesRefusal(world, configuration, changes) ?? { events: [ClusterConfigured.of(id, { configuration })] }
   );
 }
 

@@ -1,5 +1,6 @@
 /** `[network]` from the cluster file to the rules and to `aether health`. */
 import { expect, it } from "vitest";
+import { findAdminSourcesObstacle } from "../../config/admin-sources.ts";
 import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
 import { withDefaultKeys } from "../../config/default-keys.ts";
 import { networkNotes } from "../../monitoring/health/network-notes.ts";
@@ -9,7 +10,7 @@ import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { AgentJoined, AgentReported } from "../agent/events.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { FeatureLevelRaised } from "./events.ts";
-import { arePortsPrivate, networkSettingsOf } from "./port-policy.ts";
+import { arePortsPrivate, networkSettingsOf, portPolicyView } from "./port-policy.ts";
 import { theCluster } from "./state.ts";
 
 const sources = { env: {}, readSecret: () => undefined };
@@ -110,3 +111,33 @@ it.each(["10.112.0.1/12", "10.0.0.0/7", "10.112.0.0/23", "127.0.0.0/12", "240.0.
     expect(() => stored(`${oldFile}[network]\nrange = "${range}"\n`)).toThrow("an IPv4 subnet from /8 to /22");
   },
 );
+
+const withAgents = `${oldFile}[members]\nagents = true\n`;
+
+it("admin_from reaches the agents of hosts, outlasts a file without it, and is lifted only by name", () => {
+  const bench = clusterOf(oldFile, withDefaultKeys);
+  const sshFrom = () => portPolicyView.render(theCluster(bench.world)!.row, 9, bench.world)?.sshFrom;
+  applyFile(bench, `${withAgents}[network]\nadmin_from = ["203.0.113.7"]\n`);
+  applyFile(bench, `${withAgents}[history]\nkeep = 20000\n`);
+  expect(sshFrom()).toEqual(["203.0.113.7"]);
+  applyFile(bench, `${withAgents}[network]\nadmin_from = ["0.0.0.0/0", "::/0"]\n`);
+  expect(sshFrom()).toBeUndefined();
+  expect(parseClusterFile(`${withAgents}[network]\nadmin_from = []\n`, sources)).toMatchObject({
+    errors: [{ key: "network.admin_from" }],
+  });
+});
+
+it("admin_from is refused where ssh would stay open", () => {
+  const limit = '[network]\nadmin_from = ["203.0.113.7"]\n';
+  const bench = clusterOf(oldFile, withDefaultKeys);
+  expect(JSON.stringify(applyFile(bench, oldFile + limit))).toContain("needs the members' agents");
+  joinOldAgent(bench);
+  expect(JSON.stringify(applyFile(bench, withAgents + limit))).toContain("node old is older than 0.9.0");
+  const inCloud = `[cluster]\nname = "home"\n${limit}[cloud]\nprovider = "aws"\nregion = "eu-west-1"\ninstance_type = "t3.small"\n`;
+  const isRefused = (more: string, isNew = true) => findAdminSourcesObstacle(stored(inCloud + more), isNew) !== null;
+  expect([isRefused(""), isRefused("", false)]).toEqual([false, true]);
+  expect([isRefused("create_firewall = false"), isRefused('[aws]\nsecurity_groups = ["sg-0123456789abcdef0"]')]).toEqual([
+    true,
+    true,
+  ]);
+});

@@ -1,4 +1,5 @@
 /** What the cluster's `[network]` means for the scheduler and for agents (docs/internals/workloads/private-ports.md). */
+import { adminSourcesIn, findAdminSourcesObstacle } from "../../config/admin-sources.ts";
 import type { Difference } from "../../config/changes.ts";
 import { logSectionIn } from "../../config/log-settings.ts";
 import { networkSectionIn, networkSettingsIn, type NetworkSettings } from "../../config/network-settings.ts";
@@ -6,7 +7,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { agents } from "../agent/state.ts";
+import { agentLifecycle, agents, isKnownToLack } from "../agent/state.ts";
 import { supports, theCluster, type ClusterRow } from "./state.ts";
 import { mayAdmitNodes, portPolicyInView, type PortPolicy } from "./view-key.ts";
 import { diskSectionsIn } from "../../config/disk-settings.ts";
@@ -52,6 +53,20 @@ export function networkRefusal(world: World, changes: readonly Difference[]): Re
   return reject("conflict", `the agent of node ${old.id} is older than 0.7.0, and can keep no port private`, hint);
 }
 
+/** Why the cluster cannot have this configuration's `admin_from`, or null. */
+export function adminSourcesRefusal(world: World, configuration: unknown, changes: readonly Difference[]): Rejection | null {
+  const isChanged = changes.some(({ key }) => key === "network.admin_from");
+  if (isChanged && !supports(world, "adminSources")) return refuseFeature("adminSources", "admin_from");
+  const obstacle = findAdminSourcesObstacle(configuration, false);
+  if (obstacle !== null) return reject("conflict", obstacle.message, obstacle.hint);
+  if (!isChanged || adminSourcesIn(configuration) === undefined || theCluster(world)?.row.provider !== "hosts") return null;
+  const managed = [...world.all(agents)].filter(({ row }) => agentLifecycle(row) === "active" && row.observeOnly !== true);
+  const old = managed.find(({ row }) => isKnownToLack(row, "adminSources"));
+  if (old === undefined) return null;
+  const message = `the agent of node ${old.id} is older than 0.9.0, and would leave its ssh open`;
+  return reject("conflict", message, "upgrade the agents first: aether cluster upgrade");
+}
+
 export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
   key: portPolicyInView,
   to: "all",
@@ -62,7 +77,12 @@ export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
     const logs = logSectionIn(row.configuration);
     const protectsDisk =
       levelSupports(level, "diskProtection") && diskSectionsIn(row.configuration).volumes?.protect_disk === true;
-    const others = { ...(Object.keys(logs).length > 0 && { logs }), ...(protectsDisk && { protectsDisk }) };
+    const sshFrom = row.provider === "hosts" && levelSupports(level, "adminSources") && adminSourcesIn(row.configuration);
+    const others = {
+      ...(sshFrom && { sshFrom }),
+      ...(Object.keys(logs).length > 0 && { logs }),
+      ...(protectsDisk && { protectsDisk }),
+    };
     return asksForSomething || Object.keys(others).length > 0 ? { ...policy, ...others } : undefined;
   },
 };

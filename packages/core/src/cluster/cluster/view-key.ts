@@ -10,6 +10,8 @@ export interface PortPolicy {
   readonly allowFrom: readonly string[];
   /** Absent while the private network is off. */
   readonly network?: NetworkSettings;
+  /** `admin_from`, on own hosts. Level 9. */
+  readonly sshFrom?: readonly string[];
   readonly logs?: LogSection;
   /** `[volumes] protect_disk`. Level 8. */
   readonly protectsDisk?: true;

@@ -87,6 +87,16 @@ describe("the firewall that Aether creates", () => {
     expect(balanced).toEqual([80, 5432, 8443]);
   });
 
+  it("admits only admin_from to ssh and the API, also where a workload publishes a range around them", () => {
+    const network = { ...usual.network, admin_from: ["203.0.113.9", "2001:db8::7/64"] };
+    const from = "from 203.0.113.9/32 2001:db8::/64";
+    const { open, essential } = portsAfter({ network }, workloadWith({ name: "ftp", protocol: "tcp", host: 20, through: 25 }));
+    expect(essential).toEqual([`22/tcp ${from}`, `7400/tcp ${from}`, "80/tcp", "443/tcp", "8400/tcp", "7401/udp"]);
+    expect(open.slice(essential.length)).toEqual(["20-21/tcp", "23-25/tcp"]);
+    // These members call each other at public addresses.
+    expect(portsAfter({ network, hetzner: {} }).open).toEqual([`22/tcp ${from}`, ...ofCluster.slice(1)]);
+  });
+
   it("admits allow_from to private ports, in the notation that vendors take", () => {
     const { added } = portsAfter({ network: { ...usual.network, allow_from: ["203.0.113.9", "198.51.100.77/24"] } });
     expect(added).toContain("20000-31999/tcp from 203.0.113.9/32 198.51.100.0/24");

@@ -4,6 +4,7 @@
  */
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
+import { adminSourcesIn, hasPrivateAddresses } from "../../config/admin-sources.ts";
 import type { CloudSettings } from "../../config/cloud-settings.ts";
 import { memberRolesIn } from "../../config/member-roles.ts";
 import { networkSectionIn, networkSettingsIn } from "../../config/network-settings.ts";
@@ -28,15 +29,41 @@ const protocols = ["tcp", "udp"] as const;
 
 /** For a cluster that has no log yet. */
 export const firstFirewallPorts = (settings: CloudSettings, configuration: unknown): readonly OpenPort[] =>
-  openToAll(clusterPorts(settings, configuration));
+  ownPorts(settings, configuration, []);
 
 export function firewallPorts(world: World, settings: CloudSettings): readonly OpenPort[] {
   const configuration = theCluster(world)?.row.configuration;
   // The cluster's own ports are joined with no others, so that no workload changes their rules.
-  const own = openToAll([...clusterPorts(settings, configuration), ...proxyPorts(world).map(tcp)]);
-  const declared = [...entrancePorts(world).map(tcp), ...publishedPorts(world)];
+  const own = ownPorts(settings, configuration, proxyPorts(world).map(tcp));
+  const declared = without(limitedPorts(settings, configuration), [...entrancePorts(world).map(tcp), ...publishedPorts(world)]);
   const further = openToAll(declared.filter((range) => !own.some((open) => covers(open, range))));
   return [...own.map((open): OpenPort => ({ ...open, isEssential: true })), ...further, ...portsOfAllowedSources(configuration)];
+}
+
+function ownPorts(settings: CloudSettings, configuration: unknown, ofProxies: readonly PortRange[]): readonly OpenPort[] {
+  const limited = limitedPorts(settings, configuration);
+  const sources = toCidrs(adminSourcesIn(configuration) ?? []);
+  return [
+    ...limited.map((port) => ({ ...tcp(port), sources })),
+    ...openToAll(without(limited, [...clusterPorts(settings, configuration), ...ofProxies])),
+  ];
+}
+
+/** The TCP ports that only `admin_from` reaches. */
+function limitedPorts(settings: CloudSettings, configuration: unknown): readonly number[] {
+  if (adminSourcesIn(configuration) === undefined) return [];
+  return hasPrivateAddresses(configuration) ? [sshPort, settings.nodePort] : [sshPort];
+}
+
+/** A vendor's rules only add up, so a workload's range around a limited port would open that port on every machine. */
+const without = (tcpPorts: readonly number[], ranges: readonly PortRange[]): readonly PortRange[] =>
+  tcpPorts.reduce((left, port) => left.flatMap((range) => splitAt(port, range)), ranges);
+
+function splitAt(tcpPort: number, range: PortRange): readonly PortRange[] {
+  if (!covers(range, tcp(tcpPort))) return [range];
+  const below = { ...range, through: tcpPort - 1 };
+  const above = { ...range, port: tcpPort + 1, through: range.through ?? range.port };
+  return [below, above].filter(({ port, through }) => port <= through);
 }
 
 const covers = (outer: PortRange, inner: PortRange): boolean =>
@@ -54,15 +81,14 @@ export function balancerPorts(world: World): readonly number[] {
 
 const tcp = (port: number): PortRange => ({ protocol: "tcp", port });
 
-/** Operators and agents at other sites come from anywhere. Their ports answer only to a key or a certificate. */
+/** Agents at other sites come from anywhere, and so do operators without `admin_from`. Their ports answer only to a key or a certificate. */
 function clusterPorts(settings: CloudSettings, configuration: unknown): readonly PortRange[] {
   const ranges = [sshPort, settings.nodePort, settings.nodePort + agentPortOffset].map(tcp);
   if (memberRolesIn(configuration).entrances) ranges.push(...webPorts.map(tcp));
   const network = networkSettingsIn(configuration);
   if (network !== undefined) ranges.push({ protocol: "udp", port: network.port });
   // Without private addresses and tunnels, nodes reach each other's workloads from public addresses, which change.
-  const hasPrivateAddresses = settings.provider !== "hetzner" || settings.hetzner.network !== undefined;
-  if (!hasPrivateAddresses && network?.mode !== "enforcing")
+  if (!hasPrivateAddresses(configuration) && network?.mode !== "enforcing")
     ranges.push(...protocols.map((protocol) => ({ protocol, ...dynamicRange })));
   return ranges;
 }
@@ -89,15 +115,14 @@ function publishedPorts(world: World): readonly PortRange[] {
 
 /** `[network] allow_from` reaches private ports. */
 function portsOfAllowedSources(configuration: unknown): readonly OpenPort[] {
-  const subnets = (networkSectionIn(configuration).allow_from ?? []).flatMap(toCidr);
-  const sources = [...new Set(subnets)];
+  const sources = toCidrs(networkSectionIn(configuration).allow_from ?? []);
   return sources.length === 0 ? [] : protocols.map((protocol) => ({ protocol, ...dynamicRange, sources }));
 }
 
 /** Vendors take a subnet only by its first address, and no bare address. */
-function toCidr(source: string): readonly string[] {
-  const subnet = parseIpOrSubnet(source);
-  return subnet === null ? [] : [`${ipText(subnet)}/${subnet.prefix}`];
+function toCidrs(sources: readonly string[]): readonly string[] {
+  const subnets = sources.flatMap((source) => parseIpOrSubnet(source) ?? []);
+  return [...new Set(subnets.map((subnet) => `${ipText(subnet)}/${subnet.prefix}`))];
 }
 
 /** Ranges that touch become one, because vendors allow few rules and refuse a repeated one. */

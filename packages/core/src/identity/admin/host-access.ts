@@ -13,6 +13,7 @@ export const isExtraCapability = (name: string): boolean => !usualCapabilities.i
 interface Reach {
   readonly kind: string;
   readonly user?: string;
+  readonly cloudMetadata?: true;
   readonly mounts: readonly unknown[];
   readonly volumes: readonly { readonly location?: string }[];
   readonly container?: {
@@ -29,11 +30,12 @@ interface Reach {
  * What of a template reaches beyond its own folders, or null. No list of harmless users and folders could be complete: any group may own a
  * disk or a socket, and any folder a script that root runs.
  */
-export function hostAccessOf({ kind, user, mounts, volumes, container }: Reach): string | null {
+export function hostAccessOf({ kind, user, mounts, volumes, container, cloudMetadata }: Reach): string | null {
   if (kind === "process" && user !== undefined) return "a process that names its user";
   if (container?.privileged === true) return "a privileged container";
   if (container?.hostNetwork === true) return "the node's network";
   if (container?.engineSocket !== undefined) return "the socket of the node's container engine";
+  if (cloudMetadata === true) return "the cloud's metadata service";
   if (mounts.length > 0) return "a mount of a node's folder";
   if ((container?.devices ?? []).length > 0 || container?.cdiDevices !== undefined) return "a device of the node";
   if (container?.capabilities?.some(isExtraCapability) === true) return "a further capability";

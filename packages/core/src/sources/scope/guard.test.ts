@@ -11,7 +11,7 @@ import { findLogTarget } from "../../workloads/exec/log-sources.ts";
 import { logLabelsOf } from "../../workloads/logs/labels.ts";
 import { selectsLog } from "../../workloads/logs/search.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { ClusterConfigured } from "../../cluster/cluster/events.ts";
+import { ClusterConfigured, FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { worldFor } from "../../workloads/scope/confined-world.ts";
 import { warnOfNetwork } from "./network.ts";
 import { applicationKind } from "../object/application.ts";
@@ -59,6 +59,7 @@ describe("through a file, a writer with a scope", () => {
     ["a process outside a container", 'command = ["serve"]'],
     ["the node's folder /srv/pictures", mount],
     ["the device /dev/fuse", 'devices = [{ source = "/dev/fuse" }]'],
+    ["a cloud's metadata service", "cloud_metadata = true"],
     ["the capability SYS_ADMIN", 'capabilities = ["SYS_ADMIN"]'],
     ["a device by its CDI name", 'cdi_devices = ["nvidia.com/gpu=all"]'],
     ["ulimits", "ulimits = { memlock = -1 }"],
@@ -68,6 +69,7 @@ describe("through a file, a writer with a scope", () => {
     ["the priority 90", "priority = 90"],
   ] as const)("does not gain %s, and keeps it once an operator has deployed it", ([text, keys]) => {
     const bench = open();
+    bench.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
     bench.must({ type: "GrantHostAccess", id: "shop", access: ["privileged", "engine-socket"] });
     expect(deploy(bench, blueprint("shop", keys))).toMatchObject(forbidden(text));
     expect(bench.plan(blueprint("shop", keys), { as: ci })).toEqual([expect.stringContaining(text)]);

@@ -274,7 +274,10 @@ export function buildBidRequest(world: World, { row }: VolumeJob): { reservation
       needs: [
         "program:restic",
         ...repositoryNeeds(repository),
-        ...needsIn(world, { ...drilled, template: drillTemplateOf(drilled.template) }),
+        // A drill's copy stays out of its tenant's VLAN.
+        ...needsIn(world, { ...drilled, template: drillTemplateOf(drilled.template) }).filter(
+          (need) => !need.startsWith("vlan:"),
+        ),
       ],
     };
   const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;

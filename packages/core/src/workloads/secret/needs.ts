@@ -1,4 +1,5 @@
 import { arePortsPrivate, networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { addresses } from "../../delivery/discovery/state.ts";
 import { featureNeed } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
@@ -22,6 +23,7 @@ import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
 import { loginPathsOf } from "./registry-login.ts";
 import { sealedAt } from "./state.ts";
+import { tenants } from "../tenant/state.ts";
 import { vmNetworks } from "../network/state.ts";
 
 /** A workload's needs in this cluster: for a secret that members can give, a node needs no file, but must be able to fetch it. */
@@ -35,6 +37,7 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
     ...requiredCapabilities(template, tenant),
     ...isolationNeeds(world, workload),
     ...closureNeeds(world, spec),
+    ...vlanNeeds(world, spec),
     ...(asksForInterface(template) ? [ownNetworkNeed] : []),
     ...(hasShadowingName(world, spec) ? [scopedNamesNeed] : []),
     // On an older agent the address of such a role would lead nowhere.
@@ -65,6 +68,13 @@ const lacksImage = (world: World, { template }: WorkloadSpec): boolean =>
 function closureNeeds(world: World, spec: WorkloadSpec): readonly string[] {
   if (networkSettingsOf(world)?.mode === "enforcing") return needsPrivateNetwork(spec) ? [privateNetworkNeed] : [];
   return needsPortFilter(spec.template, spec.tenant ?? null, arePortsPrivate(world)) ? [privatePortsNeed] : [];
+}
+
+/** A process never joins its tenant's VLAN, and a bridged machine has the network that it names. */
+function vlanNeeds(world: World, { template, tenant }: WorkloadSpec): readonly string[] {
+  const vlan = tenant === undefined ? null : (world.get(tenants, tenant)?.row.vlan ?? null);
+  if (vlan === null || template.kind === "process" || template.vm?.network !== undefined) return [];
+  return supports(world, "vlanNeeds") ? [`vlan:${vlan}:${template.kind}`] : [];
 }
 
 function isCommandRole(world: World, used: string): boolean {

@@ -2,6 +2,7 @@
  * What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md).
  * Agents load this file, so it imports nothing of Effect, and therefore not the key table.
  */
+import { cloudMetadataNeed } from "./cloud-metadata.ts";
 import { ownNetworkNeed, privateNetworkNeed } from "./private-network.ts";
 import { fixedPortKeys } from "./fixed-ports.ts";
 import { devicePaths, extraCapabilities, hasContainerNetwork, listHostAccess } from "./privileges.ts";
@@ -31,6 +32,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...extraCapabilities(template).map((name) => `capability:${name}`),
       ...(template.processors === undefined ? [] : [`processor:${template.processors.join(",")}`]),
       ...listHostAccess(template).map((access) => `host-access:${access}`),
+      ...(template.cloudMetadata === true ? [cloudMetadataNeed] : []),
       ...(kind === "vm" && mounts.length > 0 ? ["virtiofs"] : []),
       ...(vm?.firmware === undefined ? [] : [vm.secureBoot === true ? "secure-boot" : "uefi"]),
       ...(vm?.cpuModel === undefined ? [] : [`machine-model:${vm.cpuModel}`]),

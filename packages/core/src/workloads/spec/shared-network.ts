@@ -9,7 +9,14 @@ import type { Template } from "./spec.ts";
 export const hasSharedNetwork = ({ container }: Pick<Template, "container">): boolean =>
   (container?.sharesNetwork ?? container?.networkOf) !== undefined;
 
-export function* sharedNetworkFaults({ container = {}, ports, ownNetwork, internet, peers }: Template): Iterable<Fault> {
+export function* sharedNetworkFaults({
+  container = {},
+  ports,
+  ownNetwork,
+  internet,
+  cloudMetadata,
+  peers,
+}: Template): Iterable<Fault> {
   // Its side containers would have the node's network without asking for it.
   if (container.sharesNetwork === true && container.hostNetwork === true)
     yield {
@@ -22,6 +29,7 @@ export function* sharedNetworkFaults({ container = {}, ports, ownNetwork, intern
     ports: ports[0],
     own_network: ownNetwork,
     internet,
+    cloud_metadata: cloudMetadata,
     peers,
     host_network: container.hostNetwork,
     share_network: container.sharesNetwork,

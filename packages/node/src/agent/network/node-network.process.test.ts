@@ -43,7 +43,11 @@ function buildView(mode: NetworkSettings["mode"], changed: Partial<Record<Name, 
     { placement: placementOf(name as Name), routedPorts: ["main"], ...rest, ...changed[name as Name] },
   ]);
   const things = {
-    "cluster/test": { privatePorts: true, allowFrom: [], network: { mode, range, port: 7401, blocked: [mockMetadata] } },
+    "cluster/test": {
+      privatePorts: true,
+      allowFrom: [],
+      network: { mode, range, port: 7401, blocked: [mockMetadata, "169.254.0.0/16"] },
+    },
     "network-node/n1": { blocks: ["10.112.1.0"], keys, endpoints: [] },
     "network-node/n2": { blocks: ["10.112.2.0"], keys, endpoints: [], isEntrance: true },
     ...(Object.fromEntries(addresses) as object),
@@ -222,6 +226,20 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
     await expectCalls(inside("intruder"), { [`udp:${db.address}:9000`]: "silent" }, web.address);
     expect(await site.router("n1").run(["nft", "list chain ip aether sources"])).toMatch(/missing counter packets [1-9]/);
     await inside("intruder").ip([`address delete ${web.address}/32 dev eth0`]);
+  });
+
+  it("spares the metadata service for an instance that asks for it, and no other blocked address", async () => {
+    // The stand-in is the stranger, in a namespace of this test.
+    await site.host("stranger").ip(["address add 169.254.169.254/32 dev eth0"]);
+    await site.host("n1").ip(["route add 169.254.169.254 dev eth0"]);
+    const attachLegacy = (more: Partial<Attachment>) =>
+      attach("legacy", { link: "host", identity: { source: "10.89.0.2" }, ports: { main: 25_000 }, ...more });
+    await Promise.all([attach("web", { published: { main: 8080 }, cloudMetadata: true }), attachLegacy({ cloudMetadata: true })]);
+    for (const name of ["web", "legacy"] as const)
+      await expectCalls(inside(name), { "tcp:169.254.169.254:9000": lanAddresses.n1, [`tcp:${mockMetadata}:9000`]: "refused" });
+    await expectCalls(inside("intruder"), { "tcp:169.254.169.254:9000": "refused" });
+    await Promise.all([attach("web", { published: { main: 8080 } }), attachLegacy({})]);
+    await expectCalls(inside("web"), { "tcp:169.254.169.254:9000": "refused" });
   });
 
   it("lets an instance out, but not to a blocked address or the node's own services", async () => {

@@ -27,6 +27,7 @@ export interface Attachment {
   /** The node's address. */
   readonly host: string;
   readonly internet: boolean;
+  readonly cloudMetadata?: true;
   readonly declaredPorts: Template["ports"];
   /** By name, the number at which each port answers: on the task's own interface, or with the link "host" on the node. */
   readonly ports: Readonly<Record<string, number>>;
@@ -70,7 +71,7 @@ export function planNetwork(
 }
 
 function planInstance(address: string, value: NetworkAddressView, attachment: Attachment, node: string): PlannedInstance {
-  const { placement, workload, link, identity, host, internet } = attachment;
+  const { placement, workload, link, identity, host, internet, cloudMetadata } = attachment;
   const ranges = link === "host" ? [] : listPortRanges(attachment.declaredPorts);
   return {
     placement,
@@ -82,6 +83,7 @@ function planInstance(address: string, value: NetworkAddressView, attachment: At
     host,
     groups: value.groups,
     internet,
+    ...(cloudMetadata && { cloudMetadata }),
     ports: planPorts(attachment, value.routedPorts ?? []),
     ...(ranges.length > 0 && { ranges }),
   };

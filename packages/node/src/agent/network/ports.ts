@@ -43,6 +43,8 @@ export interface PlannedInstance {
   readonly host: string;
   readonly groups: readonly Group[];
   readonly internet: boolean;
+  /** It reaches the metadata service, whatever `blocked` and `internet` say. */
+  readonly cloudMetadata?: true;
   readonly ports: readonly PlannedPort[];
   /** Of an instance with an interface: further published ports, which have the same numbers on the node. */
   readonly ranges?: readonly PortRange[];

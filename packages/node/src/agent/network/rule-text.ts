@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { isIP } from "node:net";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
+import { metadataAddresses } from "@aether/core/internal/workloads/spec/cloud-metadata";
 import type { HostEnvironment, PlannedInstance, Transport } from "./ports.ts";
 
 export const lastingRange = "240.0.0.0/5";
@@ -34,6 +35,10 @@ export const portText = ({ protocol, port }: { readonly protocol: Transport; rea
 /** Other nodes report addresses, so whatever is no plain address or subnet of this version stays out of the rules. */
 export const filterVersion = (version: 4 | 6, texts: readonly string[]): readonly string[] =>
   texts.filter((text) => isIP(/^([\d.:a-f]+)(?:\/\d{1,3})?$/i.exec(text)?.[1] ?? "") === version);
+
+/** The addresses of the metadata service that the instance may call. */
+export const listOpenMetadata = ({ cloudMetadata }: PlannedInstance, version: 4 | 6): readonly string[] =>
+  cloudMetadata === true ? filterVersion(version, metadataAddresses) : [];
 
 /** A reset tells a program at once that it is refused, and ends a connection that was open. */
 export const rejectRules = ["meta l4proto tcp reject with tcp reset", "reject"];

@@ -1,5 +1,7 @@
 /** Whom this member refuses although the CA signed their certificate, by the rows that it has applied. */
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { adminSourcesIn, hasPrivateAddresses, isAdminAddress } from "@aether/core/internal/config/admin-sources";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { loginRefusal } from "@aether/core/internal/identity/login/view";
@@ -7,6 +9,7 @@ import { isPersonRole, loginIdOf } from "@aether/core/internal/kernel/person";
 import type { OperatorRow } from "@aether/core/internal/identity/operator/state";
 import { accessRefusal, allOperators } from "@aether/core/internal/cluster/cluster/access";
 import type { EventStore } from "@aether/store/internal/types";
+import { adminFromFile, readFurtherAdminSources } from "@aether/system/internal/admin-from-file";
 import type { PeerIdentity } from "./certificate-identity.ts";
 import { pickRights, type Rights } from "@aether/core/internal/identity/scope/patterns";
 import { rightsOf } from "@aether/core/internal/identity/scope/rights";
@@ -19,12 +22,16 @@ export class Revocations {
   onChange: () => void = () => undefined;
   /** A copy of the operators' rows, because connections are also checked while no store is open. */
   #rows: ReadonlyMap<string, OperatorRow> = new Map();
+  /** Undefined if this member admits persons from everywhere, or leaves the choice to a cloud's firewall. */
+  #adminSources: readonly string[] | undefined;
   #world: EventStore["world"] | null = null;
 
   /** Keeps up with the store for as long as that is open. */
   follow(store: Pick<EventStore, "world" | "onApplied">): void {
     const take = (): void => {
       this.#rows = new Map(allOperators(store.world).map(({ id, row }) => [id, row]));
+      const configuration = theCluster(store.world)?.row.configuration;
+      this.#adminSources = hasPrivateAddresses(configuration) ? undefined : adminSourcesIn(configuration);
       this.onChange();
     };
     this.#world = store.world;
@@ -44,6 +51,15 @@ export class Revocations {
     if (isScoped === true && issue > (this.#rows.get(name)?.issue ?? 0))
       return reject("not_ready", `this member does not know the access of ${name} yet`, "ask again, or ask another member");
     return isPersonRole(role) ? accessRefusal(name, issue, this.#rows.get(name), Date.now()) : null;
+  }
+
+  /** For a person. Members and agents call from wherever they are. */
+  refusalOfAddress(address: string): Rejection | null {
+    const sources = this.#adminSources;
+    if (sources === undefined || isAdminAddress(address, sources) || isAdminAddress(address, readFurtherAdminSources()))
+      return null;
+    const hint = `ask an operator to add it; or as root on each member's machine: echo ${address} > ${adminFromFile}`;
+    return reject("forbidden", `your address ${address} is not in [network] admin_from of this cluster`, hint);
   }
 
   /** Of somebody whom `refusalOf` has accepted. */

@@ -136,7 +136,7 @@ ${as === "agent" ? agentServiceSettings : memberSandbox}
 WantedBy=multi-user.target
 `;
 
-/** Keeps an agent's workloads from the clouds' metadata services. `agent.env` overrides it. */
+/** Keeps an agent's workloads from the clouds' metadata services while the machine has no nft. `agent.env` overrides it. */
 export const denyMetadataSetting = "Environment=AETHER_WORKLOAD_DENY=169.254.169.254,fd00:ec2::254,fd20:ce::254";
 
 /**

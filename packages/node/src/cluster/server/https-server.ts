@@ -26,7 +26,7 @@ export interface HttpsServerOptions {
   /** It may change: each new connection gets the certificate and CAs of that moment. */
   readonly tls: TlsMaterial;
   /** Why a certificate of this cluster is refused all the same, or null. Default: none is. */
-  readonly refusalOf?: (who: PeerIdentity) => Rejection | null;
+  readonly refusalOf?: (who: PeerIdentity, address: string) => Rejection | null;
   /** Default: nobody has a scope. */
   readonly rightsOf?: (who: Identity) => Rights;
   readonly clusterId: string;
@@ -122,7 +122,7 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
   return {
     port: (server.address() as AddressInfo).port,
     closeRefused: () => {
-      for (const socket of sockets) if (o.refusalOf?.(identityOf(socket))) socket.destroy();
+      for (const socket of sockets) if (o.refusalOf?.(identityOf(socket), plainAddress(socket.remoteAddress))) socket.destroy();
     },
     close: () =>
       new Promise((resolve) => {
@@ -132,11 +132,12 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
   };
 }
 
-/** Returns whether the connection may speak HTTP. A revoked person is told so, whatever they send: none of it is parsed. */
+/** Returns whether the connection may speak HTTP. A refused person is told why, whatever they send: none of it is parsed. */
 function admitConnection(o: HttpsServerOptions, who: PeerIdentity, socket: TLSSocket): boolean {
-  const refusal = o.refusalOf?.(who) ?? null;
+  const address = plainAddress(socket.remoteAddress);
+  const refusal = o.refusalOf?.(who, address) ?? null;
   if (refusal === null) return true;
-  o.onRefused("connect: revoked", `${who.role}:${who.name}`, plainAddress(socket.remoteAddress));
+  o.onRefused(refusal.reason === "forbidden" ? "connect: address" : "connect: revoked", `${who.role}:${who.name}`, address);
   socket.on("error", () => socket.destroy());
   socket.once("data", () => refuseUpgrade(socket, refusal));
   setTimeout(() => socket.destroy(), refusedMs).unref();

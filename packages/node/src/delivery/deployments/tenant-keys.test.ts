@@ -53,6 +53,7 @@ describe("the keys of files", () => {
     "workload.privileged": container("privileged = true"),
     "workload.host_network": container("host_network = true"),
     "workload.engine_socket": container('engine_socket = "/var/run/docker.sock"'),
+    "workload.cloud_metadata": service("cloud_metadata = true"),
     "workload.cpu_limit": service('cpu_limit = "none"'),
     "workload.memory_limit": service('memory_limit = "8GiB"'),
     "devices.source": container('devices = [{ source = "/dev/net/tun" }]'),

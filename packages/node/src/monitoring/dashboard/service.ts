@@ -17,6 +17,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { WebSocketServer } from "ws";
 import { hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
 import { tunnelStream } from "../../cluster/client/tunnel-stream.ts";
+import { plainAddress } from "../../base/http/plain-address.ts";
 import { TenantShares } from "../../base/http/tenant-shares.ts";
 import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
 import type { Log } from "../../base/process/log.ts";
@@ -33,6 +34,8 @@ export interface DashboardParts extends SessionParts, Omit<SiteParts, "sessions"
   readonly advertise: string;
   readonly tls: TlsMaterial;
   readonly log: Log;
+  /** At the browsers' port. Default: every one. */
+  readonly admitsAddress?: (address: string) => boolean;
 }
 
 const connectionsMax = 512;
@@ -135,7 +138,10 @@ export class DashboardService {
     try {
       const server = scheme === "http" ? createHttpServer(limits) : this.#secureServer();
       const sockets = new Set<Duplex>();
-      server.on("connection", (socket: Socket) => sockets.add(socket.once("close", () => sockets.delete(socket))));
+      server.on("connection", (socket: Socket) => {
+        sockets.add(socket.once("close", () => sockets.delete(socket)));
+        if (this.#parts.admitsAddress?.(plainAddress(socket.remoteAddress)) === false) socket.destroy();
+      });
       // Browsers may take a sixteenth of the process's open files at most.
       server.maxConnections = Math.min(connectionsMax, Math.floor((readOpenFilesMax() ?? Infinity) / 16));
       this.#site.serve(server, { scheme, origins });

@@ -10,6 +10,7 @@ import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "../../cluster/member/peer-status.ts";
 import type { Selection } from "./service-metrics.ts";
 import { metricsContentType, renderMetrics, type Metric } from "@aether/core/internal/monitoring/metrics/text-format";
+import { plainAddress } from "../../base/http/plain-address.ts";
 import type { LogTail } from "../../base/process/log-tail.ts";
 import { handle, handleRaw, type Handler, type RawRequest } from "../../cluster/server/handler.ts";
 import { serveLog } from "../../cluster/server/log-feed.ts";
@@ -28,7 +29,7 @@ let document: string | undefined;
 
 export const statusHandlers: readonly Handler<StatusParts>[] = [
   handle(healthRoutes.routes.live, () => ok),
-  handle(healthRoutes.routes.member, (d) => d.member()),
+  handle(healthRoutes.routes.member, (d, { req }) => ({ ...d.member(), callerAddress: plainAddress(req.socket.remoteAddress) })),
   handleRaw(peerRoutes.routes.status, (d, { res }) => send(res, "application/json", JSON.stringify(d.peerStatus()))),
   handleRaw(diagnosticRoutes.routes.log, (d, { res, call }) => serveLog(d.logTail, call.url.searchParams, res)),
   handleRaw(diagnosticRoutes.routes.metrics, serveMetrics),

@@ -41,3 +41,15 @@ it("a workload from before level 6 is placed as before, also after a stop", asyn
   expect([m.where("old"), m.why("new")]).toEqual([["a running"], [expect.stringMatching(/^isolation/)]]);
   expect(isolationOf("old")).not.toContainEqual(["isolation:process"]);
 });
+
+it("a container of a tenant with a VLAN waits for a node that can join it, and a process does not", async () => {
+  m.apply([FeatureLevelRaised.of("home", { from: 6, level: 9 })]);
+  m.must("SetTenant", "shop", { tenant: { quota: {}, vlan: 20 } });
+  m.box("a").lacks = { "vlan:20:container": "set AETHER_UPLINK" };
+  await m.run("till", shop, { kind: "container", image: { reference: `registry.test/till@sha256:${"0".repeat(64)}` } });
+  await m.run("script", shop);
+  expect([m.why("till"), m.where("script")]).toEqual([["vlan: 1 node cannot provide it (a: set AETHER_UPLINK)"], ["a running"]]);
+  m.join("b");
+  await m.pass();
+  expect(m.where("till")).toEqual(["b running"]);
+});

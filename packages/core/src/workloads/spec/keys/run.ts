@@ -293,6 +293,17 @@ export const runKeys = {
     tenants: free,
     feature: "privateNetwork",
   },
+  cloud_metadata: {
+    ...key(
+      is.truth,
+      "true",
+      "`false`",
+      "Whether it reaches [the cloud's metadata service](../guides/workloads/cloud-metadata.md), and so gets its machine's credentials.",
+    ),
+    stored: field("template.cloudMetadata", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: operatorsOnly("a cloud's metadata service"),
+    feature: "cloudMetadata",
+  },
   scrapes_metrics: {
     ...key(
       is.truth,

@@ -15,6 +15,7 @@ import {
   elementsOf,
   filterVersion,
   lastingRange,
+  listOpenMetadata,
   listPublicPorts,
   portText,
   refusalReasons,
@@ -162,6 +163,8 @@ function taskRules(
     "jump private_ports",
     `ip daddr ${plan.settings.range} accept`,
     ...ruleWith(resolvers, (list) => `ip daddr ${list} meta l4proto { tcp, udp } th dport 53 accept`),
+    ...ruleWith(listOpenMetadata(task, 4), (list) => `ip daddr ${list} accept`),
+    ...ruleWith(listOpenMetadata(task, 6), (list) => `ip6 daddr ${list} accept`),
     ...filterVersion(4, plan.settings.blocked).flatMap((blocked) => refuse(`ip daddr ${blocked}`, "blocked")),
     ...filterVersion(6, plan.settings.mode === "enforcing" ? plan.settings.blocked : []).map(
       (blocked) => `ip6 daddr ${blocked} goto refuse`,

@@ -14,6 +14,7 @@ import {
   elementsOf,
   filterVersion,
   lastingRange,
+  listOpenMetadata,
   listPublicPorts,
   portText,
   refusalReasons,
@@ -118,6 +119,7 @@ function callerRules(instance: PlannedInstance, { settings }: NetworkPlan, { las
     ),
     ...ownGroups.map(({ from }) => `${callee} ${lastingRange} ct reply ip saddr @${groupSet(from)} accept`),
     `${callee} { ${settings.range}, ${lastingRange} } ${refuse("not-used")}`,
+    ...ruleWith(listOpenMetadata(instance, 4), (list) => `${callee} ${list} accept`),
     instance.internet ? "goto outside" : refuse("no-internet"),
   ];
 }

@@ -159,9 +159,8 @@ export class NodeLinks implements TaskLinks {
     const ownLink = template.kind === "vm" ? "tap" : "veth";
     if (asksForInterface(template) || needsPeerAddress(template)) return ownLink;
     if (this.#options.network.settings?.mode !== "enforcing" || template.kind === "process") return "host";
-    const isInVlan = vlan !== null && Boolean(process.env["AETHER_UPLINK"]);
     const hasFixedNetwork = template.vm?.engine === "firecracker" || Boolean(process.env["AETHER_VM_NETWORK"]);
-    return isInVlan || (template.kind === "vm" && hasFixedNetwork) ? "host" : ownLink;
+    return vlan !== null || (template.kind === "vm" && hasFixedNetwork) ? "host" : ownLink;
   }
 
   #addressOf = (task: Task): string | undefined => this.#options.network.addressOf(task.id, this.#sourceOf(task));
@@ -185,6 +184,7 @@ export class NodeLinks implements TaskLinks {
       link: network?.link ?? "host",
       host,
       internet: template.internet !== false,
+      ...(template.cloudMetadata && { cloudMetadata: true }),
       declaredPorts: template.ports,
       ports: atOwnAddress(task).ports,
       published: Object.fromEntries(onNode.filter(([name]) => !hidden.includes(name))),

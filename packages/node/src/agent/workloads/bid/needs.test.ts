@@ -1,5 +1,6 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { Runtimes } from "../runtime/list.ts";
+import { attachTap } from "../runtime/vlan.ts";
 import { probeNeed } from "./needs.ts";
 
 it("a node bids for a volume's instance only with its data, and for its migration only without", async () => {
@@ -16,4 +17,18 @@ it("a node bids for a volume's instance only with its data, and for its migratio
     "it has other data of the volume db.0.data; delete that there",
     null,
   ]);
+});
+
+it("a node that cannot join a tenant's VLAN says why, and starts no machine without it", async ({ onTestFinished }) => {
+  onTestFinished(() => void vi.unstubAllEnvs().restoreAllMocks());
+  vi.spyOn(process as { getuid: () => number }, "getuid").mockReturnValue(0);
+  const lackOf = (need: string, uplink: string) => {
+    vi.stubEnv("AETHER_UPLINK", uplink);
+    return probeNeed(need, { containerEngine: () => "docker" } as unknown as Runtimes, () => "", []);
+  };
+  expect(await lackOf("vlan:20:vm", "lo")).toBeNull();
+  expect(await lackOf("vlan:20:container", "lo")).toMatch(/VLAN 20 under Docker; install podman/);
+  expect(await lackOf("vlan:20:vm", "nowhere0")).toMatch(/no interface nowhere0; correct AETHER_UPLINK/);
+  expect(await lackOf("vlan:20:vm", "")).toMatch(/VLAN 20; set AETHER_UPLINK/);
+  await expect(attachTap({ id: "vm.0.1", vlan: 20 })).rejects.toThrow(/VLAN 20; set AETHER_UPLINK/);
 });

@@ -6,6 +6,7 @@ import { stat } from "node:fs/promises";
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { uncheckedLack, uncheckedTrialMsMax } from "@aether/core/internal/workloads/bid/protocol";
 import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
+import { cloudMetadataNeed } from "@aether/core/internal/workloads/spec/cloud-metadata";
 import { fixedPortKeys, portsOverlap } from "@aether/core/internal/workloads/spec/fixed-ports";
 import { ownNetworkNeed, privateNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
 import { hasTrial, triedNeeds } from "@aether/core/internal/workloads/spec/needs";
@@ -15,10 +16,12 @@ import type { AgentClock } from "../../ports.ts";
 import { lackOfPort, lackOfPublishedPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
 import { lackOfUser } from "../runtime/account.ts";
+import { isMetadataDeniedBySystemd } from "../runtime/denied-addresses.ts";
 import type { Runtimes } from "../runtime/list.ts";
 import { findSquatters } from "../runtime/port-filter.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { Feature } from "../runtime/trials/trials.ts";
+import { lackOfVlan } from "../runtime/vlan.ts";
 import { reasonOf } from "../tasks/record.ts";
 import { isId } from "../tasks/view.ts";
 import { lackOfIsolation } from "./risks.ts";
@@ -40,6 +43,7 @@ const freshMs = { met: 300_000, lacking: 5_000 };
 const uncheckedMsMax = 10_000;
 const answersMax = 2_000;
 const lackCharsMax = 200;
+const metadataDenied = "without nft it keeps all workloads from the metadata service; install nftables, and restart the agent";
 export const isNetworkNeed = (need: string): boolean => need === privateNetworkNeed || need === ownNetworkNeed;
 const isSlow = (need: string): boolean => /^(?:cdi:|driver:|user:|isolation:|machine-|[^:]*$)/.test(need) && !isNetworkNeed(need);
 const isTriedOut = (need: string): boolean => hasTrial(need) || need.startsWith("cdi:");
@@ -121,6 +125,7 @@ async function probeWithoutTrial(
     case "capability":
       return null;
     case "host-access":
+      if (need === cloudMetadataNeed && isMetadataDeniedBySystemd()) return metadataDenied;
       return what === "engine-socket" ? runtimes.probe(what) : null;
     case "processor":
       return lackOfProcessor(what.split(","));
@@ -132,6 +137,8 @@ async function probeWithoutTrial(
       return lackOfIsolation(what);
     case "network":
       return (await import("../runtime/vm/bridge/uplink.ts")).probeNetwork(what);
+    case "vlan":
+      return lackOfVlan(Number(first), second === "container" ? runtimes.containerEngine() : undefined);
     case "machine-type":
     case "machine-model":
     case "machine-cpu":

@@ -21,6 +21,7 @@ import { EndpointsFile } from "../../delivery/dns/endpoints-file.ts";
 import { nodeAddressesFile, type AgentFolder } from "../../folder.ts";
 import { ownView } from "../../link/view.ts";
 import type { AgentPorts, View } from "../../ports.ts";
+import { SerialUpdates } from "../../serial-updates.ts";
 import { tenantIdOf } from "../runtime/confinement.ts";
 import { readContainerSubnets } from "../runtime/container/engine-choice.ts";
 import { hasOwnInterface } from "../runtime/own-interface.ts";
@@ -65,8 +66,11 @@ export class PrivatePorts {
   readonly #subnetsByTenant = new Map<string | null, readonly string[]>();
   /** Undefined until the agent has a view. Until then the table of an earlier agent stays as it is. */
   #settings: Settings | undefined;
-  #lastUpdate: Promise<string | null> = Promise.resolve(null);
-  #isUpdateQueued = false;
+  readonly #updates = new SerialUpdates(async () => {
+    const why = await this.#writeTable().catch(async (error: unknown) => (await this.#table.findLack()) ?? errorText(error));
+    this.#report(this.#refusalFor(why));
+    return why;
+  });
   #reportedFault: string | null = null;
   #checksUntilRouteReading = 0;
   #isClosed = false;
@@ -87,7 +91,7 @@ export class PrivatePorts {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([this.#lastUpdate, this.#nodesFile.close()]);
+    await Promise.all([this.#updates.settle(), this.#nodesFile.close()]);
     this.#table.close();
   }
 
@@ -166,17 +170,9 @@ export class PrivatePorts {
     return this.#update();
   }
 
-  /** Updates run one at a time, and all callers that wait share the next one. Resolves with why it failed, or null. */
+  /** Resolves with why it failed, or null. */
   #update(): Promise<string | null> {
-    if (this.#isUpdateQueued) return this.#lastUpdate;
-    this.#isUpdateQueued = true;
-    this.#lastUpdate = this.#lastUpdate.then(async () => {
-      this.#isUpdateQueued = false;
-      const why = await this.#writeTable().catch(async (error: unknown) => (await this.#table.findLack()) ?? errorText(error));
-      this.#report(this.#refusalFor(why));
-      return why;
-    });
-    return this.#lastUpdate;
+    return this.#updates.request();
   }
 
   async #writeTable(): Promise<string | null> {

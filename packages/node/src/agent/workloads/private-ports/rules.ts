@@ -34,7 +34,7 @@ export interface PortFilter {
   readonly networkMode?: NetworkMode;
 }
 
-const families = [
+export const families = [
   { version: 4, match: "ip", type: "ipv4_addr" },
   { version: 6, match: "ip6", type: "ipv6_addr" },
 ] as const;
@@ -154,7 +154,7 @@ function renderAddressSets(family: Family, { nodes, allowFrom, containerSubnets 
 }
 
 /** Other nodes report these addresses, so whatever is no plain address or subnet must stay out of the rules. */
-function isOfFamily(text: string, { version }: Family): boolean {
+export function isOfFamily(text: string, { version }: Family): boolean {
   const [, address = ""] = /^([\d.:a-f]+)(?:\/\d{1,3})?$/i.exec(text) ?? [];
   return isIP(address) === version;
 }
@@ -163,7 +163,7 @@ const forEachSubnet = (subnets: readonly string[], rule: (family: Family, subnet
   families.flatMap((family) => subnets.filter((subnet) => isOfFamily(subnet, family)).map((subnet) => rule(family, subnet)));
 
 const renderPort = ({ protocol, port }: Port): string => `${protocol} . ${port}`;
-const renderElements = (elements: readonly string[]): string => `{ ${[...new Set(elements)].toSorted().join(", ")} }`;
+export const renderElements = (elements: readonly string[]): string => `{ ${[...new Set(elements)].toSorted().join(", ")} }`;
 
 /** nft refuses an empty list. */
 const acceptAny = (match: string, elements: readonly string[]): readonly string[] =>
@@ -172,4 +172,5 @@ const acceptAny = (match: string, elements: readonly string[]): readonly string[
 const renderSet = (name: string, definition: string, elements: readonly string[]): string =>
   `  set ${name} { ${definition}; ${elements.length === 0 ? "" : `elements = ${renderElements(elements)}; `}}`;
 
-const renderChain = (name: string, rules: readonly string[]): string => `  chain ${name} {\n    ${rules.join("\n    ")}\n  }`;
+export const renderChain = (name: string, rules: readonly string[]): string =>
+  `  chain ${name} {\n    ${rules.join("\n    ")}\n  }`;

@@ -10,6 +10,8 @@ import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { certificatesFile, firewalldFile, passwordsFile, type AgentFolder } from "../../folder.ts";
 import { networkFolder } from "../../network/router/names.ts";
+import { metadataTable } from "../metadata/guard.ts";
+import { sshTable } from "../private-ports/ssh-filter.ts";
 import { clearPrivatePorts } from "../private-ports/table.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
@@ -50,6 +52,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   await Promise.all(ends);
   // A container that could not be stopped must keep its filter, so this comes after the errors above.
   await clearPrivatePorts(folder.path);
+  await metadataTable(folder.path).remove();
   const hasNetwork = networkFolder(folder.path).exists || existsSync(join(folder.path, firewalldFile));
   if (hasNetwork) await (await import("../../network/open.ts")).clearNetwork(folder.path);
   if (how !== "halt")
@@ -72,6 +75,7 @@ async function clearHost(folder: AgentFolder, tasks: readonly Task[]): Promise<v
   const identity = await folder.readIdentity().catch(() => null);
   const key = identity === null ? undefined : await folder.keyOf(identity).catch(() => undefined);
   await clearResolverHosts(key, tasks);
+  await sshTable(folder.path).remove();
   await (await import("../runtime/container/clear-engines.ts")).clearEngines(folder.path);
   if (tasks.some(isFiltered) || namesIn(join(folder.path, "names"), /^(?:resolv|qemu)\.[^.]/).length > 0)
     await clearTenantFilter();

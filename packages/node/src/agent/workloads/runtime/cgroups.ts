@@ -5,10 +5,11 @@
  */
 import { hash } from "node:crypto";
 import { accessSync, constants, existsSync, mkdirSync, readdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { runToEndSync } from "@aether/system/internal/run-to-end";
+import { listDeniedAddresses } from "./denied-addresses.ts";
 import { processOf, sendSignal } from "./processes.ts";
 
 /** 0: no limit. */
@@ -128,8 +129,8 @@ export const endService = (dataDir: string): void => killAll(serviceCgroup(dataD
 const nameOf = (dataDir: string): string => `aether-work-${hash("sha256", dataDir).slice(0, 12)}`;
 const serviceCgroup = (dataDir: string): string => join(cgroupMount, "system.slice", `${nameOf(dataDir)}.service`);
 
-/** The properties of the systemd unit that holds the workloads. `denied`: comma-separated addresses that the kernel keeps them from. */
-export function workUnitProperties(ownUnit: string | undefined, denied = ""): readonly string[] {
+/** The properties of the systemd unit that holds the workloads. */
+function workUnitProperties(ownUnit: string | undefined): readonly string[] {
   return [
     "Description=Aether workloads",
     "Type=exec",
@@ -139,15 +140,24 @@ export function workUnitProperties(ownUnit: string | undefined, denied = ""): re
     "RefuseManualStop=yes",
     // At a shutdown the agent ends first, or it would take the end of its workloads for their own.
     ...(ownUnit?.startsWith("aether") === true ? [`Before=${ownUnit}`, "After=network.target"] : []),
-    ...sharedProperties(denied),
+    ...sharedProperties(),
   ];
 }
 
 /** Those that the slice of Docker's containers has too. */
-export const sharedProperties = (denied = ""): readonly string[] => [
+export const sharedProperties = (denied = listDeniedAddresses()): readonly string[] => [
   `CPUWeight=${weight}`,
   `IOWeight=${weight}`,
-  ...(denied === "" ? [] : [`IPAddressDeny=${denied.replaceAll(",", " ")}`]),
+  ...(denied.length === 0 ? [] : [`IPAddressDeny=${denied.join(" ")}`]),
+];
+
+/** The words of systemctl that give them to a running unit. An empty list comes first, because addresses would be added to the earlier ones. */
+export const setSharedProperties = (unit: string): readonly string[] => [
+  "set-property",
+  "--runtime",
+  unit,
+  "IPAddressDeny=",
+  ...sharedProperties(),
 ];
 
 /**
@@ -157,9 +167,11 @@ export const sharedProperties = (denied = ""): readonly string[] => [
 function delegatedService(dataDir: string): string | null {
   const cgroup = serviceCgroup(dataDir);
   const ownUnit = /([\w.-]+\.service)$/m.exec(textIn("/proc/self/cgroup"))?.[1];
-  const options = workUnitProperties(ownUnit, process.env["AETHER_WORKLOAD_DENY"]).map((one) => `--property=${one}`);
+  const options = workUnitProperties(ownUnit).map((one) => `--property=${one}`);
   if (!existsSync(cgroup))
     runToEndSync("systemd-run", ["--collect", `--unit=${nameOf(dataDir)}`, ...options, "sleep", "infinity"], { timeout: 10_000 });
+  // An earlier agent has started the unit, and may have denied other addresses.
+  else if (!parentInodes.has(cgroup)) runToEndSync("systemctl", setSharedProperties(basename(cgroup)), { timeout: 10_000 });
   if (!make(join(cgroup, "shims"))) return null;
   // Move the unit's own `sleep` down too, so that the unit's cgroup has no process.
   for (const pid of textIn(join(cgroup, "cgroup.procs")).match(/\d+/g) ?? []) writeSetting(cgroup, "shims/cgroup.procs", pid);

@@ -56,6 +56,8 @@ export class Launcher {
    * start.
    */
   guardOf: GuardOf = async () => null;
+  /** Gets the cgroups of each start before its program runs. A rejection calls the start off. */
+  beforeRun: (id: string, cgroups: readonly string[]) => Promise<void> = async () => undefined;
   /** The running programs that are polled for their end, by task folder. `poll` polls at once. */
   readonly #watches = new Map<string, Watch>();
   /** One for all watches, so that the agent wakes as seldom for a hundred as for one. */
@@ -98,6 +100,7 @@ export class Launcher {
     const own = confine(this.#dataDir, id, limits);
     const { cgroup: daemonCgroup, ...program } = await prepare(own.cgroups);
     const confinement = { ...own, cgroups: [daemonCgroup ?? [], own.cgroups].flat(), daemonCgroup };
+    await this.beforeRun(id, confinement.cgroups);
     // Without a cgroup, a variable marks the children that leave the process group. podman (`limits` is null) gets none: its helpers must stay.
     const mark = confinement.cgroups.length === 0 && limits !== null ? randomUUID() : "";
     const environment = { ...program.environment, ...(mark !== "" && { AETHER_MARK: mark }) };

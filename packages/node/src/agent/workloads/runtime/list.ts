@@ -43,6 +43,7 @@ const devices: Makers<CdiDevices> = {
   },
 };
 
+export const isRuntimeName = (name: string): boolean => Object.hasOwn(runtimes, name);
 export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => template.vm?.engine ?? template.kind;
 
 /** Its methods reject for a name that is not listed. */
@@ -78,6 +79,7 @@ export class Runtimes {
 
   of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
   containers = (): Promise<Runtime> => this.#get(runtimes, "container");
+  containerEngine = (): string | undefined => chooseEngine(this.#dataDir)?.name;
   cdiDevices = (): Promise<CdiDevices> => this.#get(devices, "cdi");
   /** `storage` is a volume's order, or its entry in a template. */
   driver = (storage: Storage): Promise<DiskDriver> =>

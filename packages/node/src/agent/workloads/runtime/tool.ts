@@ -1,4 +1,6 @@
 /** Runs a program of the host to its end: podman, ip, lvm, zfs. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import type { Writable } from "node:stream";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { runToEnd } from "@aether/system/internal/run-to-end";
@@ -32,6 +34,9 @@ export const toolEnvironment = (): Record<string, string> => ({
   PATH: `${process.env["PATH"] ?? "/usr/bin:/bin"}:/usr/sbin:/sbin`,
   LC_ALL: "C",
 });
+
+export const isInstalled = (program: string): boolean =>
+  (toolEnvironment()["PATH"] ?? "").split(":").some((folder) => existsSync(join(folder, program)));
 
 /** Resolves with its output, trimmed. */
 export async function runTool(program: string, words: readonly string[], options: ToolOptions = {}): Promise<string> {

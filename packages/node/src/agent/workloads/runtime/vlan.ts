@@ -12,10 +12,32 @@ const ip = (...words: readonly string[]) => runTool("ip", words);
 /** For `catch` after `ip link add`: the interface may be there already. */
 export const ifInterface = (name: string) => tolerateIf(() => isInterface(name));
 
-/** Makes the VLAN's bridge and resolves with its name. Null: there is no VLAN, or this node has no uplink. */
+const readUplink = (): string => process.env["AETHER_UPLINK"] ?? "";
+
+/** Why this node cannot put an instance into the VLAN, or null. `engine` is that of a container. It changes nothing. */
+export function lackOfVlan(vlan: number, engine?: string): string | null {
+  const uplink = readUplink();
+  const cause = `it cannot join the tenant's VLAN ${vlan}`;
+  if (engine === "docker") return `${cause} under Docker; install podman`;
+  if (uplink === "")
+    return `${cause}; set AETHER_UPLINK in /etc/aether/agent.env to the interface that carries it, and restart the agent`;
+  if (process.getuid?.() !== 0) return `${cause}; run its agent as root`;
+  return isInterface(uplink)
+    ? null
+    : `${cause}, since it has no interface ${uplink}; correct AETHER_UPLINK, and restart the agent`;
+}
+
+/** Rejects the start of an instance that would run without its VLAN. */
+export function requireVlan(vlan: number | null, engine?: string): void {
+  const lack = vlan === null ? null : lackOfVlan(vlan, engine);
+  if (lack !== null) throw new Error(lack);
+}
+
+/** Makes the VLAN's bridge and resolves with its name. Null: there is no VLAN. */
 export async function tenantBridge(vlan: number | null): Promise<string | null> {
-  const uplink = process.env["AETHER_UPLINK"];
-  if (vlan === null || !uplink) return null;
+  if (vlan === null) return null;
+  requireVlan(vlan);
+  const uplink = readUplink();
   const bridge = `aether-br${vlan}`;
   const tagged = `aether-vl${vlan}`;
   try {
@@ -26,7 +48,7 @@ export async function tenantBridge(vlan: number | null): Promise<string | null> 
     await bringUp(tagged, "master", bridge);
     return bridge;
   } catch (cause) {
-    const remedy = "check AETHER_UPLINK, that the agent runs as root, and that the node does not use this VLAN itself";
+    const remedy = "check that the node does not use this VLAN itself";
     throw new Error(`cannot set up VLAN ${vlan} on ${uplink}: ${errorText(cause)}; ${remedy}`, { cause });
   }
 }

@@ -82,6 +82,16 @@ export class Site {
   reached = (name: HostName, targets: readonly string[], gid = 0): Promise<readonly string[]> =>
     this.#ask(name, gid, ["try", ...targets]);
 
+  /** The command that prints what `reached` resolves with. */
+  tryCommand = (name: HostName, targets: readonly string[]): readonly string[] => [
+    "nsenter",
+    this.#enter(name),
+    process.execPath,
+    main,
+    "try",
+    ...targets,
+  ];
+
   sourcesTowards = (hosts: readonly string[]): Promise<readonly string[]> => this.#ask("node", 0, ["sources", ...hosts]);
 
   close(): void {

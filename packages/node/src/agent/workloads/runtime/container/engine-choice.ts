@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ContainerEngine, Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
-import { toolEnvironment } from "../tool.ts";
+import { isInstalled } from "../tool.ts";
 import { pidFile } from "./podman.ts";
 import { keptFolder } from "../kept-files.ts";
 import type { Launcher } from "../launcher.ts";
@@ -55,9 +55,6 @@ const enginesInUse = (dataDir: string): readonly ContainerEngine["name"][] =>
       (existsSync(pidFile({ folder })) ? "podman" : "");
     return engines.filter((name) => name === noted);
   });
-
-const isInstalled = (program: string): boolean =>
-  (toolEnvironment()["PATH"] ?? "").split(":").some((folder) => existsSync(join(folder, program)));
 
 /** The subnets from which the tenant's containers reach the node, such as "10.89.0.0/24". Needs root. */
 export async function readContainerSubnets(dataDir: string, tenant: string | null): Promise<readonly string[]> {

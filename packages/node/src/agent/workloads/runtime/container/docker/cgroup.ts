@@ -13,7 +13,7 @@ import {
   pidsIn,
   sawOom,
   setCpuWeight,
-  sharedProperties,
+  setSharedProperties,
   unseal,
   writeSetting,
 } from "../../cgroups.ts";
@@ -39,9 +39,7 @@ export async function makeCgroup(
   const [path = ""] = isSlice ? [slicePath(dataDir, task)] : confine(dataDir, `${task.id}.container`, null).cgroups;
   const { cpuWeight } = precedenceOf(task.template);
   if (isSlice) {
-    // An empty value first, because a list of addresses would be added to the earlier one.
-    const properties = ["IPAddressDeny=", ...sharedProperties(process.env["AETHER_WORKLOAD_DENY"])];
-    await systemctl("set-property", "--runtime", basename(dirname(path)), ...properties);
+    await systemctl(...setSharedProperties(basename(dirname(path))));
     await systemctl("start", basename(path));
     // systemd would overwrite a weight that it does not know of.
     await systemctl("set-property", "--runtime", basename(path), `CPUWeight=${cpuWeight}`);

@@ -26,6 +26,7 @@ import { giveToUser } from "./owner.ts";
 import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
 import { hasOwnInterface } from "../../own-interface.ts";
 import { createHolder, removeHolder, startHolder } from "./holder.ts";
+import { requireVlan } from "../../vlan.ts";
 import { bindEngineSocket } from "../engine-socket.ts";
 import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { textIn } from "@aether/system/internal/read-or-empty";
@@ -74,8 +75,7 @@ export class DockerEngine implements Engine {
   }
 
   async prepare(task: Task): Promise<void> {
-    if (task.vlan !== null && process.env["AETHER_UPLINK"])
-      throw new Error(`under Docker a container cannot join VLAN ${task.vlan}; run it on a node with podman`);
+    requireVlan(task.vlan, "docker");
     expectIpv4(task.host, task.ports);
     // Only volumes are refused, so that an upgrade stops none of the node's other containers.
     if (task.template.volumes.length > 0 && (await readDaemon()).DockerRootDir?.startsWith("/var/snap/") === true)

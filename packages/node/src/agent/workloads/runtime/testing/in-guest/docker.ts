@@ -19,8 +19,7 @@ export async function dockerProbe(): Promise<void> {
   delete process.env["DOCKER_HOST"];
   assert.equal(await new ContainerRuntime(dataDir, launcher).probe(), null);
   assert.equal(sh("docker info --format '{{.CgroupDriver}}'"), "systemd");
-  process.env["AETHER_UPLINK"] = "eth0";
-  await assert.rejects(launch(taskNamed("tagged", {}, { vlan: 20 })), /under Docker a container cannot join VLAN 20/);
+  await assert.rejects(launch(taskNamed("tagged", {}, { vlan: 20 })), /VLAN 20 under Docker/);
 }
 
 export async function lateStart(): Promise<void> {
@@ -55,7 +54,7 @@ export async function daemonRestart(): Promise<void> {
   await containers.remove(task);
 }
 
-/** The guest's own address stands in for a metadata service. */
+/** The guest's own address is the one that is denied. */
 export async function denied(): Promise<void> {
   const server = createServer((_asked, answer) => answer.end("reached\n"));
   await once(server.listen(18_083, "10.0.2.15"), "listening");

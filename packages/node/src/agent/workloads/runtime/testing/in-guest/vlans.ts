@@ -22,9 +22,9 @@ async function containerIn(vlan: number, host: number): Promise<Task> {
 
 /** The far end of the uplink has a host in VLAN 20 and one in VLAN 30. All use one subnet, so only the tags keep them apart. */
 export async function vlans(): Promise<void> {
-  assert.equal(await tenantBridge(20), null);
+  await assert.rejects(tenantBridge(20), /set AETHER_UPLINK/);
   process.env["AETHER_UPLINK"] = "trunk";
-  await assert.rejects(tenantBridge(20), /cannot set up VLAN 20 on trunk/);
+  await assert.rejects(tenantBridge(20), /no interface trunk/);
   sh(`ip link add trunk type veth peer name far; ip link set far up
     for v in 20 30; do
       ip netns add far$v; ip link add link far name tagged netns far$v type vlan id $v
