@@ -79,7 +79,7 @@ const refusedWith = (text: string) => ({ rejected: true, message: expect.stringC
 afterEach(() => void vi.restoreAllMocks());
 
 describe("the list is passed by", () => {
-  const ofEachStep = ["guardScope", "guardSiteProfile", "guardObservedNodes", "guardAdminActs"];
+  const ofEachStep = ["guardScope", "guardHiddenValues", "guardSiteProfile", "guardObservedNodes", "guardAdminActs"];
 
   it("a command", () => {
     const site = new Site();
@@ -128,6 +128,7 @@ describe("the list is passed by", () => {
     site.decide(ConfigureCluster.decidedBy(() => nothing));
     expect(asked["ConfigureCluster"]).toEqual([
       "guardScope",
+      "guardHiddenValues",
       "guardNetworkSettings",
       "guardVisitorAddresses",
       "guardDefaultBackups",

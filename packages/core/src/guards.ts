@@ -19,6 +19,7 @@ import { ApplyObjects } from "./sources/apply/commands.ts";
 import { guardData } from "./sources/data-guard/guard.ts";
 import { ApplyGitCommit } from "./sources/git-source/commands.ts";
 import { guardRestoreFromGit } from "./sources/git-source/suspend-on-restore.ts";
+import { guardHiddenValues } from "./sources/object/hidden-guard.ts";
 import { guardOwners } from "./sources/ownership/guard.ts";
 import { ApproveProposal } from "./sources/proposal/commands.ts";
 import { guardLostPromotions } from "./storage/volume/promotion-guard.ts";
@@ -38,6 +39,7 @@ export const guards: readonly Guard[] = [
   { admit: admitInScope, check: guardScope, covers: ({ roles }) => roles.some(isPersonRole) },
 
   // Would it work? These complete the rule of a lower domain. They come early, because no permission would make the command right.
+  { check: guardHiddenValues, covers: peoplesCommands },
   { check: guardLostPromotions, covers: only(SettleGeneration) },
   { check: guardEntranceReach, covers: only(OpenEntrance) },
   { check: guardRoutedPorts, covers: only(SetRouting) },

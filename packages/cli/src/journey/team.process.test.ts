@@ -103,12 +103,12 @@ describe.skipIf(chromiumPath === undefined)("a team", { timeout: 240_000 }, () =
 
   it("is notified of the assistant's proposal", async () => {
     const text = (await assistant.read("show", { kind: "file", name: "application/shop" })).replace(
-      /(?<=CURRENCY = )"\w+"/,
+      /(?<=CURRENCY = )"\(hidden\)"/,
       '"EUR"',
     );
     expect
       .soft((await assistant.read("plan", { text })).match(/\S+: .* -> .*/g))
-      .toEqual(['services.web.environment.CURRENCY: "EURO" -> "EUR"']);
+      .toEqual(['services.web.environment.CURRENCY: "(hidden)" -> "(hidden, not compared)"']);
     id = findId(await assistant.read("propose", { text, reason: "The shop has no prices in EURO." }));
     await expect.poll(() => JSON.stringify(hook.received), patiently).toContain(`proposal ${id} of assistant`);
     expect(await assistant.read("health")).toContain(id);

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import { objectsMax, type ApplyRequest } from "@aether/core/internal/sources/apply/commands";
+import type { PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { planBytesMax } from "@aether/core/internal/sources/apply/routes";
 import { withChangedSpecs, type Change, type PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { findMention, hasWellKnownName } from "@aether/core/internal/sources/file/foreign";
@@ -37,6 +38,8 @@ import type { StoredSecret } from "../delivery/compose/secrets.ts";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
+  /** The request with the uploads and secrets that the plan has assumed. */
+  readonly asked: PlanRequest;
   readonly plan: PlanAnswer;
   readonly projects: Files["projects"];
   /** The secrets that these Compose projects would create or change. They are stored apart from the plan. */
@@ -138,7 +141,15 @@ export async function makePlan(named: Files, session: Following, review?: Review
   warn(shell, doubts);
   await warnOfChanges(request, plan.changes, connection, shell, secrets);
   const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
-  return { request, plan, projects: files.projects, changedSecrets, newSecrets, upload: () => pinner.upload(changed) };
+  return {
+    request,
+    asked: body,
+    plan,
+    projects: files.projects,
+    changedSecrets,
+    newSecrets,
+    upload: () => pinner.upload(changed),
+  };
 }
 
 async function compareProjectSecrets({ projects }: Files, { connection, shell }: Following): Promise<readonly StoredSecret[]> {

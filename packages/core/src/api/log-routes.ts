@@ -1,6 +1,7 @@
 /** The routes of the event log, which holds the events of all nouns. */
 import * as Schema from "effect/Schema";
 import { matching } from "../kernel/fields.ts";
+import { privateField } from "../kernel/private-fields.ts";
 import { consistency, Count, named, pageOfLog, TrueOrFalse } from "../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../kernel/route.ts";
 
@@ -20,10 +21,13 @@ export const EntryAnswer = named(
     actor: Schema.String,
     cause: Schema.String,
     /** What happened: objects with type, v, id and the fields of the type. */
-    events: Schema.Array(Schema.Unknown),
+    events: Schema.Array(privateField("event", Schema.Unknown)),
   }),
 );
 export const HistoryAnswer = named("History", Schema.Struct({ index: Count, first: Count, entries: Schema.Array(EntryAnswer) }));
+
+/** Of an entry whose private values are hidden: the chain's digest after the true entry, and a member's signature of that step. */
+const Withheld = Schema.Struct({ after: Schema.String, certificate: Schema.String, signature: Schema.String });
 
 /** Raw entries (base64) and the chain digests around them: enough to prove the range. */
 export const AuditAnswer = named(
@@ -34,7 +38,9 @@ export const AuditAnswer = named(
     to: Count,
     before: Schema.String,
     after: Schema.String,
-    entries: Schema.Array(Schema.Struct({ index: Count, term: Count, kind: Count, data: Schema.String })),
+    entries: Schema.Array(
+      Schema.Struct({ index: Count, term: Count, kind: Count, data: Schema.String, withheld: Schema.optionalKey(Withheld) }),
+    ),
   }),
 );
 
@@ -64,7 +70,7 @@ export const logRoutes = routeGroup("log", "What happened, and the proof of it."
     roles: readers,
     summary: "Raw entries and the chain digests around them",
     description:
-      "410 `compacted` when the range begins below what is held. A viewer is refused a range that holds a host's logs.",
+      "410 `compacted` when the range begins below what is held. A viewer gets an entry with private values without them, and with `withheld`.",
     query: pageOfLog(auditLimitMax),
     success: AuditAnswer,
   }),

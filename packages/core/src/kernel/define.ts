@@ -152,11 +152,13 @@ export function defineEvent<const F extends Fields, const T extends string = str
         unknown
       >,
   );
+  let payloadSchema: Schema.Top | undefined;
   return {
     type,
     v,
     level,
     fields: summariseFields(o.fields),
+    payload: () => (payloadSchema ??= Schema.Struct(o.fields)),
     formerly: o.formerly,
     Type: undefined as never,
     upcast: o.upcast ?? {},

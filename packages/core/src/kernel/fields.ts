@@ -12,6 +12,7 @@ import {
   type Grammar,
 } from "./grammar.ts";
 import { jsonFault } from "./json.ts";
+import { publicField } from "./private-fields.ts";
 
 /** A checked Schema takes about a kilobyte, and hundreds of fields have the same few limits. So equal fields are one Schema. */
 function shared<Limits extends readonly (number | string | RegExp)[], S>(
@@ -103,8 +104,8 @@ export const jsonSchema = (bytesMax: number, depthMax: number) =>
     }),
   );
 
-/** Any JSON value of at most {@link jsonBytesMax} bytes and 64 levels. */
-export const Json = jsonSchema(jsonBytesMax, 64);
+/** Any JSON value of at most {@link jsonBytesMax} bytes and 64 levels. Viewers read it. */
+export const Json = publicField(jsonSchema(jsonBytesMax, 64));
 
 export const Version = between(0, Number.MAX_SAFE_INTEGER);
 

@@ -1,9 +1,11 @@
 /** What a noun declares: its events and commands, how its rows evolve, and its part in views, alerts, backups and the API. */
+import type * as Schema from "effect/Schema";
 import type { CommandType, Rejection } from "./command.ts";
 import type { Condition } from "./condition.ts";
 import type { Controller } from "./controller.ts";
 import type { DomainEvent, EventContext, FieldSummary, FormerName } from "./event.ts";
 import type { Profile } from "./labels.ts";
+import { hasPrivateFields } from "./private-fields.ts";
 import type { RouteGroup } from "./route.ts";
 import type { NounView } from "./view.ts";
 import type { Table, World } from "./world.ts";
@@ -20,6 +22,8 @@ export interface EventType {
   readonly upcast: Readonly<Record<number, (old: DomainEvent) => DomainEvent>>;
   readonly fields?: readonly FieldSummary[];
   readonly formerly?: FormerName | undefined;
+  /** The Schema of the fields beside `type`, `v` and `id`. Without it viewers see none of them. */
+  readonly payload?: () => Schema.Top;
   /** Parses a current-version event read from outside (an import, a test); the log's own bytes are trusted. */
   readonly parse: (input: unknown) => DomainEvent;
 }
@@ -126,6 +130,9 @@ export interface Noun<R = unknown> extends Table<R> {
   /** Its part of the HTTP API. */
   readonly routes?: readonly RouteGroup[];
 }
+
+export const hasPrivateEvents = ({ events }: Noun): boolean =>
+  events.some(({ payload }) => payload === undefined || hasPrivateFields(payload()));
 
 /** A noun as its folder declares it: `evolve` and `expand` take the union of its own events. */
 interface NounDeclaration<R, D extends TypedEventType, V> extends Omit<

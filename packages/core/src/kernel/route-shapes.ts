@@ -1,6 +1,7 @@
 /** Schemas that the routes of several nouns share. Times are Unix milliseconds; `index` is where an answer was read or committed. */
 import * as Schema from "effect/Schema";
 import { between } from "./fields.ts";
+import { PublicJson } from "./private-fields.ts";
 
 export const Count = Schema.Number;
 
@@ -43,7 +44,7 @@ export const Written = named(
     changed: Schema.Boolean,
     /** The answer to an earlier request with this Idempotency-Key. */
     replayed: Schema.Boolean,
-    answer: Schema.optionalKey(Schema.Unknown),
+    answer: Schema.optionalKey(PublicJson),
   }),
 );
 

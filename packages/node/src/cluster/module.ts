@@ -8,7 +8,7 @@ import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { registry } from "@aether/core/internal/registry";
 import type { EventStore } from "@aether/store/internal/types";
-import { sign } from "../base/pki/signing.ts";
+import { signerOf } from "../base/pki/signing.ts";
 import { clientTls } from "../base/pki/tls.ts";
 import { AgentService } from "./agent-sessions/service.ts";
 import { makeChangingBackups, type ChangingBackups } from "./backup/changing-service.ts";
@@ -105,12 +105,7 @@ export const clusterModule = defineModule({
         onRound: (listener: (typeof listeners)[number]) => void listeners.push(listener),
         heardAgoMs: (id: number) => member.transport.heardAgoMs(id),
         own: () => d.releases.notes(),
-        signer: {
-          get certificate() {
-            return d.tls.certificate;
-          },
-          sign: (statement: Uint8Array) => sign(d.tls.key, statement),
-        },
+        signer: signerOf(d.tls),
         refusals: d.refusals,
         drawId: randomUUID,
       },
@@ -129,7 +124,7 @@ export const clusterModule = defineModule({
     returnController(p),
   ],
   handlers: (serve) => {
-    serve(logHandlers(), (s) => s.operations);
+    serve(logHandlers(), (s) => ({ ...s.operations, signer: signerOf(s.daemon.tls) }));
     serve(backupHandlers(), (s) => s.operations);
     serve(upgradeHandlers, (s) => upgradeParts(s, peerStatusMs));
     serve(streamHandlers(), (s) => s.streams);

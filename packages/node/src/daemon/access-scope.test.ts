@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { WebSocket } from "ws";
 import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
-import { parseNodeFile } from "@aether/core/internal/config/node-file";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { fillPath, type RoutePolicy } from "@aether/core/internal/kernel/route";
 import { registry } from "@aether/core/internal/registry";
@@ -22,14 +21,10 @@ import { operator, RulesBench } from "@aether/core/internal/testing/rules-bench"
 import { makeKeyPair } from "../agent/link/keys.ts";
 import { reissue } from "../base/pki/reissue.ts";
 import { clientTls, type TlsMaterial } from "../base/pki/tls.ts";
-import { exitCodes } from "../base/process/exit-codes.ts";
-import { LogTail } from "../base/process/log-tail.ts";
-import { makeLog } from "../base/process/log.ts";
 import { scopedRoutes } from "../cluster/server/scoped-routes.ts";
-import { eventually, makeClusterHarness, type ClusterHarness } from "../testing/cluster-harness.ts";
+import { eventually, type ClusterHarness } from "../testing/cluster-harness.ts";
 import { makeTestClient, type TestClient } from "../testing/test-client.ts";
-import { prepareAetherd } from "./aetherd-process.ts";
-import { serveRoutes } from "./listen.ts";
+import { startOwnMember } from "./testing/own-member.ts";
 import { ArtifactFolder, NoRoom } from "../agent/workloads/artifacts/folder.ts";
 import { secretRoutes } from "@aether/core/internal/workloads/secret/routes";
 import { TenantShares } from "../base/http/tenant-shares.ts";
@@ -66,6 +61,7 @@ describe("a member", { timeout: 240_000 }, () => {
   let scoped: TestClient;
   let scopedTls: TlsMaterial;
   let address = "";
+  let must: Awaited<ReturnType<typeof startOwnMember>>["must"];
   const cleanups: (() => unknown)[] = [];
 
   function connect(tls: TlsMaterial): TestClient {
@@ -74,49 +70,8 @@ describe("a member", { timeout: 240_000 }, () => {
     return client;
   }
 
-  async function must<Body>(method: string, path: string, body?: object): Promise<Body> {
-    const answer = await admin.any(method, path, body);
-    if (answer.status !== 200) throw new Error(`${path}: ${JSON.stringify(answer.body)}`);
-    return answer.body as Body;
-  }
-
-  async function startMember(): Promise<void> {
-    cluster = await makeClusterHarness({ size: 1, signs: true });
-    cleanups.push(() => cluster.dispose());
-    const node = cluster.node("n1");
-    address = node.address;
-    const parsed = parseNodeFile(readFileSync(node.configFile, "utf8"));
-    if ("errors" in parsed) throw new Error(parsed.errors.join());
-    const daemon = await prepareAetherd({
-      configuration: parsed.ok,
-      tls: await cluster.material("member", "n1"),
-      remoteToken: null,
-      path: node.configFile,
-      log: makeLog(
-        () => undefined,
-        () => new Date(),
-      ),
-      logTail: new LogTail(() => 0),
-      exit: (code) => {
-        throw new Error(`the member has ended with ${code}`);
-      },
-    });
-    const server = await serveRoutes(daemon);
-    cleanups.push(
-      () => daemon.end(exitCodes.done, "the test is over"),
-      () => server.close(),
-    );
-    void daemon.live();
-    admin = await cluster.client("operator");
-    const { clusterId, name } = cluster;
-    const members = [{ name: "n1", member: 1, address }];
-    await eventually("bootstrap", 60_000, () => must("POST", "/v1/bootstrap", { cluster: { id: clusterId, name }, members }));
-    const initialise = { type: "InitialiseCluster", id: name, clusterId, size: 1, provider: "local", configuration: {}, members };
-    await eventually("the first entry", 60_000, () => must("POST", "/v1/commands", initialise));
-  }
-
   beforeAll(async () => {
-    await startMember();
+    ({ cluster, admin, address, must } = await startOwnMember(cleanups));
     for (const name of ["shop", "bank"]) {
       const keys = [secretKeys(`${name}/key`), volumeKeys(), `routes = [{ host = "${name}.example.com", tls = "cluster" }]`];
       const objects = objectsIn(blueprint(name, keys.join("\n")), new RulesBench().world, operator);

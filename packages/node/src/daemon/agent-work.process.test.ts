@@ -77,7 +77,7 @@ describe("a process on a node", () => {
     await reaches({ phase: "running", health: "healthy", host: "127.0.0.1" });
     const url = `http://127.0.0.1:${report().ports[0]?.port}`;
     expect(await (await fetch(`${url}/break`)).text()).toBe("web.0");
-    await reaches({ phase: "failed", message: "its health check failed: GET /ü b was answered with 503: web.0" });
+    await reaches({ phase: "failed", message: "its health check failed: the request was answered with 503: web.0" });
     await expect(fetch(url)).rejects.toThrow("fetch failed");
   });
 
@@ -94,7 +94,7 @@ describe("a process on a node", () => {
         checkRoute: { host: "shop.example.test", isTls: true },
       }),
     );
-    const message = "its readiness check failed: GET / was answered with 503: shop.example.test https Bearer *** 19";
+    const message = "its readiness check failed: the request was answered with 503: shop.example.test https Bearer *** 19";
     await reaches({ phase: "running", health: "unhealthy", message });
     await (
       await work.exec(id, { command: ["touch", "up"] })

@@ -1,4 +1,5 @@
 /** The site's status and the audit sinks on a member. */
+import { signerOf } from "../base/pki/signing.ts";
 import { defineModule } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
@@ -16,6 +17,7 @@ export const observationModule = defineModule<Needs, object, object>({
     const shipper = auditShipper({
       clusterId: cluster.id,
       store,
+      signer: signerOf(daemon.tls),
       now: () => daemon.clock.now(),
       send: (target, lines, stopped) => sendLines(sender, target, lines, stopped),
     });

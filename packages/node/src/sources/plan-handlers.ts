@@ -1,12 +1,14 @@
 /** Plans objects on this member's world, and asks the nodes whether the new instances would find room. */
 import type { DecideContext, Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import { registry } from "@aether/core/internal/registry";
 import { estimateDrain, estimateFit, listBidders, listDemands, listDrainDemands } from "@aether/core/internal/sources/apply/fit";
-import { planObjects, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
+import { planObjects, type Planned, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { previewStakes } from "@aether/core/internal/sources/apply/preview-stakes";
+import { planForViewer } from "@aether/core/internal/sources/apply/viewer-plan";
 import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
 import { readPoint, type OperationDeps } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
@@ -49,8 +51,8 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
   scopeReachHandler,
 ];
 
-/** So the job that checks a pull request needs no credential that can change anything. Viewers read every object anyway. */
-const asOperator = (d: PlanParts, caller: Identity): DecideContext => ({
+/** So the job that checks a pull request needs no credential that can change anything. */
+export const asOperator = (d: PlanParts, caller: Identity): DecideContext => ({
   actor: { ...caller, role: "operator" },
   at: d.clock(),
   bits: "0".repeat(32),
@@ -63,19 +65,21 @@ async function asComparing(d: PlanParts, caller: Identity): Promise<DecideContex
   return { ...context, unseal: unsealFor(() => keys, d.store.world, { ...context, actor: caller }) };
 }
 
-/** `proposal`: the request is a proposal's, whose plan opens no secret. */
 export async function makePlan(
   d: PlanParts,
-  payload: PlanRequest & { readonly fit?: boolean },
+  payload: PlanRequest & { readonly fit?: boolean; readonly asViewer?: boolean },
   caller: Identity,
-  proposal?: { readonly scope?: DecideContext["authorScope"] },
 ): Promise<PlanAnswer | Rejection> {
-  const context =
-    proposal === undefined ? await asComparing(d, caller) : { ...asOperator(d, caller), authorScope: proposal.scope };
-  const planned = planObjects(registry, d.store.world, payload, context);
+  const planned =
+    mayReadValues(caller) && payload.asViewer !== true
+      ? planObjects(registry, d.store.world, payload, await asComparing(d, caller))
+      : planForViewer(registry, d.store.world, payload, asOperator(d, caller));
   if ("rejected" in planned) return planned;
-  const { plan, after } = planned;
-  if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };
+  if (payload.fit === false) return { ...planned.plan, fit: { instances: 0, complete: false, waiting: [] } };
+  return withFit(d, planned);
+}
+
+export async function withFit(d: PlanParts, { plan, after }: Pick<Planned, "plan" | "after">): Promise<PlanAnswer> {
   const demands = plan.faults.length > 0 ? [] : listDemands(after, plan.changes);
   const { names, needs } = listBidders(after, demands);
   return { ...plan, fit: estimateFit(after, demands, await askForBids(d.agents, names, needs)) };

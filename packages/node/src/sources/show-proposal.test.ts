@@ -34,7 +34,11 @@ it("a reviewer sees the keys, the data at stake, a missing secret and the owner,
       notes: [expect.stringContaining("the owner ci"), expect.stringContaining("no secret key")],
     },
   });
-  expect(await showProposal(partsOf(bench), id, assistant)).toMatchObject({ ...shown, refusal: { reason: "forbidden" } });
+  const uncompared = { key: "command", before: '["sleep", "(hidden)"]', after: '["sleep", "(hidden, not compared)"]' };
+  expect(await showProposal(partsOf(bench), id, assistant)).toMatchObject({
+    refusal: { reason: "forbidden" },
+    plan: { changes: [{ keys: expect.arrayContaining([uncompared]) }] },
+  });
   bench.run({ "db.toml": workloadText(`cpu = 2\n${volumeText()}`) });
   expect(await showProposal(partsOf(bench), id, operator)).toMatchObject({ plan: null, refusal: { reason: "stale" } });
 });

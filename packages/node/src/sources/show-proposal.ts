@@ -1,15 +1,28 @@
 /** A proposal as its reviewer sees it. The plan is made now, so the data at stake and the room on the nodes are those of this moment. */
+import { operatorOf } from "@aether/core/internal/cluster/cluster/access";
 import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
-import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { DecideContext, Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
+import type { World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands";
+import type { Planned } from "@aether/core/internal/sources/apply/plan";
 import type { Change } from "@aether/core/internal/sources/apply/shapes";
-import { approverRefusal, authorScopeRefusal, findProposal, planRefusal } from "@aether/core/internal/sources/proposal/review";
+import { planForViewer } from "@aether/core/internal/sources/apply/viewer-plan";
+import { hideChange } from "@aether/core/internal/sources/object/hidden-values";
+import {
+  approverRefusal,
+  authorScopeRefusal,
+  findProposal,
+  planProposal,
+  planRefusal,
+} from "@aether/core/internal/sources/proposal/review";
 import { summariseProposal, type ProposalShown } from "@aether/core/internal/sources/proposal/routes";
+import type { OpenProposal } from "@aether/core/internal/sources/proposal/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { describeChange, listGeneratedSecrets, noteMissingSecrets } from "./plan-file.ts";
-import { makePlan, type PlanParts } from "./plan-handlers.ts";
+import { asOperator, withFit, type PlanParts } from "./plan-handlers.ts";
 
 export async function showProposal(parts: PlanParts, id: string, caller: Identity): Promise<ProposalShown | Rejection> {
   const { world } = parts.store;
@@ -22,12 +35,16 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
   });
   if (row.state !== "open") return answer(null, null);
 
-  const plan = await makePlan(parts, row.request, caller, row);
-  if ("rejected" in plan) return answer(null, plan);
+  const context = { ...asOperator(parts, caller), authorScope: row.scope };
+  const planned = planProposal(registry, world, row.request, context);
+  if ("rejected" in planned) return answer(null, planned);
   // Another plan than the proposed one is not shown, because nobody can approve it.
-  const refusal = planRefusal(id, row, plan) ?? authorScopeRefusal(registry, world, id, row, parts.clock());
+  const refusal = planRefusal(id, row, planned.plan) ?? authorScopeRefusal(registry, world, id, row, parts.clock());
   if (refusal !== null) return answer(null, refusal);
 
+  const visible = mayReadValues(caller) ? planned : hidePlan(world, row, planned, context);
+  if ("rejected" in visible) return answer(null, visible);
+  const plan = await withFit(parts, visible);
   const { changes, fit, stakes, questions } = plan;
   const missingSecrets = noteMissingSecrets(world, changes.flatMap(listSpecs), listGeneratedSecrets(changes), caller);
   const shown = {
@@ -39,6 +56,12 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
     ...(questions && { questions }),
   };
   return answer(shown, approverRefusal(world, id, row, caller));
+}
+
+/** An operator's proposal tells which values change. A viewer could have made any other to try a guess, so there they are not compared. */
+function hidePlan(world: World, { author, request }: OpenProposal, planned: Planned, context: DecideContext) {
+  if (operatorOf(world, author)?.role !== "operator") return planForViewer(registry, world, request, context);
+  return { ...planned, plan: { ...planned.plan, changes: planned.plan.changes.map(hideChange) } };
 }
 
 function listSpecs({ kind, after }: Change): readonly WorkloadSpec[] {

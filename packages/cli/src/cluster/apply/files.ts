@@ -6,7 +6,7 @@ import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readAllFiles, type Files } from "../../sources/files.ts";
@@ -16,6 +16,7 @@ import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts"
 import { applyClusterFile, applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
 import { applyFleetFiles, isAgreedTo } from "./fleet-files.ts";
 import { commitWithSecrets } from "./projects.ts";
+import { requireReviewed } from "./reviewed-revision.ts";
 
 export const run: Run = async (call, shell) => {
   if (!/^[0-9a-f]{16}$/.test(call.text("revision") ?? "0".repeat(16)))
@@ -45,13 +46,8 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   const reviewed = call.text("revision");
   const warnings = [...plan.warnings, ...(plan.rollouts ?? [])];
   showPlan(made, warnings, session);
-  if (plan.changes.length > 0 && (reviewed ?? plan.revision) !== plan.revision)
-    throw new Failure(
-      exit.rejected,
-      `the plan has revision ${plan.revision} now, not ${reviewed}: the cluster or the files have changed`,
-      "nothing was changed; review the plan again",
-      "stale",
-    );
+  if (plan.changes.length > 0 && reviewed !== undefined)
+    await requireReviewed(connection.api, made.asked, plan.revision, reviewed);
   // A revision is no digest of any password, so nobody has reviewed these.
   if (reviewed !== undefined && made.changedSecrets.length > 0)
     throw usage(

@@ -2,13 +2,14 @@
 import { allKinds, specsIn, type FleetSpec } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { FleetPlan } from "@aether/core/internal/metal/fleet-file/plan";
 import { placeFault, readFleet, type Document } from "@aether/core/internal/metal/fleet-file/read";
+import { fromFleetSpec } from "@aether/core/internal/sources/object/kinds";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { warnOfImages } from "../../maintenance/rollout/image-fault.ts";
@@ -16,6 +17,7 @@ import { faultsFailure } from "../../metal/fleet-file/files.ts";
 import { lockFlakes } from "../../metal/fleet-file/lock-flakes.ts";
 import { planText, shownChange } from "../../metal/fleet-file/plan-text.ts";
 import { applyClusterFileBeside } from "./cluster-file.ts";
+import { requireReviewed } from "./reviewed-revision.ts";
 
 interface Files {
   readonly documents: readonly Document[];
@@ -54,13 +56,8 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
   if (call.output !== "json") shell.out(planText(changes));
   await warnOfImages(connection.api, changes, shell);
   for (const warning of warnings) shell.err(`warning: ${warning}\n`);
-  if (changes.length > 0 && (reviewed ?? revision) !== revision)
-    throw new Failure(
-      exit.rejected,
-      `the plan has revision ${revision} now, not ${reviewed}: the cluster or the files have changed`,
-      "nothing was changed; review the plan again",
-      "stale",
-    );
+  if (changes.length > 0 && reviewed !== undefined)
+    await requireReviewed(connection.api, { objects: fromFleetSpec(body.objects), prune: body.prune }, revision, reviewed);
   if (!dryRun && warnings.length > 0)
     await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, isAgreedTo(plan, call));
   const cluster = await applyClusterFileBeside(files.cluster, connection, call, shell);

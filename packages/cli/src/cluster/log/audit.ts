@@ -13,7 +13,7 @@ const answerMs = 2_000;
 /** `aether cluster audit verify`: exit code 0 only when every digest and every signature in the range is right. */
 export const run: Run = async (call, shell) => {
   if (call.texts("file").length > 0) return (await import("../../sites/audit-sink/verify-copy.ts")).run(call, shell);
-  if (call.text("ca") !== undefined)
+  if ((call.text("ca") ?? call.text("retired-ca")) !== undefined)
     throw usage("--ca is for the files of a sink", "aether cluster audit verify FILE --ca ca.pem");
   const connection = await connect(call, shell);
   const member = call.text("member");
@@ -120,6 +120,8 @@ function provedText(p: Proof, node: string, others: readonly Other[]): string {
       ? "no signed checkpoint lies in it yet"
       : `signed by members up to ${p.signedUpTo} (${p.checkpoints} checkpoints)`;
   const foreign = p.foreign === 0 ? "" : `; ${p.foreign} checkpoints of a cluster before it, with another secret, prove nothing`;
+  const withheld =
+    p.withheld === undefined ? "" : `; ${p.withheld} entries have hidden values, and ${node} has signed the rest of them`;
   const agree = others.length === 0 ? "" : `; ${others.map((other) => other.node).join(", ")} recorded the same`;
-  return `entries ${p.from} to ${p.to} of ${node} are unbroken (${p.entries} entries, chain ${p.chain.slice(0, 16)}…); ${signed}${foreign}${agree}`;
+  return `entries ${p.from} to ${p.to} of ${node} are unbroken (${p.entries} entries, chain ${p.chain.slice(0, 16)}…); ${signed}${foreign}${withheld}${agree}`;
 }

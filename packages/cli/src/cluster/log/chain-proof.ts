@@ -5,8 +5,8 @@
 import type { Recovery } from "@aether/core/internal/cluster/cluster/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { AuditAnswer } from "../../base/context/api.ts";
-import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
-import { decodeEntry } from "@aether/store/internal/events/entry-codec";
+import { chainGenesis } from "@aether/store/internal/events/audit-chain";
+import { digestAfter, payloadOf, verifyWithheld } from "@aether/node/internal/cluster/audit/raw-entry";
 import { checkpointStatement } from "@aether/node/internal/cluster/controllers/checkpoint";
 import { verify } from "@aether/node/internal/base/pki/signing";
 
@@ -23,6 +23,8 @@ export interface Proof {
   readonly signedUpTo: number | null;
   /** Checkpoints of a cluster before this one that had another CA: they prove nothing here. */
   readonly foreign: number;
+  /** For a viewer: how many entries came without their private values, and with the signature of the member that was asked. */
+  readonly withheld?: number;
 }
 
 export interface Disproof {
@@ -65,6 +67,7 @@ export class ChainProof {
   private checkpoints = 0;
   private signedUpTo: number | null = null;
   private foreign = 0;
+  private withheld = 0;
 
   /** `predecessors`: the clusters that this one was recovered from, oldest first. */
   constructor(clusterId: string, caPem: string, predecessors: readonly Predecessor[] = [], retired: readonly RetiredCa[] = []) {
@@ -103,14 +106,20 @@ export class ChainProof {
     return null;
   }
 
-  private addEntry(entry: AuditAnswer["entries"][number]): Disproof | null {
-    const data = Buffer.from(entry.data, "base64");
-    this.head = chainNext(this.head ?? chainGenesis, entry.index, entry.term, entry.kind, data);
+  private addEntry(encoded: AuditAnswer["entries"][number]): Disproof | null {
+    const entry = { ...encoded, data: Buffer.from(encoded.data, "base64") };
+    const before = hex(this.head ?? chainGenesis);
+    if (entry.withheld !== undefined) {
+      const verdict = verifyWithheld(before, entry, entry.withheld, this.caPem);
+      if (!verdict.ok)
+        return disproof(entry.index, `its values are withheld, and no member has signed the rest: ${verdict.detail}`);
+      this.withheld += 1;
+    }
+    this.head = Buffer.from(digestAfter(before, entry), "hex");
     this.to = entry.index;
     this.entries += 1;
     this.remember(entry.index, hex(this.head));
-    if (entry.kind !== normalEntry || data.length === 0) return null;
-    for (const event of decodeEntry(data).events) {
+    for (const event of payloadOf(entry)?.events ?? []) {
       const wrong = this.addEvent(event, entry.index);
       if (wrong !== null) return wrong;
     }
@@ -171,12 +180,11 @@ export class ChainProof {
       checkpoints: this.checkpoints,
       signedUpTo: this.signedUpTo,
       foreign: this.foreign,
+      ...(this.withheld > 0 && { withheld: this.withheld }),
     };
   }
 }
 
-/** The kind of a log entry that holds events. Entries of other kinds are internal to Raft. */
-const normalEntry = 0;
 /** Far more than lie between an entry and the checkpoint that covers it. */
 const rememberedMax = 100_000;
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");

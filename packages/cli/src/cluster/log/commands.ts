@@ -75,6 +75,7 @@ export const logCommands: readonly CommandSpec[] = [
       { name: "to-index", aliases: ["to"], kind: "integer", placeholder: "INDEX", about: "last index wanted" },
       { name: "member", kind: "text", placeholder: "NODE", about: "ask this member for its copy", completion: "node" },
       file("ca", "FILE", "for files: the certificate of the cluster's CA"),
+      file("retired-ca", "FILE", "for files: the CAs before it, if the secret was rotated"),
     ],
     outputs: tableAndJson,
     load: () => import("./audit.ts"),

@@ -140,6 +140,8 @@ it(
     write('grace = "1s", failures = 1000, headers.Host = "other"');
     expect(await says("aether deploy picky.toml --detach")).toMatch(/picky\.2/);
     const shown = () => says("aether app status picky.2");
-    await expect.poll(shown, { timeout: 100_000, interval: 2_000 }).toContain("GET /up was answered with 400: bad host other");
+    await expect
+      .poll(shown, { timeout: 100_000, interval: 2_000 })
+      .toContain("the request was answered with 400: bad host other");
   },
 );

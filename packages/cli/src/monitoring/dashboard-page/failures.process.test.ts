@@ -50,8 +50,7 @@ describe.skipIf(chromiumPath === undefined)("a failure", { timeout: 240_000 }, (
     await typed("sed 's/size = 3/size = 1/' fixtures/clusters/start.toml > one.toml && aether cluster bootstrap one.toml");
     await typed("printf planted-value | aether secret set key - && printf forge-token > token");
     upstream.commit("Begin", { "blueprint.toml": blueprint("exec sleep 600"), "package.json": '{ "name": "blog" }' });
-    const added = await typed(`aether git add ${server.url}ops/fleet --ref HEAD --token @token --forge github`);
-    expect(added).toContain("--forge-logs off");
+    await typed(`aether git add ${server.url}ops/fleet --ref HEAD --token @token --forge github --forge-logs on`);
     browser = (await openBrowser())!;
     tab = await Tab.open(browser, await typed("{ aether dashboard --print 2>/dev/null; }"));
   }, 300_000);

@@ -1,6 +1,8 @@
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { deriveCa, type IssuedCertificate } from "@aether/node/internal/base/pki/cluster-ca";
-import { sign } from "@aether/node/internal/base/pki/signing";
+import { sign, signerOf } from "@aether/node/internal/base/pki/signing";
+import { withholdValues } from "@aether/node/internal/cluster/audit/withhold";
 import { checkpointStatement } from "@aether/node/internal/cluster/controllers/checkpoint";
 import { formatRecords } from "@aether/node/internal/sites/audit-sink/record";
 import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
@@ -19,6 +21,8 @@ function copyOf(
   length: number,
   clusterAt = (_index: number) => home,
   third?: readonly DomainEvent[],
+  /** Who hides the private values. Without one the lines are those of 0.8.0. */
+  hider?: IssuedCertificate,
 ): readonly (readonly string[])[] {
   let chain = Buffer.from(chainGenesis).toString("hex");
   return Array.from({ length }, (_, upTo) => {
@@ -36,7 +40,9 @@ function copyOf(
     const events = index === 3 && third !== undefined ? third : [event];
     const data = encodeEntry({ at: index * 1_000, actor, cause: "test", request: null, events });
     chain = Buffer.from(chainNext(Buffer.from(before, "hex"), index, 1, 0, data)).toString("hex");
-    return formatRecords(clusterId, before, { index, term: 1, kind: 0, data });
+    const entry = { index, term: 1, kind: 0, data };
+    const [shown] = hider === undefined ? [] : withholdValues({ before, entries: [entry] }, signerOf(hider));
+    return formatRecords(clusterId, before, shown?.entry ?? entry);
   });
 }
 
@@ -132,5 +138,44 @@ describe("a refusal", () => {
     const older = copyOf(7, undefined, [byRole, byGate]).flat();
     expect(verdict([older.filter((line) => !isReadable(line))]).verified).toBe(true);
     expect([older.filter(isReadable).length, verdict([older]).verified]).toEqual([2, true]);
+  });
+});
+
+describe("an entry with a private value", () => {
+  const declared = (name: string) => [
+    { type: "WorkloadDeclared", v: 1, id: "web", spec: specOf({}, { environment: { [name]: "hush" } }) },
+  ];
+  const withheld = copyOf(12, undefined, declared("KEY"), signers[home]);
+  const recordOf = (entries: typeof copy) => JSON.parse(entries[2]?.[0] ?? "") as Record<string, string>;
+  const withThird = (fields: object) => withheld.with(2, [JSON.stringify({ ...recordOf(withheld), ...fields })]);
+
+  it("reaches the sink without it, and is proven", () => {
+    expect(atob(recordOf(withheld)["data"] ?? "")).toMatch(/^(?!.*hush).*KEY.\(hidden\)/s);
+    expect(verdict(withheld)).toMatchObject({ verified: true, runs: [{ from: 1, signedUpTo: 9 }] });
+  });
+
+  it("may be there twice, and also whole", () => {
+    // The signatures of checkpoints differ from copy to copy, so only the third entry is taken from the others.
+    const again = [signers[home], undefined].map((hider) => copyOf(3, undefined, declared("KEY"), hider)[2] ?? []);
+    expect(faults([...withheld, ...again])).toBe("");
+    expect(faults([...again.toReversed(), ...withheld])).toBe("");
+  });
+
+  it("cannot be altered, nor can an entry before it", () => {
+    const forged = recordOf(copyOf(3, undefined, declared("OTHER"), signers[home]));
+    expect(faults(withThird({ data: forged["data"] }))).toContain("entry 3 is not what a member has signed");
+    expect(faults(withThird(forged))).toContain("the chain breaks between entries 3 and 4");
+    expect(faults(withThird({ before: "1".repeat(64) }))).toContain("entry 3 is not what a member has signed");
+    expect(faults(withThird({ signature: undefined }))).toContain("entry 3 is not what a member has signed");
+  });
+
+  it("needs the CA that was in force when it was sent", async () => {
+    const retired = await deriveCa("an earlier secret", "proof");
+    const hider = await retired.issue({ clusterId: home, hosts: [], days: 1, name: "n1", role: "member" });
+    const lines = copyOf(12, undefined, declared("KEY"), hider);
+    expect(faults(lines)).toContain("add --retired-ca");
+    const proof = new CopyProof(ca.certificate, undefined, retired.certificate);
+    for (const line of lines.flat()) proof.add(line);
+    expect(proof.result().verified).toBe(true);
   });
 });

@@ -1,6 +1,6 @@
 /**
  * Verifies what a sink has got, with nothing but a CA's certificate. Lines may come in any order and more than once. A checkpoint that a
- * member has signed proves every entry before it, back to the nearest gap.
+ * member has signed proves every entry before it, back to the nearest gap. An entry without its private values has a signature of its own.
  */
 import { hash, X509Certificate } from "node:crypto";
 import { CheckpointRecorded } from "@aether/core/internal/cluster/cluster/events";
@@ -8,9 +8,10 @@ import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { isCount, isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { isRefusal, readIdentity } from "@aether/node/internal/base/pki/certificate-identity";
 import { verify } from "@aether/node/internal/base/pki/signing";
+import { digestAfter, payloadOf, verifyWithheld, type RawEntry } from "@aether/node/internal/cluster/audit/raw-entry";
 import { checkpointStatement } from "@aether/node/internal/cluster/controllers/checkpoint";
-import { formatRefusals, headOf, payloadOf, recordStart, refusalStart } from "@aether/node/internal/sites/audit-sink/record";
-import { chainGenesis, chainNext } from "@aether/store/internal/events/audit-chain";
+import { formatRefusals, headOf, recordStart, refusalStart } from "@aether/node/internal/sites/audit-sink/record";
+import { chainGenesis } from "@aether/store/internal/events/audit-chain";
 import { RefusalProof } from "./refusal-proof.ts";
 
 /** Entries of one cluster without a gap. A recovered cluster has a new id, so it begins a new run. */
@@ -39,6 +40,7 @@ interface Link {
   readonly after: string;
   /** A digest of the fields that its parts repeat. */
   readonly head: string;
+  readonly isWithheld: boolean;
   readonly at?: number | undefined;
   /** The checkpoint that it holds. `foreign`: of another CA, such as the one before a rotation. */
   readonly signs?: { readonly upTo: number; readonly chain: string; readonly cluster: string } | "foreign" | undefined;
@@ -55,6 +57,7 @@ const isDigest = (value: unknown): value is string => typeof value === "string" 
 
 export class CopyProof {
   readonly #ca: string;
+  readonly #retiredCas: string;
   readonly #range: { readonly from: number; readonly to: number };
   readonly #clusters = new Map<string, Map<number, Link>>();
   /** Entries that lack a part so far, by the digest of their head. */
@@ -64,9 +67,10 @@ export class CopyProof {
   #damagedLines = 0;
   #entries = 0;
 
-  /** The copy must hold all of `range`, and sign it. From 0 and to Infinity stand for its own ends. */
-  constructor(caPem: string, range = { from: 0, to: Infinity }) {
+  /** The copy must hold all of `range`, and sign it. From 0 and to Infinity stand for its own ends. Retired CAs count for no checkpoint. */
+  constructor(caPem: string, range = { from: 0, to: Infinity }, retiredCasPem = "") {
     this.#ca = caPem;
+    this.#retiredCas = retiredCasPem;
     this.#range = range;
   }
 
@@ -82,8 +86,9 @@ export class CopyProof {
     const start = line.indexOf(recordStart);
     if (start < 0) return;
     const record = parseJson(line.slice(start));
-    const { part, data, ...head } = isRecord(record) ? record : {};
-    const { cluster, index, term, kind, before, parts } = head;
+    // An entry that is sent twice has two signatures, so they are no part of its head.
+    const { part, data, certificate, signature, ...head } = isRecord(record) ? record : {};
+    const { cluster, index, term, kind, before, after, parts } = head;
     const isWhole =
       isCount(index) && isCount(term) && isCount(kind) && kind < 256 && isDigest(before) && typeof data === "string";
     const isPart = isCount(part) && isCount(parts) && part >= 1 && part <= parts && parts <= partsMax;
@@ -96,7 +101,8 @@ export class CopyProof {
     if (open.parts.set(part, data).size < parts) return;
     this.#open.delete(key);
     const bytes = Buffer.concat(Array.from({ length: parts }, (_, at) => Buffer.from(open.parts.get(at + 1) ?? "", "base64")));
-    this.#addEntry(cluster, before, { index, term, kind, data: bytes }, key);
+    const withheld = isDigest(after) ? { after, certificate: String(certificate), signature: String(signature) } : undefined;
+    this.#addEntry(cluster, before, { index, term, kind, data: bytes, withheld }, key);
   }
 
   result(): CopyVerdict {
@@ -141,17 +147,19 @@ export class CopyProof {
     if (index >= this.#range.from && index <= this.#range.to) this.#refusals.addFound(index, text);
   }
 
-  #addEntry(cluster: string, before: string, entry: Parameters<typeof payloadOf>[0], head: string): void {
-    const { index, term, kind, data } = entry;
-    const after = hex(chainNext(Buffer.from(before, "hex"), index, term, kind, data));
+  #addEntry(cluster: string, before: string, entry: RawEntry, head: string): void {
+    const { index } = entry;
+    const after = digestAfter(before, entry);
     const links = this.#clusters.get(cluster) ?? new Map<number, Link>();
     const known = links.get(index);
-    if (known !== undefined)
-      return known.after === after && known.head === head
-        ? undefined
-        : this.#fault(`entry ${index} is in the copy in two different forms`);
-    this.#clusters.set(cluster, links.set(index, { before, after, head }));
-    this.#entries += 1;
+    if (known?.after === after && known.head === head && entry.withheld === undefined) return;
+    // During an upgrade, one leader may have sent an entry whole and the next one without its values. Both forms are verified.
+    const isOtherForm = known?.after === after && (known.isWithheld || entry.withheld !== undefined);
+    if (known !== undefined && !isOtherForm) return this.#fault(`entry ${index} is in the copy in two different forms`);
+    const link = { before, after, head, isWithheld: entry.withheld !== undefined };
+    this.#clusters.set(cluster, links.set(index, link));
+    if (known === undefined) this.#entries += 1;
+    this.#checkWithheld(before, entry);
     try {
       const payload = payloadOf(entry);
       if (hash("sha256", canonicalJson(headOf(cluster, before, entry, payload)), "base64") !== head)
@@ -159,10 +167,21 @@ export class CopyProof {
       this.#refusals.addDerived(index, formatRefusals(cluster, index, payload));
       const event = payload?.events.find(({ type }) => type === CheckpointRecorded.type);
       const signs = event && this.#checkSignature(index, CheckpointRecorded.parse(event) as typeof CheckpointRecorded.Type);
-      links.set(index, { before, after, head, at: payload?.at, signs });
+      links.set(index, { ...link, at: payload?.at, signs });
     } catch {
       this.#fault(`the data of entry ${index} cannot be read`);
     }
+  }
+
+  #checkWithheld(before: string, entry: RawEntry): void {
+    if (entry.withheld === undefined) return;
+    const verdict = verifyWithheld(before, entry, entry.withheld, `${this.#ca}\n${this.#retiredCas}`);
+    if (verdict.ok) return;
+    this.#fault(
+      verdict.why === "foreignCa"
+        ? `entry ${entry.index} is signed under another CA; if it was sent before a rotation of the secret, add --retired-ca`
+        : `entry ${entry.index} is not what a member has signed: ${verdict.detail}`,
+    );
   }
 
   #checkSignature(index: number, checkpoint: typeof CheckpointRecorded.Type): Link["signs"] {

@@ -22,9 +22,14 @@ export const run: Run = async (call, shell) => {
   const example = "aether cluster audit verify /mnt/audit --ca ca.pem";
   if (caFile === undefined) throw usage("a copy is verified against the cluster's CA, and --ca is missing", example);
   if (call.text("member") !== undefined) throw usage("--member is for the cluster's own log, not for files", example);
-  const ca = readCertificates(caFile, process.cwd());
-  if (typeof ca === "object") throw usage(`--ca: ${ca.fault}`, example);
-  const proof = new CopyProof(ca, { from: call.integer("from-index") ?? 0, to: call.integer("to-index") ?? Infinity });
+  const readCa = (flag: string, file: string): string => {
+    const ca = readCertificates(file, process.cwd());
+    if (typeof ca === "object") throw usage(`--${flag}: ${ca.fault}`, example);
+    return ca;
+  };
+  const retiredFile = call.text("retired-ca");
+  const range = { from: call.integer("from-index") ?? 0, to: call.integer("to-index") ?? Infinity };
+  const proof = new CopyProof(readCa("ca", caFile), range, retiredFile && readCa("retired-ca", retiredFile));
   const progress = follow(shell);
   try {
     for (const given of call.texts("file")) await addPath(proof, given, (text) => progress.say(printable(text)));

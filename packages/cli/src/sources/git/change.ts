@@ -1,11 +1,10 @@
 /** `aether git add|set|remove`. */
 import { joinAddressesOf } from "@aether/core/internal/cluster/agent-protocol/join-addresses";
 import { movedTokenRefusal } from "@aether/core/internal/sources/git-source/decide";
-import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { clusterSupports, requireFeature } from "../../base/context/require-feature-level.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -52,12 +51,11 @@ export const set: Run = (call, shell) =>
 async function store(
   api: Api,
   name: string,
-  { spec: given, secrets }: Settings,
+  { spec, secrets }: Settings,
   ifVersion: number | undefined,
   call: Invocation,
   shell: Shell,
 ) {
-  const spec = await withSupportedForge(api, given, call);
   if (spec.appName !== undefined) await requireFeature(api, "applicationCopies", "--app-name");
   if (spec.pruneServing === true) await requireFeature(api, "pruneServing", "--prune-serving");
   let isChanged = false;
@@ -66,11 +64,6 @@ async function store(
     isChanged ||= changed;
   }
   const { changed } = await clientOf(api).git.set(name, once({ body: spec, ...(ifVersion !== undefined && { ifVersion }) }));
-  if (call.text("forge") !== undefined && call.text("forge-logs") === undefined && spec.forge?.logs === true)
-    shell.err(
-      "note: the status of a failed commit shows its last log lines, with secrets masked, to all who can read the repository\n" +
-        `to leave them out: aether git set ${name} --forge-logs off\n`,
-    );
   if (call.text("webhook-secret") !== undefined) {
     const { nodes } = await clientOf(api).nodes.list();
     // A forge needs the public address, which comes last.
@@ -78,14 +71,6 @@ async function store(
     shell.err(`note: any member takes the webhook, such as https://${address}${webhookPath}${name}\n`);
   }
   return isChanged || changed;
-}
-
-/** Below feature level 7 a status has no log lines. Only a person who has asked for them is refused. */
-async function withSupportedForge(api: Api, spec: SourceSpec, call: Invocation): Promise<SourceSpec> {
-  if (spec.forge?.logs !== true || call.text("forge-logs") !== undefined || (await clusterSupports(api, "forgeLogs")))
-    return spec;
-  const { logs: _logs, ...forge } = spec.forge;
-  return { ...spec, forge };
 }
 
 export const remove: Run = (call, shell) =>

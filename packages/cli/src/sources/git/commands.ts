@@ -43,7 +43,7 @@ const settings: readonly Flag[] = [
   { ...text("forge", "TYPE", "send commit statuses to github, gitlab or forgejo"), completion: ["github", "gitlab", "forgejo"] },
   text("forge-url", "URL", "the repository's page (default: from its address)"),
   credential("forge-token", "a token that may write statuses (default: --token)"),
-  { ...text("forge-logs", "on|off", "log lines in a failed commit's status (default on)"), completion: ["on", "off"] },
+  { ...text("forge-logs", "on|off", "log lines in a failed commit's status (default off)"), completion: ["on", "off"] },
   texts("registry", "HOST", "for a tenant's source: a registry whose tags it may use"),
 ];
 const credentials =

@@ -121,8 +121,8 @@ async function chooseForge(
   const server = page ?? forge?.url ?? derived;
   const chosen = (await credential("forge-token", server)) ?? forge?.token ?? token;
   if (chosen === undefined) throw usage("commit statuses need a token", "give --forge-token @FILE");
-  // A source from before 0.7.0 was promised that its statuses tell nothing of the cluster, so only a new forge gets lines unasked.
-  const logs = call.text("forge-logs") ?? (forge === undefined || forge.logs === true ? "on" : "off");
+  // Everybody who can read the repository reads a status, so it has log lines only for somebody who asks for them.
+  const logs = call.text("forge-logs") ?? (forge?.logs === true ? "on" : "off");
   if (logs !== "on" && logs !== "off") throw usage("--forge-logs must be on or off", "see: aether git add --help");
   return { type, url: server, token: chosen, ...(logs === "on" && { logs: true }) };
 }

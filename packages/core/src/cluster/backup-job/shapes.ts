@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { drill } from "./events.ts";
 import { between, Index, text } from "../../kernel/fields.ts";
+import { privateField, PublicJson } from "../../kernel/private-fields.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { consentFields, StakesShape } from "../../storage/consent/commands.ts";
 
@@ -146,6 +147,8 @@ export const BackupAnswer = named(
 
 /** One changed field. `from` or `to` is left out where the field does not exist. */
 const Field = Schema.Struct({ field: Text, from: Schema.optionalKey(Schema.Unknown), to: Schema.optionalKey(Schema.Unknown) });
+const ChangedThing = Schema.Struct({ noun: Text, id: Text, kind: Kind, fields: Schema.Array(Field) });
+export type ChangedBackupThing = typeof ChangedThing.Type;
 
 const plan = {
   index: Count,
@@ -158,11 +161,11 @@ const plan = {
   unchanged: Count,
   /** What stays as it is though the backup says something else. */
   kept: Schema.Array(Schema.Struct({ noun: Text, id: Text, why: Text })),
-  things: Schema.Array(Schema.Struct({ noun: Text, id: Text, kind: Kind, fields: Schema.Array(Field) })),
+  things: Schema.Array(privateField("changedThing", ChangedThing)),
   /** There are more things than are shown. */
   truncated: Schema.Boolean,
   /** The digest of the whole plan, in hex. A restore that names it is refused as `stale` if the plan has changed since. */
-  digest: Text,
+  digest: privateField("text", Text),
 } as const;
 /** What would change, field by field. */
 export const BackupPlan = named("BackupPlan", Schema.Struct(plan));
@@ -249,7 +252,7 @@ export const RepositoryListing = named(
     writes: Schema.Boolean,
   }),
 );
-export const RestorationAnswer = named("Restoration", Schema.Record(Text, Schema.Unknown));
+export const RestorationAnswer = named("Restoration", Schema.Record(Text, PublicJson));
 
 // ---------------------------------------------------------------------------------------------------- requests
 

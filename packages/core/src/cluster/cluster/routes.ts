@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
 import { Address, ClusterId, ClusterName, MemberId, NodeName, Size, Timestamp } from "../../kernel/fields.ts";
+import { PublicJson } from "../../kernel/private-fields.ts";
 import { consistency, Count, named, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { RepairLogTime, ScaleCluster } from "./commands.ts";
@@ -32,7 +33,7 @@ export const ClusterAnswer = named(
     nextMember: Count,
     state: Schema.Literals(["forming", "ready"]),
     artifacts: Schema.NullOr(Schema.Struct({ root: Schema.String })),
-    configuration: Schema.Unknown,
+    configuration: PublicJson,
     /** The entry that last changed `configuration`. Absent while that is still the one from bootstrap. */
     configurationIndex: Schema.optional(Count),
     refusals: Schema.Struct({ total: Count, last: Schema.NullOr(RefusalRow) }),

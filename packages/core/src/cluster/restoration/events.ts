@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
 import { between, hex, Index, jsonSchema, text } from "../../kernel/fields.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 
 /** The parts hold some 512 MiB of desired state in all. More would not fit a member's memory. */
 export const restorePartsMax = 1_024;
@@ -56,7 +57,7 @@ export const RestorePartStaged = defineEvent({
   fields: {
     things: Schema.Array(Schema.Struct(changingThing)),
     // as deep as a desired thing, and a level more
-    events: Schema.Array(jsonSchema(entryBytesMax, 67) as Schema.Codec<DomainEvent, unknown>),
+    events: Schema.Array(privateField("event", jsonSchema(entryBytesMax, 67)) as Schema.Codec<DomainEvent, unknown>),
   },
 });
 

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
 import { Json, text } from "../../kernel/fields.ts";
+import { PublicJson } from "../../kernel/private-fields.ts";
 import { consistency, Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { RemoveSetting, SetSetting } from "./commands.ts";
@@ -13,7 +14,7 @@ export const SettingAnswer = named(
   "Setting",
   Schema.Struct({
     key: Schema.String,
-    value: Schema.Unknown,
+    value: PublicJson,
     description: Schema.String,
     version: Count,
     index: Count,

@@ -3,6 +3,7 @@ import { levelFor } from "../../kernel/features.ts";
 import { GroupName } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 import { HostName } from "../../workloads/spec/container.ts";
 import { PeerGroup } from "../../workloads/spec/keys/container.ts";
 import { rolesMax } from "../../workloads/spec/bounds.ts";
@@ -46,9 +47,9 @@ export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
 const Check = Schema.Struct({
   port: Name,
   timeoutMs: Index,
-  path: Schema.optionalKey(text(1_024)),
+  path: Schema.optionalKey(privateField("path", text(1_024))),
   isTls: Schema.optionalKey(Schema.Boolean),
-  headers: Schema.optionalKey(Schema.Record(Schema.String, text(4_096))),
+  headers: Schema.optionalKey(Schema.Record(Schema.String, privateField("text", text(4_096)))),
 });
 
 const RoleChecks = listOf(Schema.Struct({ name: Name, check: Check }), rolesMax);

@@ -6,6 +6,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { operatorsMax } from "../../identity/operator/state.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { diagnostic, hex, Index, jsonSchema, listOf, matching, text, Timestamp, PersonName } from "../../kernel/fields.ts";
+import { privateField, publicField } from "../../kernel/private-fields.ts";
 import { receiptLimits } from "./agent-order.ts";
 import { Policy } from "./policy.ts";
 
@@ -30,7 +31,7 @@ export const OperationRequested = defineEvent({
   fields: {
     kind: Word,
     title: text(200),
-    spec: jsonSchema(specBytesMax, 16),
+    spec: privateField("operationSpec", jsonSchema(specBytesMax, 16)),
     policy: Policy,
     /** Identifies the plan: kind, spec, policy and waves. An approval must name it. */
     digest: Digest,
@@ -104,9 +105,13 @@ export const reportFields = {
   outcome: Schema.Literals(["working", "done", "failed"]),
   why: Schema.optionalKey(Why),
   progress: Schema.optionalKey(Schema.Struct({ done: Index, total: Index })),
-  facts: Schema.optionalKey(jsonSchema(receiptLimits.factsBytes, 16)),
+  facts: Schema.optionalKey(publicField(jsonSchema(receiptLimits.factsBytes, 16))),
+  /** A host's journal holds whatever its programs print, secrets included. */
   evidence: Schema.optionalKey(
-    listOf(Schema.Struct({ title: text(receiptLimits.titleChars), text: text(receiptLimits.textChars) }), receiptLimits.evidence),
+    listOf(
+      Schema.Struct({ title: text(receiptLimits.titleChars), text: privateField("text", text(receiptLimits.textChars)) }),
+      receiptLimits.evidence,
+    ),
   ),
 };
 
@@ -122,7 +127,7 @@ export const TargetPlanned = defineEvent({
     incarnation: Index,
     /** The number of its failure domain. Default: 0. */
     domain: Schema.optionalKey(Index),
-    params: Schema.optionalKey(jsonSchema(paramsBytesMax, 16)),
+    params: Schema.optionalKey(publicField(jsonSchema(paramsBytesMax, 16))),
     /** Its operation holds things, and leaves the node to others. */
     sharesNode: Schema.optionalKey(Schema.Literal(true)),
   },

@@ -8,6 +8,7 @@ import * as commands from "./commands.ts";
 import { operationEnds } from "./events.ts";
 import { Policy, targetsMax } from "./policy.ts";
 import { targetStates } from "./state.ts";
+import { privateField, PublicJson } from "../../kernel/private-fields.ts";
 
 const Text = Schema.String;
 const MaybeTime = Schema.NullOr(Count);
@@ -53,10 +54,10 @@ const TargetAnswer = named(
   "OperationTarget",
   Schema.Struct({
     ...target,
-    params: Schema.Unknown,
+    params: PublicJson,
     /** What the node has reported, by the name of the step. */
-    facts: Schema.Record(Text, Schema.Unknown),
-    evidence: Schema.Array(Schema.Struct({ title: Text, text: Text })),
+    facts: Schema.Record(Text, PublicJson),
+    evidence: Schema.Array(Schema.Struct({ title: Text, text: privateField("text", Text) })),
   }),
 );
 export type TargetAnswer = typeof TargetAnswer.Type;
@@ -67,7 +68,7 @@ const OperationAnswer = named(
     ...summary,
     /** Identifies the plan, and an approval must name it. It is empty for a reboot. */
     digest: Text,
-    spec: Schema.Unknown,
+    spec: privateField("operationSpec", Schema.Unknown),
     policy: Policy,
     approved: Schema.NullOr(Schema.Struct({ at: Count, by: Text })),
     /** Where two people must approve: those who have. */

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { hideAnswer } from "../../api/viewer-filter.ts";
 import { serveOperations } from "./show.ts";
 import { operationId as id } from "./testing/operation-bench.ts";
 import { PatchBench } from "./testing/patch-kind.ts";
@@ -8,13 +9,13 @@ it("only operators read the logs of a host", () => {
   bench.failing.add("a fetch");
   bench.patch();
   bench.until();
-  const readAs = (role: string): string => {
-    const request = { params: { id, node: "a" }, now: bench.now, caller: { name: "eve", role } };
-    return JSON.stringify(serveOperations(bench.catalog).routes["target"]?.read?.(bench.world, request as never));
-  };
-  expect(readAs("operator")).toContain("oops");
-  expect(readAs("viewer")).toContain("fetch broke");
-  expect(readAs("viewer")).not.toContain("oops");
+  const route = serveOperations(bench.catalog).routes["target"];
+  const answer = route?.read?.(bench.world, { params: { id, node: "a" }, now: bench.now, caller: { name: "eve" } } as never);
+  expect(answer).toMatchObject({ evidence: [{ title: "log", text: "oops" }] });
+  expect(hideAnswer(route?.success, answer)).toMatchObject({
+    why: "fetch broke",
+    evidence: [{ title: "log", text: "(hidden)" }],
+  });
 });
 
 it("an operation names its steps, its commit point and its way back, so that a client can draw any kind", () => {

@@ -3,7 +3,6 @@ import { reject } from "../../kernel/command.ts";
 import { route, type RouteGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { isExhausted, listRemainingNodes, noSuchOperation, outdatedRefusal } from "./decide.ts";
-import { mayReadEvidence, withholdEvidence } from "./evidence.ts";
 import type { Waiting } from "./kind.ts";
 import { beginTarget, continueTarget, type Move, type Pass } from "./move-target.ts";
 import { findOperation, type Catalog, type Operation } from "./operation.ts";
@@ -44,8 +43,7 @@ export function serveOperations(catalog: Catalog): RouteGroup {
         const row = operation.target(node);
         if (row === undefined)
           return reject("not_found", `operation ${id} has no node ${node}`, `see: aether operation show ${id}`);
-        const evidence = mayReadEvidence(caller) ? row.evidence : withholdEvidence(row.evidence);
-        return { ...showTarget({ world, operation, now }, row), params: row.params, facts: row.facts, evidence };
+        return { ...showTarget({ world, operation, now }, row), params: row.params, facts: row.facts, evidence: row.evidence };
       },
     }),
   };

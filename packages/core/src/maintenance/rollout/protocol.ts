@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { offerFields } from "../../bundles/catalogue/events.ts";
 import { between, hex, Index, listOf, text } from "../../kernel/fields.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 
 export const SystemDriver = Schema.Literals(["image", "nixos", "packages", "bundle"]);
 export type SystemDriver = typeof SystemDriver.Type;
@@ -44,7 +45,7 @@ export type System = typeof System.Type;
 export const Probe = Schema.Union([
   Schema.Struct({ http: text(512) }),
   Schema.Struct({ tcp: text(300) }),
-  Schema.Struct({ command: listOf(text(1_024), 32) }),
+  Schema.Struct({ command: privateField("command", listOf(text(1_024), 32)) }),
 ]);
 export type Probe = typeof Probe.Type;
 

@@ -5,6 +5,7 @@ import { isPaused } from "../objects/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { nearest } from "../../kernel/nearest.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
@@ -18,7 +19,7 @@ import { machinesUsing, referencesIn } from "./references.ts";
 
 const Text = Schema.String;
 const KindName = Schema.Literals(allKinds);
-const Spec = Schema.Unknown as Schema.Codec<object>;
+const Spec = privateField("objectSpec", Schema.Unknown) as Schema.Codec<object>;
 const objects = named("Fleet", FleetSpec);
 
 const Declared = named(

@@ -1,6 +1,7 @@
 /** The keys of `[host_deployments]`. Those of release 0.6.0 are optional, so that earlier events make the same rows. */
 import * as Schema from "effect/Schema";
 import { LabelKey } from "../../kernel/labels.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 import { policyFields } from "../../maintenance/rollout/events.ts";
 import {
   choice,
@@ -113,6 +114,7 @@ function nixosFaults(system: DeployedSystem): readonly Fault[] {
   );
 }
 
+const probeWords = list(word(/^[^\p{Cc}]{1,1024}$/u, "a word without control characters"), 32);
 const probeKeys = table({
   http: optional(
     word(/^https?:\/\/[\w.[\]:-]{1,255}(?:\/[!-~]{0,240})?$/, "an http or https address"),
@@ -128,7 +130,7 @@ const probeKeys = table({
     "It must accept a connection.",
   ),
   command: optional(
-    list(word(/^[^\p{Cc}]{1,1024}$/u, "a word without control characters"), 32),
+    { ...probeWords, schema: privateField("command", probeWords.schema) },
     '["mountpoint", "/srv"]',
     "A program and its arguments, run as the agent's user. It must exit with 0.",
   ),

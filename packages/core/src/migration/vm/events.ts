@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, hex, Index, jsonSchema, listOf, NodeName, text } from "../../kernel/fields.ts";
+import { publicField } from "../../kernel/private-fields.ts";
 import { KeepMs } from "../volume/events.ts";
 import { wonFields } from "../../workloads/auction/events.ts";
 import { madeFields } from "../../workloads/placement/events.ts";
@@ -39,7 +40,7 @@ export const Receipt = Schema.Struct({
   state: Schema.Literals(receiptStates),
   why: optional(text(500)),
   progress: optional(Progress),
-  facts: optional(jsonSchema(factsBytesMax, 8)),
+  facts: optional(publicField(jsonSchema(factsBytesMax, 8))),
   digest: optional(hex(64, 64)),
   pauseMs: optional(Index),
   route: optional(Route),

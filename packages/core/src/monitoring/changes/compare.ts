@@ -11,7 +11,8 @@ import { deployments } from "../../delivery/deployment/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import { operators } from "../../identity/operator/state.ts";
-import type { Noun } from "../../kernel/noun.ts";
+import { hasPrivateEvents, type Noun } from "../../kernel/noun.ts";
+import { mayReadValues } from "../../kernel/private-fields.ts";
 import { dayText } from "../../kernel/text/day-text.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { operations } from "../../maintenance/operation/state.ts";
@@ -23,7 +24,7 @@ import { secretVersions } from "../../workloads/secret-version/state.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { alerts, silences } from "../alert/state.ts";
-import { changedReleaseKeys, changedSpecKeys, forReaders } from "./keys.ts";
+import { changedReleaseKeys, changedSpecKeys, forReaders, withoutValues, type Reader } from "./keys.ts";
 import type { ChangedThing } from "./shapes.ts";
 
 export type Difference = Omit<ChangedThing, "last">;
@@ -92,6 +93,7 @@ export function* compareWorlds(
   nouns: readonly Noun[],
   before: World,
   after: World,
+  reader: Reader,
 ): Generator<void, readonly Difference[], undefined> {
   const differences = new Array<Difference>();
   for (const noun of nouns) {
@@ -99,6 +101,8 @@ export function* compareWorlds(
       | ((row: unknown, world: World, id: string) => unknown)
       | undefined;
     if (summarise === undefined || leftOut.has(noun.name)) continue;
+    // A summary holds no private value, but the backup of a row may hold it anywhere.
+    const isPrivate = !mayReadValues(reader) && !summaries.has(noun.name) && hasPrivateEvents(noun);
     const ids = new Set([...before.all(noun), ...after.all(noun)].map(({ id }) => id));
     for (const id of [...ids].toSorted()) {
       yield;
@@ -111,8 +115,8 @@ export function* compareWorlds(
       const action = chooseAction(was, is);
       // A new thing of a large kind is told by its name. What says more than that has a summary of its own.
       const hasKeys = action === "change" || (action === "add" && summaries.has(noun.name));
-      const own = hasKeys ? changedTableKeys(asTable(was), asTable(is)).map(forReaders) : [];
-      const keys = [...own, ...listDefinitionKeys(noun.name, earlier, later)];
+      const own = hasKeys ? changedTableKeys(asTable(was), asTable(is)).map(isPrivate ? withoutValues : forReaders) : [];
+      const keys = [...own, ...listDefinitionKeys(noun.name, earlier, later, reader)];
       if (action === "change" && keys.length === 0) continue;
       const name = (isNamed(noun.name) && fullNameOfPart(later === undefined ? before : after, id)) || id;
       differences.push({ noun: noun.name, id, name, action, keys: keys.slice(0, keysMax), keyCount: keys.length });
@@ -133,11 +137,16 @@ const asTable = (value: unknown): unknown =>
   JSON.parse(JSON.stringify(value ?? {}, (_key, inner: unknown) => inner ?? undefined));
 
 /** Definitions are compared by the keys of their files. */
-function listDefinitionKeys(noun: string, earlier: Stored | undefined, later: Stored | undefined): readonly ChangedKey[] {
+function listDefinitionKeys(
+  noun: string,
+  earlier: Stored | undefined,
+  later: Stored | undefined,
+  reader: Reader,
+): readonly ChangedKey[] {
   if (earlier === undefined || later === undefined || earlier.index === later.index) return [];
-  if (noun === workloads.name) return changedSpecKeys((earlier.row as WorkloadRow).spec, (later.row as WorkloadRow).spec);
+  if (noun === workloads.name) return changedSpecKeys((earlier.row as WorkloadRow).spec, (later.row as WorkloadRow).spec, reader);
   if (noun !== services.name) return [];
   const was = (earlier.row as ServiceRow).stable;
   const is = (later.row as ServiceRow).stable;
-  return was === null || is === null ? [] : changedReleaseKeys(was, is);
+  return was === null || is === null ? [] : changedReleaseKeys(was, is, reader);
 }

@@ -1,10 +1,15 @@
 /** The keys in which two definitions differ, as their file has them. Values that may hold a password are left out. */
 import type { Content } from "../../delivery/release/release.ts";
 import { routeText } from "../../delivery/routing/plan.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { mapPrivateFields, mayReadValues } from "../../kernel/private-fields.ts";
 import { changedTableKeys, withNamedEntries, type ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
 import { shortDigest } from "../../workloads/artifact/names.ts";
 import { writeWorkload } from "../../workloads/file/write.ts";
-import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { hideValue } from "../../workloads/spec/hidden-values.ts";
+import { WorkloadSpec } from "../../workloads/spec/spec.ts";
+
+export type Reader = Pick<Identity, "role">;
 
 export const hiddenValue = "(not shown)";
 
@@ -18,16 +23,31 @@ const valueCharsMax = 80;
 const tableOf = (spec: WorkloadSpec): unknown =>
   withNamedEntries(writeWorkload(spec, { nameOf: ({ name, digest }) => `${name} (${shortDigest(digest)})`, withDefaults: true }));
 
-export const changedSpecKeys = (before: WorkloadSpec, after: WorkloadSpec): readonly ChangedKey[] =>
-  changedTableKeys(tableOf(before), tableOf(after)).map(forReaders);
+export function changedSpecKeys(before: WorkloadSpec, after: WorkloadSpec, reader: Reader): readonly ChangedKey[] {
+  const keys = changedTableKeys(tableOf(before), tableOf(after));
+  if (mayReadValues(reader)) return keys.map(forReaders);
+  const hidden = new Set([before, after].flatMap(listHiddenKeys));
+  return keys.map((each) => (hidden.has(each.key) ? withoutValues(each) : forReaders(each)));
+}
 
-export function changedReleaseKeys(before: Content, after: Content): readonly ChangedKey[] {
+function listHiddenKeys(spec: WorkloadSpec): readonly string[] {
+  const shown = mapPrivateFields(WorkloadSpec, spec, (value, privacy) => hideValue(value, privacy));
+  return changedTableKeys(tableOf(spec), tableOf(shown)).map(({ key }) => key);
+}
+
+export const withoutValues = ({ key, before, after }: ChangedKey): ChangedKey => ({
+  key,
+  before: before && hiddenValue,
+  after: after && hiddenValue,
+});
+
+export function changedReleaseKeys(before: Content, after: Content, reader: Reader): readonly ChangedKey[] {
   const routesOf = ({ routes, concurrency }: Content) => ({
     concurrency,
     routes: Object.fromEntries(routes.map((route) => [routeText(route), route])),
   });
   // A release's own `replicas` means nothing.
-  const ofSpec = changedSpecKeys(before.spec, { ...after.spec, replicas: before.spec.replicas });
+  const ofSpec = changedSpecKeys(before.spec, { ...after.spec, replicas: before.spec.replicas }, reader);
   return [...ofSpec, ...changedTableKeys(routesOf(before), routesOf(after)).map(forReaders)];
 }
 
@@ -39,7 +59,7 @@ export function forReaders({ key, ...values }: ChangedKey): ChangedKey {
   const before = values.before && asWritten(values.before);
   const after = values.after && asWritten(values.after);
   const isPrivate = privateKeys.test(key) || [before, after].some((value) => privateLists.test(value ?? ""));
-  if (isPrivate) return { key, before: before && hiddenValue, after: after && hiddenValue };
+  if (isPrivate) return withoutValues({ key, before, after });
   let same = 0;
   while (before !== null && same < before.length && before[same] === after?.[same]) same++;
   const from = Math.max(before?.length ?? 0, after?.length ?? 0) > valueCharsMax ? Math.max(0, same - 20) : 0;

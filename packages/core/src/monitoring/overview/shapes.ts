@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Verdict } from "../health/shapes.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 
 const Text = Schema.String;
 const MaybeText = Schema.NullOr(Text);
@@ -62,7 +63,14 @@ export type Operation = typeof Operation.Type;
 /** An entry as in GET /v1/events. It has its first 10 events, and counts the rest in `omitted`. A large event keeps only `type`, `v` and `id`. */
 export const BriefEntry = named(
   "BriefEntry",
-  Schema.Struct({ index: Count, at: Count, actor: Text, cause: Text, events: Schema.Array(Schema.Unknown), omitted: Count }),
+  Schema.Struct({
+    index: Count,
+    at: Count,
+    actor: Text,
+    cause: Text,
+    events: Schema.Array(privateField("event", Schema.Unknown)),
+    omitted: Count,
+  }),
 );
 export type BriefEntry = typeof BriefEntry.Type;
 

@@ -85,7 +85,7 @@ export function describeDeclaration(
     const first = change(inquiry, link(thing, `${name} was created`, declaration), origin);
     return { index, keys: [], isFirst: true, explanation: { next: "correct its file, and run it again", ...first } };
   }
-  const keys = earlier === undefined ? [] : changedSpecKeys(earlier.event.spec, event.spec);
+  const keys = earlier === undefined ? [] : changedSpecKeys(earlier.event.spec, event.spec, inquiry.caller);
   const text = keys.length === 0 ? `${name} was changed` : `a change of ${name} set ${formatKeys(keys)}`;
   // A job of an application comes and goes with the application's releases.
   const isJob = event.spec.application !== undefined;
@@ -112,7 +112,7 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
   const request = eventsOfService(inquiry, serviceOf(id), DeploymentRequested).find(({ event }) => event.id === id);
   const replaced = row.from === null ? undefined : world.get(deployments, deploymentId(serviceOf(id), row.from))?.row.release;
   const before = [replaced, service?.stable, service?.previous].find((each) => each != null && each.number < row.release.number);
-  const keys = before == null ? [] : changedReleaseKeys(before, row.release);
+  const keys = before == null ? [] : changedReleaseKeys(before, row.release, inquiry.caller);
   const title = `release ${row.release.number} of ${name}`;
   const changed = keys.length === 0 ? `${title} was deployed` : `${title} changed ${formatKeys(keys)}`;
   const origin = request ?? { at: row.requestedAt, actor: { name: row.by } };

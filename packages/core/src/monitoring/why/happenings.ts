@@ -87,7 +87,7 @@ const amendment: Reader = (logged, inquiry) => {
   if ((actor.role !== "operator" && commit === undefined) || amended === undefined) return undefined;
   const keys =
     before?.event.release.number === amended.event.release.number
-      ? changedReleaseKeys(before.event.release, amended.event.release)
+      ? changedReleaseKeys(before.event.release, amended.event.release, inquiry.caller)
       : [];
   if (keys.length === 0) return undefined;
   const text = `a deployment of ${workName(event.id, inquiry)} changed ${formatKeys(keys)}`;

@@ -254,7 +254,9 @@ const changedRoute: Rule<Routed> = ({ service }, inquiry) => {
   });
   if (text === undefined) return undefined;
   const origin = findRequest(newest, eventsOfService(inquiry, service, DeploymentRequested));
-  const keys = changedReleaseKeys(before.event.release, newest.event.release).filter(({ key }) => key.startsWith("routes"));
+  const keys = changedReleaseKeys(before.event.release, newest.event.release, inquiry.caller).filter(({ key }) =>
+    key.startsWith("routes"),
+  );
   const thing = `routing/${service}`;
   const cause = change(
     inquiry,

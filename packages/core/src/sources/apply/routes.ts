@@ -19,13 +19,15 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     path: "/v1/objects/plan",
     summary: "What applying these objects would change, and whether their instances would find nodes",
     description:
-      "It changes nothing, and a viewer gets the plan of an operator. A `spec` has the form that `GET /v1/objects` gives. " +
+      "It changes nothing. A viewer's plan hides private values, does not compare them, and has a revision of its own; `asViewer` asks for it. " +
+      "A `spec` has the form that `GET /v1/objects` gives. " +
       "`uploads` count as artifacts of the cluster, and `secrets` as set. With `fit: false` no node is asked, and the answer's `fit` is empty.",
     payload: Schema.Struct({
       ...ApplyRequest.fields,
       uploads: Schema.optionalKey(listOf(Digest, objectsMax)),
       secrets: Schema.optionalKey(listOf(SecretPath, commitSecretsMax)),
       fit: Schema.optionalKey(Schema.Boolean),
+      asViewer: Schema.optionalKey(Schema.Boolean),
     }),
     bodyBytesMax: planBytesMax,
     success: PlanAnswer,

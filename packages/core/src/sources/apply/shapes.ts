@@ -4,7 +4,7 @@ import { CopyPlan } from "../../delivery/copies/shapes.ts";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { StakesShape } from "../../storage/consent/commands.ts";
-import { idOf } from "../object/object.ts";
+import { AnySpec, idOf } from "../object/object.ts";
 import type { ApplyRequest } from "./commands.ts";
 
 const Text = Schema.String;
@@ -18,8 +18,8 @@ const Change = Schema.Struct({
   /** The name that `before` has, if the change renames it. */
   renamedFrom: Schema.optionalKey(Text),
   /** Specs in the stored form. Null where there is none, and for `own` and `disown`. */
-  before: Schema.Unknown,
-  after: Schema.Unknown,
+  before: AnySpec,
+  after: AnySpec,
   /** Those that an application's change starts. */
   deployments: Schema.optionalKey(Texts),
 });

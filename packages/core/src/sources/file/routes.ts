@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Array as List, NullOr, optionalKey as optional, String as Text, Struct } from "effect/Schema";
 import { matching, text } from "../../kernel/fields.ts";
+import { publicField, PublicJson } from "../../kernel/private-fields.ts";
 import { consistency, Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { StakesShape } from "../../storage/consent/commands.ts";
@@ -57,7 +58,8 @@ export const FilePlan = named(
     /** Null after a check, and if the text has faults. */
     plan: NullOr(
       Struct({
-        objects: List(DeclaredObject),
+        /** They hold only what the caller has sent. */
+        objects: publicField(List(DeclaredObject)),
         revision: Text,
         changes: List(FileChange),
         /** What a person should agree to first. */
@@ -108,6 +110,6 @@ export const fileRoutes = routeGroup("files", "Workload files, blueprints and fl
     tenants: "own",
     summary: "The JSON Schema of a kind of file",
     params: { kind: Schema.Literals(["workload", "blueprint", "fleet"]) },
-    success: Schema.Unknown,
+    success: PublicJson,
   }),
 });

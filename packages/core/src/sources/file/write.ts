@@ -11,6 +11,7 @@ import { shortDigest } from "../../workloads/artifact/names.ts";
 import { toSpec, type Pinned } from "../../workloads/file/to-spec.ts";
 import { writeWorkload, type WriteOptions } from "../../workloads/file/write.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { hasHiddenValues } from "../object/hidden-values.ts";
 import { fleetKindOf, inPlanOrder } from "../object/kinds.ts";
 import { objectText, type DeclaredObject } from "../object/object.ts";
 import type { ObjectShown } from "../object/routes.ts";
@@ -39,6 +40,10 @@ export function exportObjects(objects: readonly ObjectShown[], { passwordsApart 
   return { files: [...files, ...Array.from(envFiles, ([name, text]) => ({ name, text }))], faults };
 }
 
+const hiddenHead =
+  "# Viewers do not see the values marked (hidden). A proposal keeps them as they are; applying this file is refused.\n";
+const stoppedHead = "# It was stopped. Applying this file starts it only if the file differs, or in another cluster.\n";
+
 const findTable = (kind: string) => Object.entries(fleetTables).find(([, { noun }]) => noun === kind);
 
 function fileNameOf({ kind, name }: DeclaredObject): string {
@@ -52,11 +57,11 @@ function objectFileText(object: ObjectShown, envFiles: Map<string, string> | und
     object.artifacts.find((each) => each.digest === digest && each.name === name)?.reference ?? digest;
   const key = findTable(object.kind)?.[0];
   const all = writeObject(object, { nameOf, isExport: true });
-  const keys = key === undefined && envFiles ? withPasswordsApart(all, `${object.kind}-${object.name}`, envFiles) : all;
-  const head =
-    object.stopped === true
-      ? "# It was stopped. Applying this file starts it only if the file differs, or in another cluster.\n"
-      : "";
+  const keys =
+    key === undefined && envFiles && !hasHiddenValues(object.spec)
+      ? withPasswordsApart(all, `${object.kind}-${object.name}`, envFiles)
+      : all;
+  const head = (hasHiddenValues(object.spec) ? hiddenHead : "") + (object.stopped === true ? stoppedHead : "");
   return `${head}${stringify(key === undefined ? { name: object.name, ...keys } : { [fileKeyOf(key)]: { [object.name]: keys } }).trimEnd()}\n`;
 }
 

@@ -1,6 +1,6 @@
 /** An application as one object. It has no row: it is its services, their deployments under way, and its jobs. */
 import * as Schema from "effect/Schema";
-import { DeployApplication, RemoveService } from "../../delivery/application/commands.ts";
+import { DeployApplication, deployFields, RemoveService } from "../../delivery/application/commands.ts";
 import { jobsOf } from "../../delivery/application/jobs.ts";
 import { services, type Service } from "../../delivery/application/state.ts";
 import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
@@ -32,6 +32,7 @@ const declaredKeys = ["tenant", "stage", "services", "jobs", "renames", "offered
 export const applicationKind: ObjectKind<DeclaredApplication> = {
   kind: "application",
   command: DeployApplication.type,
+  spec: Schema.Struct(deployFields),
   tables: [services, deployments, workloads],
   nameOf: (world, noun, id) =>
     noun === workloads.name

@@ -1,3 +1,4 @@
+import type * as Schema from "effect/Schema";
 import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -7,6 +8,8 @@ export interface ObjectKind<S = unknown> {
   readonly kind: string;
   /** The command whose roles say who may change such objects. */
   readonly command: string;
+  /** The Schema of the stored form. It tells which values are private. */
+  readonly spec: Schema.Top;
   /** The tables whose rows make up its objects. */
   readonly tables: readonly Table<never>[];
   /** The object that a row of one of these tables is a part of. Default: that of the row's id. */

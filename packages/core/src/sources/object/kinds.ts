@@ -1,9 +1,11 @@
 /** Every kind of object, in the order in which a plan declares them: each may refer to those above it. */
+import * as Schema from "effect/Schema";
 import { CloseEntrance, OpenEntrance } from "../../delivery/ingress/commands.ts";
 import { defaultLimits } from "../../delivery/ingress/limits.ts";
-import type { EntranceSettings } from "../../delivery/ingress/settings.ts";
+import { EntranceSettings } from "../../delivery/ingress/settings.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { SetFenceLevels } from "../../fencing/levels/commands.ts";
+import { FenceLevels } from "../../fencing/levels/events.ts";
 import type { FenceLevel } from "../../fencing/levels/levels.ts";
 import { fencings, keyOf } from "../../fencing/levels/state.ts";
 import type { Identity } from "../../kernel/event.ts";
@@ -12,15 +14,15 @@ import type { Table, World } from "../../kernel/world.ts";
 import { ApplyFleet } from "../../metal/fleet-file/commands.ts";
 import { allKinds, buildFleetSpec, kinds, specOfRow, specsIn, type FleetSpec, type Kind } from "../../metal/fleet-file/kinds.ts";
 import { RemoveAlertRule, SetAlertRule } from "../../monitoring/alert-rule/commands.ts";
-import type { RuleSettings } from "../../monitoring/alert-rule/events.ts";
+import { RuleSettings } from "../../monitoring/alert-rule/events.ts";
 import { alertRuleTable } from "../../monitoring/alert-rule/rules.ts";
 import { RemoveReceiver, SetReceiver } from "../../monitoring/receiver/commands.ts";
 import { receivers } from "../../monitoring/receiver/state.ts";
-import type { ReceiverSpec } from "../../monitoring/receiver/target.ts";
+import { ReceiverSpec } from "../../monitoring/receiver/target.ts";
 import { specAsWritten } from "../../workloads/names/bind.ts";
-import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { SetTenant } from "../../workloads/tenant/commands.ts";
-import type { Tenant } from "../../workloads/tenant/events.ts";
+import { Tenant } from "../../workloads/tenant/events.ts";
 import { defaultPolicy } from "../../workloads/tenant/policy.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
 import { DeclareWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
@@ -45,12 +47,14 @@ const rowsOf = <R, S>(table: Table<R>, specOf: (row: R, world: World, name: stri
 const tenant: ObjectKind<Tenant> = {
   ...rowsOf(tenants, (row) => ({ policy: defaultPolicy, ...row })),
   command: SetTenant.type,
+  spec: Tenant,
   declare: (name, spec) => [SetTenant.unparsed(name, { tenant: spec as Tenant })],
 };
 
 const entrance: ObjectKind<EntranceSettings> = {
   ...rowsOf(entrances, ({ closing, settings }) => (closing ? undefined : withOwnLimits(settings))),
   command: OpenEntrance.type,
+  spec: EntranceSettings,
   declare: (name, spec) => [OpenEntrance.unparsed(name, { settings: spec as EntranceSettings })],
   remove: (_world, name) => [CloseEntrance.of(name, {})],
 };
@@ -69,6 +73,7 @@ export interface FencingSpec {
 const fencing: ObjectKind<FencingSpec> = {
   ...rowsOf(fencings, ({ levels, key }, world, name) => (levels === null || key !== keyOf(world, name) ? undefined : { levels })),
   command: SetFenceLevels.type,
+  spec: Schema.Struct({ levels: FenceLevels }),
   declare: (name, spec) => [SetFenceLevels.unparsed(name, { levels: (spec as FencingSpec | null)?.levels as never })],
   remove: (_world, name) => [SetFenceLevels.of(name, { levels: null })],
 };
@@ -79,6 +84,7 @@ const workload: ObjectKind<WorkloadSpec> = {
     isRemoved(wanted) || (spec.service ?? spec.application) !== undefined ? undefined : specAsWritten(spec),
   ),
   command: DeclareWorkload.type,
+  spec: WorkloadSpec,
   namesIn: (world, name) => world.by(workloads, "tenant", name).map(({ id }) => id),
   tenantOf: (spec) => spec.tenant,
   declare: (name, spec) => [DeclareWorkload.unparsed(name, { spec: spec as WorkloadSpec })],
@@ -88,6 +94,7 @@ const workload: ObjectKind<WorkloadSpec> = {
 const alertRule: ObjectKind<RuleSettings> = {
   ...rowsOf(alertRuleTable, (row) => row),
   command: SetAlertRule.type,
+  spec: RuleSettings,
   declare: (name, spec) => [SetAlertRule.unparsed(name, { settings: spec as RuleSettings })],
   remove: (_world, name) => [RemoveAlertRule.of(name, {})],
 };
@@ -95,12 +102,17 @@ const alertRule: ObjectKind<RuleSettings> = {
 const receiver: ObjectKind<ReceiverSpec> = {
   ...rowsOf(receivers, ({ spec }) => spec),
   command: SetReceiver.type,
+  spec: ReceiverSpec,
   declare: (name, spec) => [SetReceiver.unparsed(name, { spec: spec as ReceiverSpec })],
   remove: (_world, name) => [RemoveReceiver.of(name, {})],
 };
 
 export const objectKinds: readonly ObjectKind[] = [
-  ...allKinds.map((kind) => ({ ...rowsOf(kinds[kind].table, specOfRow), command: ApplyFleet.type })),
+  ...allKinds.map((kind) => ({
+    ...rowsOf(kinds[kind].table, specOfRow),
+    command: ApplyFleet.type,
+    spec: kinds[kind].value.schema,
+  })),
   tenant,
   entrance,
   fencing,
@@ -109,6 +121,8 @@ export const objectKinds: readonly ObjectKind[] = [
   alertRule,
   receiver,
 ];
+
+export const ObjectSpec = Schema.Union(objectKinds.map(({ spec }) => spec));
 
 export const kindNamed = (name: string): ObjectKind | undefined => objectKinds.find(({ kind }) => kind === name);
 

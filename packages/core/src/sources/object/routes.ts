@@ -14,7 +14,7 @@ import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { artifactsIn, type Artifact } from "./artifacts.ts";
 import { kindNamed, objectKinds, readVisible } from "./kinds.ts";
-import { idOf, objectText, parseId, type Named } from "./object.ts";
+import { AnySpec, idOf, objectText, parseId, type Named } from "./object.ts";
 
 const Text = Schema.String;
 
@@ -23,7 +23,7 @@ const ObjectShown = named(
   Schema.Struct({
     kind: Text,
     name: Text,
-    spec: Schema.Unknown,
+    spec: AnySpec,
     /** Those that its spec names, each with the `reference` by which a file names it. */
     artifacts: Schema.Array(Schema.Struct({ digest: Text, name: Text, reference: Text })),
     /** Of a workload. No file says that. */

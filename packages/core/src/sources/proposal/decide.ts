@@ -5,10 +5,9 @@
 import { nothing, reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
-import { planObjects } from "../apply/plan.ts";
 import { ApproveProposal, ExpireProposal, RejectProposal, SubmitProposal } from "./commands.ts";
 import { ProposalApproved, ProposalExpired, ProposalForgotten, ProposalRejected } from "./events.ts";
-import { approverRefusal, authorScopeRefusal, findProposal, planRefusal, reviewerRefusal } from "./review.ts";
+import { approverRefusal, authorScopeRefusal, findProposal, planProposal, planRefusal, reviewerRefusal } from "./review.ts";
 import { dueTimeOf, proposals, type OpenProposal } from "./state.ts";
 import { decideSubmission } from "./submit.ts";
 
@@ -33,7 +32,7 @@ function decideApproval(registry: Registry, world: World, id: string, context: D
   if ("rejected" in row) return row;
   const planned =
     approverRefusal(world, id, row, context.actor) ??
-    planObjects(registry, world, row.request, { ...context, authorScope: row.scope, unseal: undefined });
+    planProposal(registry, world, row.request, { ...context, authorScope: row.scope });
   if ("rejected" in planned) return planned;
   const approved = ProposalApproved.of(id, { author: row.author, revision: row.revision });
   const refusal = planRefusal(id, row, planned.plan) ?? authorScopeRefusal(registry, world, id, row, context.at);

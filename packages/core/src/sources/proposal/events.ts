@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { hex, Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 import { ApplyRequest } from "../apply/commands.ts";
 import { AccessScope } from "../../identity/scope/shapes.ts";
 
@@ -13,6 +14,9 @@ export const proposedChangesMax = 20;
 export const ProposedChange = Schema.Struct({ kind: Schema.String, name: Schema.String, action: Schema.String });
 export type ProposedChange = typeof ProposedChange.Type;
 
+/** It is a digest of private values too, against which a viewer could try guesses. */
+const ProposalRevision = privateField("text", hex(16, 16));
+
 /** The entry's actor is the author. */
 export const ProposalSubmitted = defineEvent({
   type: "ProposalSubmitted",
@@ -21,7 +25,7 @@ export const ProposalSubmitted = defineEvent({
   fields: {
     reason: ProposalReason,
     expires: Timestamp,
-    revision: hex(16, 16),
+    revision: ProposalRevision,
     /** Of the author's access file. */
     issue: Index,
     /** The author's. A login's own record of it ends before the proposal does. */
@@ -38,7 +42,7 @@ export const ProposalApproved = defineEvent({
   type: "ProposalApproved",
   v: 1,
   level: 8,
-  fields: { author: Schema.String, revision: hex(16, 16) },
+  fields: { author: Schema.String, revision: ProposalRevision },
 });
 
 export const ProposalRejected = defineEvent({ type: "ProposalRejected", v: 1, level: 8, fields: { reason: ProposalReason } });

@@ -119,7 +119,7 @@ describe("a proposal", () => {
     const { bench } = withProposal();
     expect(outcomeOf(bench.tryToPropose(web(3), { as: bench.add("eve", { role: "viewer" }) }))).toMatch(/^forbidden/);
     expect(outcomeOf(bench.try(SubmitProposal.of("new", { request: { objects: [] }, reason: " " })))).toContain("needs a reason");
-    expect(outcomeOf(bench.tryToPropose(web(1)))).toContain("is as the files say");
+    expect(outcomeOf(bench.tryToPropose(web(1), { as: operator }))).toContain("is as the files say");
     expect(outcomeOf(bench.tryToPropose(web(3), { owner: "git:fleet" }))).toContain("git source");
     const pool = { "fleet.toml": "[pools.batch]" };
     expect(outcomeOf(bench.tryToPropose(pool))).toContain("not pool batch");

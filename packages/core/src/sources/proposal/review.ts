@@ -1,6 +1,6 @@
 /** Who sees a proposal, who may approve it, and whether its plan still holds. The rules and the routes both ask here. */
 import { operatorOf } from "../../cluster/cluster/access.ts";
-import { reject, type Rejection } from "../../kernel/command.ts";
+import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { loginIdOf } from "../../kernel/person.ts";
 import type { World } from "../../kernel/world.ts";
@@ -11,13 +11,19 @@ import { proposals, type OpenProposal, type ProposalRow } from "./state.ts";
 import { OperatorAdded, OperatorRightsSet } from "../../identity/operator/events.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { Registry } from "../../kernel/registry.ts";
+import type { ApplyRequest } from "../apply/commands.ts";
 import { planObjects } from "../apply/plan.ts";
+import { keepHidden, mapRequest } from "../object/hidden-values.ts";
 
 export function findProposal(world: World, caller: Identity, id: string): ProposalRow | Rejection {
   const row = worldFor(world, caller).get(proposals, id)?.row;
   if (row !== undefined) return row;
   return reject("not_found", `there is no proposal ${id.slice(0, 64)}`, "see: aether proposal list --all");
 }
+
+/** It opens no secret: author and approver must get the same plan, whichever secrets each of them may compare. */
+export const planProposal = (registry: Registry, world: World, request: ApplyRequest, context: DecideContext) =>
+  planObjects(registry, world, mapRequest(world, context.actor, request, keepHidden), { ...context, unseal: undefined });
 
 /** Null if the caller is a person who may end the proposals of others. */
 export function reviewerRefusal(world: World, id: string, { name, role }: Identity): Rejection | null {
@@ -75,7 +81,7 @@ export function authorScopeRefusal(
     OperatorAdded.of(actor.name, { role: "operator", issue: 1, until: at, renews: true }),
     OperatorRightsSet.of(actor.name, { scope }),
   ]);
-  const planned = planObjects(registry, draft, request, context);
+  const planned = planProposal(registry, draft, request, context);
   const fault = "rejected" in planned ? planned : planned.plan.faults[0];
   return fault === undefined ? null : stale(id, `its author would now be told "${fault.message}"`);
 }

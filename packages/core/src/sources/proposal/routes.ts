@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { Array as List, NullOr, String as Text, Struct } from "effect/Schema";
 import { CopyPlan } from "../../delivery/copies/shapes.ts";
 import { reasons, type Reason } from "../../kernel/command.ts";
+import { privateField } from "../../kernel/private-fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { consentFields, StakesShape } from "../../storage/consent/commands.ts";
@@ -20,7 +21,7 @@ const ProposalSummary = Struct({
   reason: Text,
   createdAt: Count,
   expires: Count,
-  revision: Text,
+  revision: privateField("text", Text),
   changes: List(ProposedChange),
   ended: NullOr(Struct({ by: NullOr(Text), at: Count, reason: Text })),
 });

@@ -5,20 +5,24 @@
 import { hash } from "node:crypto";
 import { supports } from "../../cluster/cluster/state.ts";
 import { mayPropose, scopeOf } from "../../identity/scope/rights.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import { isRecord, jsonFault } from "../../kernel/json.ts";
 import { dayMs } from "../../kernel/person.ts";
+import { mayReadValues } from "../../kernel/private-fields.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { issueOf } from "../../maintenance/operation/two-people.ts";
+import { hideValue } from "../../workloads/spec/hidden-values.ts";
 import type { ApplyRequest } from "../apply/commands.ts";
-import { planObjects } from "../apply/plan.ts";
 import type { Plan } from "../apply/shapes.ts";
+import { mapRequest, type Pair } from "../object/hidden-values.ts";
 import { objectText, type DeclaredObject, type Named } from "../object/object.ts";
 import type { SubmitProposal } from "./commands.ts";
 import { ProposalForgotten, ProposalSubmitted, proposedChangesMax } from "./events.ts";
+import { planProposal } from "./review.ts";
 import { dueTimeOf, proposals, type ProposalRow } from "./state.ts";
 import { trustRuleOf } from "../../identity/login/state.ts";
 
@@ -48,18 +52,28 @@ export function decideSubmission(
   if (refusal !== null) return refusal;
 
   const request = { ...command.request, objects: command.request.objects.map(withoutAnswers) };
-  // Author and approver must get the same plan, whichever secrets each of them may compare.
-  const planned = planObjects(registry, world, request, { ...context, actor: { ...actor, role: "operator" }, unseal: undefined });
+  const asOperator = { ...context, actor: { ...actor, role: "operator" as const } };
+  const planned = planProposal(registry, world, request, asOperator);
   if ("rejected" in planned) return planned;
-  const planRefusal = validatePlan(planned.plan);
+  const known = mayReadValues(actor)
+    ? planned
+    : planProposal(registry, world, mapRequest(world, actor, request, spoilRightGuess), asOperator);
+  if ("rejected" in known) return known;
+  const planRefusal = validatePlan(known.plan);
   if (planRefusal !== null) return planRefusal;
 
   const { revision } = planned.plan;
   const issue = issueOf(world, actor.name);
   const all = [...world.all(proposals)];
   // A program that tries again gets its first proposal, and notifies nobody twice.
+  // The requests are compared too, since a right guess has the revision of a value that was left hidden.
   const same = all.find(
-    ({ row }) => row.state === "open" && row.author === actor.name && row.issue === issue && row.revision === revision,
+    ({ row }) =>
+      row.state === "open" &&
+      row.author === actor.name &&
+      row.issue === issue &&
+      row.revision === revision &&
+      isSameJson(row.request, request),
   );
   if (same !== undefined) return { events: [], answer: { id: same.id } };
   const overLimit = limitRefusal(world, all, context);
@@ -67,7 +81,7 @@ export function decideSubmission(
 
   const id = hash("sha256", [bits, at, actor.name, revision].join(" ")).slice(0, 8);
   if (world.get(proposals, id) !== undefined) return reject("conflict", `the id ${id} is taken`, "try again");
-  const changes = planned.plan.changes.map(({ kind, name, action }) => ({ kind, name, action }));
+  const changes = known.plan.changes.map(({ kind, name, action }) => ({ kind, name, action }));
   const scope = scopeOf(world, actor.name);
   const trustRule = trustRuleOf(world, actor.name);
   const submitted = ProposalSubmitted.of(id, {
@@ -81,6 +95,12 @@ export function decideSubmission(
     request,
   });
   return { events: [submitted, ...makeRoom(all)], answer: { id } };
+}
+
+/** A viewer's proposal is accepted or refused as if each value that it gives were new. Otherwise the answer would confirm a guess. */
+function spoilRightGuess({ given, present, privacy }: Pair): unknown {
+  if (present === undefined || !isSameJson(given, present) || isSameJson(hideValue(given, privacy), given)) return given;
+  return Array.isArray(given) ? [...(given as readonly unknown[]), "x"] : `${given as string}x`;
 }
 
 export function proposerRefusal(world: World, caller: Identity): Rejection | null {

@@ -7,6 +7,19 @@ export type SignatureVerdict =
   | { readonly ok: true; readonly signer: PeerIdentity }
   | { readonly ok: false; readonly why: "badCertificate" | "foreignCa" | "notMember" | "badSignature"; readonly detail: string };
 
+export interface Signer {
+  readonly certificate: string;
+  readonly sign: (statement: Uint8Array) => string;
+}
+
+/** It reads `tls` at each use, since a member's certificate is renewed while it runs. */
+export const signerOf = (tls: { readonly certificate: string; readonly key: string }): Signer => ({
+  get certificate() {
+    return tls.certificate;
+  },
+  sign: (statement) => sign(tls.key, statement),
+});
+
 /** Base64 of a DER signature. Throws when the PEM text is no private key. */
 export function sign(privateKeyPem: string, bytes: Uint8Array): string {
   return signBytes("sha256", bytes, createPrivateKey(privateKeyPem)).toString("base64");

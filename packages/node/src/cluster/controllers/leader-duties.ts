@@ -13,6 +13,7 @@ import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
 import { settledDayMs } from "@aether/core/internal/cluster/upgrade/versions";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeId } from "@aether/raft/internal/types";
+import type { Signer } from "../../base/pki/signing.ts";
 import type { Log } from "../../base/process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";
@@ -29,7 +30,7 @@ export interface LeaderDutiesOptions {
   readonly node: string;
   readonly member: Pick<RunningMember, "store" | "driver" | "member">;
   /** This member's certificate (PEM), and what its key makes of a statement. */
-  readonly signer: { readonly certificate: string; readonly sign: (statement: Uint8Array) => string };
+  readonly signer: Signer;
   /** How often checkpoints are due. */
   readonly checkpoints?: CheckpointPace;
   readonly log: Log;

@@ -4,9 +4,12 @@
  * A message is an array of frames `[seq, body, request id, actor]`, and each answer repeats its `seq`.
  */
 import { frameKinds, streamInFlightMax, type HelloFrame, type ServerFrame } from "@aether/core/internal/api/stream-frames";
+import { hasPrivateRows } from "@aether/core/internal/api/viewer-filter";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { isClusterItself, roles, type Identity, type RequestId, type Role } from "@aether/core/internal/kernel/event";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { withoutQuotedValues } from "@aether/core/internal/old-data/quoted-values";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { Broken } from "@aether/raft/internal/errors";
 import { readTurns } from "@aether/store/internal/turns";
@@ -102,7 +105,7 @@ export function openStreamSession(socket: StreamSocket, caller: Identity, d: Str
     if (isCallersLast) flush();
   };
   const submitInTurn = commandSubmitter(socket, caller, d, settled);
-  const answerReads = readAnswerer(d.store, (frame) => {
+  const answerReads = readAnswerer(d.store, caller, (frame) => {
     inFlight--;
     send(frame);
   });
@@ -194,7 +197,7 @@ const ruleFailed = ({ type }: Command, node: string): Rejection =>
 const connectionClosed = reject("deadline", "the connection closed before the command had its turn", "");
 
 /** Answers one connection's reads once their barrier is settled. */
-function readAnswerer(store: EventStore, send: (frame: ServerFrame) => void) {
+function readAnswerer(store: EventStore, caller: Identity, send: (frame: ServerFrame) => void) {
   let bytes = 0;
   return async (reads: readonly ParsedFrame[], at: number | Rejection): Promise<void> => {
     if (typeof at !== "number") {
@@ -206,9 +209,15 @@ function readAnswerer(store: EventStore, send: (frame: ServerFrame) => void) {
         await readTurns.next();
         bytes = 0;
       }
-      const stored = store.world.get(byName(String(body["noun"])), body.id);
+      const noun = String(body["noun"]);
+      if (!mayReadValues(caller) && hasPrivateRows(noun)) {
+        const message = `the rows of ${noun} may hold values that viewers do not see`;
+        send([seq, frameKinds.refused, "forbidden", message, "use its HTTP route, which hides them; see /openapi.json"]);
+        continue;
+      }
+      const stored = store.world.get(byName(noun), body.id);
       bytes += roughBytes(stored?.row);
-      send([seq, frameKinds.found, stored ?? null, at]);
+      send([seq, frameKinds.found, (mayReadValues(caller) ? stored : withoutQuotedValues(stored)) ?? null, at]);
     }
   };
 }

@@ -10,8 +10,10 @@ import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer";
 import { buildHttpApi, RequestFaults } from "@aether/core/internal/api/http-api";
 import { foldRest } from "@aether/core/internal/api/paths";
 import { problemOf, type ProblemBody } from "@aether/core/internal/api/problem";
+import { hideAnswer } from "@aether/core/internal/api/viewer-filter";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { formatIssues } from "@aether/core/internal/kernel/define";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import { bodyBytesMax, type RouteGroup, type RoutePolicy } from "@aether/core/internal/kernel/route";
 import * as Effect from "effect/Effect";
 import * as Exit from "effect/Exit";
@@ -122,8 +124,9 @@ export const answer = ({ route, serve }: Handler<void>, decoded: Decoded, raw: R
     if (isRefusal(body)) return yield* Effect.fail(problemOf(body, index()));
     // HttpApi leaves a response alone that has been ended.
     if (body === undefined) return HttpServerResponse.empty();
-    if (route.etag !== true) return body;
-    return HttpApiSchema.withHeaders({ body, headers: { etag: `"${(body as { version: number }).version}"` } });
+    const shown = mayReadValues(raw.call.caller) ? body : hideAnswer(route.success, body);
+    if (route.etag !== true) return shown;
+    return HttpApiSchema.withHeaders({ body: shown, headers: { etag: `"${(body as { version: number }).version}"` } });
   });
 
 const partNames = { Params: "path", Headers: "headers", Query: "query", Payload: "body", Body: null, ResponseHeaders: null };

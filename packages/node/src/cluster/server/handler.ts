@@ -2,11 +2,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Rejection } from "@aether/core/internal/kernel/command";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { Fields, Route, RouteGroup, RouteRequest } from "@aether/core/internal/kernel/route";
 import type { Asked } from "../gateway/operations.ts";
 import type { Call } from "./https-server.ts";
 import type { LongAnswer } from "./lists.ts";
-import { sendLongAnswer } from "./long-answer.ts";
+import { hideLongAnswer, sendLongAnswer } from "./long-answer.ts";
 
 export interface RawRequest {
   readonly req: IncomingMessage;
@@ -59,7 +60,8 @@ export const handleLong = <D, P extends Fields, Q extends Fields, B>(
 ): Handler<D> =>
   handle(route, async (parts, request) => {
     const answer = await serve(parts, request);
-    return "rejected" in answer ? answer : sendLongAnswer(request.res, answer);
+    if ("rejected" in answer) return answer;
+    return sendLongAnswer(request.res, mayReadValues(request.caller) ? answer : hideLongAnswer(route.success, answer));
   });
 
 /** `serve` writes the response, or returns a refusal. */

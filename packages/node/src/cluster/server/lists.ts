@@ -2,17 +2,18 @@
 import { auditLimitMax } from "@aether/core/internal/api/log-routes";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { RouteList } from "@aether/core/internal/kernel/route";
 import { isConfined } from "@aether/core/internal/kernel/tenancy";
 import { tableName, byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import { ownedSince, ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
-import { hasEvidence, mayReadEvidence, withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
-import { Kind } from "@aether/raft/internal/types";
-import { decodeEntry } from "@aether/store/internal/events/entry-codec";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore, IdRange, Listing } from "@aether/store/internal/types";
 import { entryBatches } from "../../base/http/entry-batches.ts";
 import { compacted, showEntry } from "../../base/http/events-feed.ts";
+import type { Signer } from "../../base/pki/signing.ts";
+import type { RawEntry } from "../audit/raw-entry.ts";
+import { withholdValues } from "../audit/withhold.ts";
 import { readPoint, type Consistency, type OperationDeps } from "../gateway/operations.ts";
 import { worldFor, confineRow } from "@aether/core/internal/workloads/scope/confined-world";
 
@@ -25,6 +26,10 @@ export interface LongAnswer {
   /** Asked after the last item. */
   readonly next?: () => string | undefined;
   readonly close?: () => void;
+}
+
+export interface LogParts extends OperationDeps {
+  readonly signer: Signer;
 }
 
 interface Page {
@@ -147,41 +152,32 @@ export async function listHistory(
   return { head: { index, first }, name: "entries", batches: batches() };
 }
 
-/** The entry with the events that the caller may see. Evidence, which is a host's logs in an operation's report, is only for operators. */
+/** The entry with the events that the caller may see. */
 export function entryFor(whole: World, caller: Identity | undefined, entry: Parameters<typeof showEntry>[0]) {
   const world = caller === undefined ? whole : worldFor(whole, caller);
   const isFiltered = caller !== undefined && isConfined(world, caller);
-  const { events } = caller === undefined || mayReadEvidence(caller) ? entry : withoutEvidence(entry);
+  const { events } = entry;
   return { ...showEntry(entry), events: isFiltered ? ownEvents(world, caller, entry.index, events) : events };
 }
 
 /** Raw entries and the chain digests around them, data in base64, so that a reader can prove the range alone. */
 export async function listAudit(
-  d: OperationDeps,
+  d: LogParts,
   { from = 1, limit = auditLimitMax }: LogPage,
-  caller?: Identity,
+  caller: Identity,
 ): Promise<LongAnswer | Rejection> {
   await readTurns.next();
   const range = await d.store.auditRange(Math.max(1, from), limit);
   if ("compacted" in range) return compacted(from, range.first);
   const { entries, ...digests } = range;
-  // The digests cover every byte, so nothing can be left out of a raw entry.
-  const withheld = caller === undefined || mayReadEvidence(caller) ? undefined : entries.find(holdsEvidence);
-  if (withheld !== undefined)
-    return reject(
-      "forbidden",
-      `entry ${withheld.index} holds a host's logs, which only operators may read`,
-      `ask an operator, or go on from ${withheld.index + 1}`,
-    );
+  const { before } = digests;
+  const encode = (entry: RawEntry) => ({ ...entry, data: Buffer.from(entry.data).toString("base64") });
   function* encoded(): Generator {
-    for (const entry of entries) yield { ...entry, data: Buffer.from(entry.data).toString("base64") };
+    if (mayReadValues(caller)) for (const entry of entries) yield encode(entry);
+    else for (const { entry } of withholdValues({ before, entries }, d.signer)) yield encode(entry);
   }
   return { head: { index: d.store.applied, ...digests }, name: "entries", batches: [encoded()] };
 }
-
-/** The search for the event's name comes first, so that most entries need not be decoded. */
-const holdsEvidence = ({ kind, data }: { readonly kind: number; readonly data: Uint8Array }): boolean =>
-  kind === Kind.normal && Buffer.from(data).includes("TargetReported") && decodeEntry(data).events.some(hasEvidence);
 
 /** An answer that is in memory already, and whose array `name` may take long to encode. */
 export function withLong<N extends string>(

@@ -1,14 +1,14 @@
 /** Handlers of the routes that read the event log. */
 import { feedRoutes, logRoutes } from "@aether/core/internal/api/log-routes";
+import { hideEntry } from "@aether/core/internal/api/viewer-filter";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { World } from "@aether/core/internal/kernel/world";
 import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
-import { mayReadEvidence, withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
-import type { OperationDeps } from "../gateway/operations.ts";
 import { feedsMax, followEvents, parseFeedQuery, sendEvents, type FeedQuery } from "../../base/http/events-feed.ts";
 import { handleLong, handleRaw, type Handler } from "./handler.ts";
-import { listAudit, listHistory } from "./lists.ts";
+import { listAudit, listHistory, type LogParts } from "./lists.ts";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
 import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 import { isConfined, tenantOf } from "@aether/core/internal/kernel/tenancy";
@@ -17,7 +17,7 @@ import { TenantShares } from "../../base/http/tenant-shares.ts";
 /** So that no tenant or grant, nor all of them, takes every feed of a member. */
 const tenantFeedsMax = { each: 16, all: feedsMax - 64 };
 
-export function logHandlers(): Handler<OperationDeps>[] {
+export function logHandlers(): Handler<LogParts>[] {
   let feeds = 0;
   const tenantFeeds = new TenantShares("feeds", tenantFeedsMax);
   return [
@@ -36,7 +36,7 @@ export function logHandlers(): Handler<OperationDeps>[] {
       res.once("close", () => void feeds--);
       if (isFiltered)
         return void followEvents(store, { ...query, censor: (entry) => ownEntry(store.world, call.caller, entry) }, res);
-      const allowed = mayReadEvidence(call.caller) ? query : { ...query, censor: withoutEvidence };
+      const allowed = mayReadValues(call.caller) ? query : { ...query, censor: hideEntry };
       return query.follow ? void followEvents(store, allowed, res) : sendEvents(store, allowed, res);
     }),
   ];
@@ -54,5 +54,6 @@ const refusePast = (caller: Identity): Rejection =>
 
 function ownEntry(world: World, caller: Identity, entry: RecordedEntry): RecordedEntry | undefined {
   const events = ownEvents(worldFor(world, caller), caller, entry.index, entry.events);
-  return events.length === 0 ? undefined : { ...entry, events };
+  if (events.length === 0) return undefined;
+  return mayReadValues(caller) ? { ...entry, events } : hideEntry({ ...entry, events });
 }

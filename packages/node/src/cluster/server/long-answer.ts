@@ -3,6 +3,8 @@
  * piece by piece too (client/list-reader.ts).
  */
 import type { ServerResponse } from "node:http";
+import { hideAnswer } from "@aether/core/internal/api/viewer-filter";
+import type * as Schema from "effect/Schema";
 import type { LongAnswer } from "./lists.ts";
 import { PacedWriter } from "../../base/http/paced-writer.ts";
 
@@ -28,4 +30,16 @@ export async function sendLongAnswer(res: ServerResponse, answer: LongAnswer, pa
   } finally {
     answer.close?.();
   }
+}
+
+/** The answer as a viewer gets it. Each item is hidden when it is written. */
+export function hideLongAnswer(schema: Schema.Top | undefined, answer: LongAnswer): LongAnswer {
+  const { name } = answer;
+  function* hideItems(batch: Iterable<unknown>): Generator {
+    for (const item of batch) yield item === undefined ? item : hideAnswer(schema, { [name]: [item] })[name]?.[0];
+  }
+  async function* batches(): AsyncGenerator<Iterable<unknown>> {
+    for await (const batch of answer.batches) yield hideItems(batch);
+  }
+  return { ...answer, head: hideAnswer(schema, answer.head), batches: batches() };
 }

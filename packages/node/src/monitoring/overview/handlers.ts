@@ -17,6 +17,7 @@ import type { TenantOverviews } from "./tenant-overviews.ts";
 import { shareKeyOf } from "@aether/core/internal/identity/scope/rights";
 import { isConfined } from "@aether/core/internal/kernel/tenancy";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { withoutQuotedValues } from "@aether/core/internal/old-data/quoted-values";
 
 export interface OverviewHandlerParts extends OperationDeps {
   readonly overview: LiveOverview;
@@ -53,7 +54,7 @@ export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
       }
       if (searches >= searchesMax) return reject("too_many", `${searchesMax} searches run at this member`, "try again");
       searches++;
-      return searchLog(store, registry, query).finally(() => searches--);
+      return searchLog(store, registry, query, caller).finally(() => searches--);
     }),
   ];
 }
@@ -80,6 +81,6 @@ function follow(overview: LiveOverview, res: ServerResponse, query: URLSearchPar
 async function buildOverview({ store, node }: OverviewHandlerParts, { world, index, at }: PastWorld): Promise<Overview> {
   const view = new OverviewBuilder(world);
   await readTurns.run(view.update(null, []));
-  const parts = view.parts({ member: node, index, sight: undefined });
+  const parts = withoutQuotedValues(view.parts({ member: node, index, sight: undefined }));
   return { index, now: at, ...parts, nodes: view.nodes, entries: await newestEntries(store, 0, index) };
 }

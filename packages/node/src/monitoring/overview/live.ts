@@ -18,6 +18,7 @@ import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { newestEntries, type LogSource } from "./search.ts";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { withoutQuotedValues } from "@aether/core/internal/old-data/quoted-values";
 
 export interface LiveParts {
   readonly store: LogSource & Pick<EventStore, "onApplied">;
@@ -158,7 +159,7 @@ export class LiveOverview {
     const entries = isOthersOnly ? [] : await newestEntries(store, before?.index ?? 0, index, person);
     // The overview was stopped while this step waited.
     if (this.#run?.view !== view) return;
-    const parts = differing(before, view.parts({ member: observation.member, index, sight: observation }));
+    const parts = differing(before, withoutQuotedValues(view.parts({ member: observation.member, index, sight: observation })));
     this.#state = { ...before, ...parts, index, entries: [...(before?.entries ?? []), ...entries].slice(-entriesKept) } as State;
     if (nodes.length + removedNodes.length > 0) this.#nodesJson = null;
     const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))].filter(

@@ -4,7 +4,8 @@ import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/internal
 import { isConfined } from "@aether/core/internal/kernel/tenancy";
 import { ownEvents } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
+import { hideEntry } from "@aether/core/internal/api/viewer-filter";
+import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overview/shapes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
@@ -42,7 +43,9 @@ export async function searchLog(store: LogSource, registry: Registry, query: Sea
   const from = query.since === undefined ? first : await firstAfter(store, query.since - 1, first, index);
   const end = query.until === undefined ? index + 1 : await firstAfter(store, query.until, first, index);
   const range = { from: Math.max(from, (query.after ?? 0) + 1), before: Math.min(end, query.before ?? end) };
-  const filter = confined(store, reader, buildFilter(registry, query));
+  const matches = confined(store, reader, buildFilter(registry, query));
+  // Values are hidden before the words are looked for, or a search would confirm a guess.
+  const filter: Filter = reader !== undefined && mayReadValues(reader) ? matches : (entry) => matches(hideEntry(entry));
   return { index, first, ...(await scan(store, range, filter, query.limit ?? newestMax, pagesMax.search)) };
 }
 
@@ -53,7 +56,9 @@ export async function newestEntries(
   upTo: number,
   reader?: Identity,
 ): Promise<readonly BriefEntry[]> {
-  const isNoteworthy: Filter = ({ events }) => (events.some(({ type }) => type !== "CheckpointRecorded") ? events : null);
+  // An overview is one for all its readers, so it has no private values.
+  const isNoteworthy: Filter = (entry) =>
+    entry.events.some(({ type }) => type !== "CheckpointRecorded") ? hideEntry(entry).events : null;
   const filter = confined(store, reader, isNoteworthy);
   const { entries } = await scan(store, { from: after + 1, before: upTo + 1 }, filter, newestMax, pagesMax.newest);
   return entries.toReversed();
@@ -83,8 +88,7 @@ async function scan(store: LogSource, range: Record<"from" | "before", number>, 
       if ("compacted" in page || page.entries.length === 0) return { entries, next: null };
       for (const entry of page.entries) {
         if (readTurns.due) await readTurns.next();
-        // The overview is one for all readers, and a search for words would give the text away.
-        const events = filter(withoutEvidence(entry));
+        const events = filter(entry);
         if (events !== null) found.push(toBriefEntry(entry, events));
       }
       next = page.next;

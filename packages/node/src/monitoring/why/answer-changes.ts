@@ -2,6 +2,7 @@
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { compareWorlds, type Difference } from "@aether/core/internal/monitoring/changes/compare";
+import type { Reader } from "@aether/core/internal/monitoring/changes/keys";
 import type { ChangedThing, Changes } from "@aether/core/internal/monitoring/changes/shapes";
 import { makeUnfolder, nounOf } from "@aether/core/internal/monitoring/why/history";
 import { readTurns } from "@aether/store/internal/turns";
@@ -19,6 +20,7 @@ const changesMax = 1_000;
 export async function answerChanges(
   { store, registry, past }: Parts,
   times: { readonly from: number; readonly to?: number },
+  reader: Reader,
   isWanted: () => boolean,
 ): Promise<Changes | Rejection> {
   if (times.from > (times.to ?? Infinity)) return reject("invalid", "the range ends before it begins", "swap --from and --to");
@@ -37,7 +39,7 @@ export async function answerChanges(
     if ("rejected" in before) return before;
     const after = await past.worldAt(to.index, isWanted, hold);
     if ("rejected" in after) return after;
-    const all = await readTurns.run(compareWorlds(registry.nouns, before.world, after.world));
+    const all = await readTurns.run(compareWorlds(registry.nouns, before.world, after.world, reader));
     const changes = await withAuthors(store, all.slice(0, changesMax), { oldest: from.index + 1, newest: to.index });
     return { from, to, isCompacted: isEarlier && store.stats().first > 1, changes, count: all.length };
   } finally {

@@ -17,7 +17,12 @@ describe("the changes between two times", () => {
   let member: OneMember;
   let past: Past;
   const between = (from: number, to?: number) =>
-    answerChanges({ store: member.store, registry, past }, { from, ...(to !== undefined && { to }) }, () => true);
+    answerChanges(
+      { store: member.store, registry, past },
+      { from, ...(to !== undefined && { to }) },
+      { role: "operator" },
+      () => true,
+    );
   const setAt = async (at: number, key: string, value: number): Promise<number> => {
     member.now = at;
     return ok(await member.ask(set(key, value))).index;
@@ -83,7 +88,7 @@ it("two worlds differ by the keys of files, and by no value of a secret or a var
   await after.deploy(serviceText(4711));
   await after.order("StopWorkload", "cron");
   await after.pass(60_000);
-  const differences = await readTurns.run(compareWorlds(registry.nouns, before.world, after.world));
+  const differences = await readTurns.run(compareWorlds(registry.nouns, before.world, after.world, { role: "operator" }));
   const lines = differences.map(
     ({ action, noun, name, keys }) => `${action} ${noun} ${name}: ${keys.map(({ key }) => key).join()}`,
   );

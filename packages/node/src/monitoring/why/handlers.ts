@@ -47,7 +47,7 @@ export function whyHandlers(): Handler<WhyParts>[] {
     handle(whyRoutes.routes.changes, (parts, { query, caller, res }) =>
       inTurn(parts, caller, query.consistency === "stale", async () => {
         const { answerChanges } = await import("./answer-changes.ts");
-        return answerChanges(parts, query, () => !res.destroyed);
+        return answerChanges(parts, query, caller, () => !res.destroyed);
       }),
     ),
   ];

@@ -1,14 +1,7 @@
 /** An entry of the log as lines of JSON. The format is public: docs/guides/sites/audit-sinks.md. */
 import { AccessRefused, parseRefused } from "@aether/core/internal/cluster/cluster/events";
 import type { EntryPayload } from "@aether/core/internal/kernel/event";
-import { decodeEntry } from "@aether/store/internal/events/entry-codec";
-
-export interface RawEntry {
-  readonly index: number;
-  readonly term: number;
-  readonly kind: number;
-  readonly data: Uint8Array;
-}
+import { payloadOf, type RawEntry } from "../../cluster/audit/raw-entry.ts";
 
 /** Each line begins so, which finds it behind whatever a syslog server has put in front. */
 export const recordStart = '{"aetherAudit":1,';
@@ -25,10 +18,6 @@ export interface RefusalLine {
 const partBytes = 3_000;
 const eventsMax = 8;
 const textCharsMax = 160;
-
-/** Null for the entries that are internal to Raft. */
-export const payloadOf = ({ kind, data }: RawEntry): EntryPayload | null =>
-  kind === 0 && data.length > 0 ? decodeEntry(data) : null;
 
 const plain = (text: string): string => text.slice(0, textCharsMax).replaceAll(/[^ -~]/g, "?");
 
@@ -49,6 +38,7 @@ export function headOf(cluster: string, before: string, entry: RawEntry, payload
     term,
     kind,
     before,
+    ...(entry.withheld && { after: entry.withheld.after }),
     ...summary,
     parts: Math.max(1, Math.ceil(data.length / partBytes)),
   };
@@ -58,8 +48,9 @@ export function headOf(cluster: string, before: string, entry: RawEntry, payload
 export function formatRecords(cluster: string, before: string, entry: RawEntry, payload = payloadOf(entry)): readonly string[] {
   const head = headOf(cluster, before, entry, payload);
   const data = Buffer.from(entry.data);
+  const signed = entry.withheld && { certificate: entry.withheld.certificate, signature: entry.withheld.signature };
   const records = Array.from({ length: Math.max(1, Math.ceil(data.length / partBytes)) }, (_, at) =>
-    JSON.stringify({ ...head, part: at + 1, data: data.toString("base64", at * partBytes, (at + 1) * partBytes) }),
+    JSON.stringify({ ...head, part: at + 1, data: data.toString("base64", at * partBytes, (at + 1) * partBytes), ...signed }),
   );
   return [...records, ...formatRefusals(cluster, entry.index, payload).map(({ text }) => text)];
 }

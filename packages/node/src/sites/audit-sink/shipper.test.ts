@@ -78,13 +78,15 @@ class Leader {
       if (this.sink === "hangs") await new Promise(() => undefined);
       for (const line of lines) this.got.add((JSON.parse(line) as { index: number }).index);
     };
-    return auditShipper({ clusterId: "c", store, now: () => bench.now, send }).start({
-      world: bench.world,
-      isActive: () => true,
-      wake: () => undefined,
-      wakeIn: () => undefined,
-      submit: async (command) => (this.#apply(command), { ok: true, index: 0, version: 0, changed: true, replayed: false }),
-    });
+    return auditShipper({ clusterId: "c", store, signer: { certificate: "", sign: () => "" }, now: () => bench.now, send }).start(
+      {
+        world: bench.world,
+        isActive: () => true,
+        wake: () => undefined,
+        wakeIn: () => undefined,
+        submit: async (command) => (this.#apply(command), { ok: true, index: 0, version: 0, changed: true, replayed: false }),
+      },
+    );
   }
 }
 

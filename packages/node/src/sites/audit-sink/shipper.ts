@@ -4,15 +4,17 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { ReportAuditSink, SkipAuditEntries } from "@aether/core/internal/sites/audit-sink/commands";
 import { AuditSinkReported, type SinkTarget } from "@aether/core/internal/sites/audit-sink/events";
 import { auditSinks, type SinkRow } from "@aether/core/internal/sites/audit-sink/state";
-import { chainNext } from "@aether/store/internal/events/audit-chain";
 import type { AuditRange, EventStore } from "@aether/store/internal/types";
+import type { Signer } from "../../base/pki/signing.ts";
+import { withholdValues } from "../../cluster/audit/withhold.ts";
 import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
 import { countFailure, type SinkFailure } from "../../host/sinks/attempts.ts";
-import { formatRecords, payloadOf } from "./record.ts";
+import { formatRecords } from "./record.ts";
 
 export interface ShipperParts {
   readonly clusterId: string;
   readonly store: Pick<EventStore, "applied" | "auditRange"> & { stats(): { readonly historyFirst: number } };
+  readonly signer: Signer;
   /** Cluster time. */
   readonly now: () => number;
   readonly send: (target: SinkTarget, lines: readonly string[], stopped: AbortSignal) => Promise<void>;
@@ -88,12 +90,12 @@ class Shipment {
 
   /** A target that works gets one more batch. Its copy would otherwise never tell who has removed or replaced it. */
   async finish(): Promise<void> {
-    const { store, clusterId, send } = this.#parts;
+    const { store, send } = this.#parts;
     try {
       if (!this.#hasDelivered || this.#failure !== null) return;
       await this.#sending;
       const range = await store.auditRange(this.#sent + 1, batch.entries);
-      const lines = "compacted" in range ? [] : formatBatch(clusterId, range).lines;
+      const lines = "compacted" in range ? [] : formatBatch(this.#parts, range).lines;
       if (lines.length > 0) await send(this.#target, lines, this.#stopped);
     } catch {
       // No row is left that could hold the fault.
@@ -142,12 +144,12 @@ class Shipment {
   }
 
   async #sendBatch({ createdAt, cursor }: SinkRow): Promise<void> {
-    const { store, clusterId, now, send } = this.#parts;
+    const { store, now, send } = this.#parts;
     const began = now();
     const applied = store.applied;
     const range = await store.auditRange(this.#sent + 1, batch.entries);
     if ("compacted" in range) return this.#skipTo(Math.max(range.first, store.stats().historyFirst), cursor);
-    const { lines, to, changes } = formatBatch(clusterId, range);
+    const { lines, to, changes } = formatBatch(this.#parts, range);
     // A new sink is not late with what happened before it was added.
     if (changes[0] !== undefined) this.#waiting = { since: Math.max(changes[0].at, createdAt), isChange: true };
     if (lines.length > 0) await send(this.#target, lines, this.#stopped);
@@ -173,20 +175,17 @@ class Shipment {
 }
 
 /** `changes`: the entries among them that are no routine. */
-function formatBatch(clusterId: string, range: AuditRange) {
+function formatBatch({ clusterId, signer }: ShipperParts, range: AuditRange) {
   const lines = new Array<string>();
   const changes = new Array<{ readonly index: number; readonly at: number }>();
-  let digest = range.before;
   let to = range.from - 1;
   let chars = 0;
-  for (const entry of range.entries) {
+  for (const { before, entry, payload } of withholdValues(range, signer)) {
     if (chars >= batch.chars) break;
-    const payload = payloadOf(entry);
-    const records = formatRecords(clusterId, digest, entry, payload);
+    const records = formatRecords(clusterId, before, entry, payload);
     lines.push(...records);
     chars += records.reduce((sum, { length }) => sum + length, 0);
     if (payload?.events.some(({ type }) => !routine.has(type)) === true) changes.push({ index: entry.index, at: payload.at });
-    digest = Buffer.from(chainNext(Buffer.from(digest, "hex"), entry.index, entry.term, entry.kind, entry.data)).toString("hex");
     to = entry.index;
   }
   return { lines, to, changes };

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { between, listOf, text } from "../../../kernel/fields.ts";
+import { privateField } from "../../../kernel/private-fields.ts";
 import { rolePathCharsMax, rolesMax } from "../bounds.ts";
 import { field, free, optional, storedFields, type WorkloadKeys, type WorkloadSection } from "./declaration.ts";
 import { dayMs, Name, Path, Words } from "./stored-values.ts";
@@ -30,7 +31,7 @@ const checkKeys = {
   },
   path: {
     ...key(is.textValue(1_024), '"/healthz"', "/", "What an http check gets. A status from 200 to 399 passes."),
-    stored: field("path", optional(Path)),
+    stored: field("path", optional(privateField("path", Path))),
     tenants: free,
   },
   headers: {
@@ -41,7 +42,7 @@ const checkKeys = {
       "What an http check sends.",
     ),
     secret: true,
-    stored: field("headers", optional(Schema.Record(Schema.String, text(4_096)))),
+    stored: field("headers", optional(Schema.Record(Schema.String, privateField("text", text(4_096))))),
     tenants: free,
   },
   interval: {
@@ -92,7 +93,7 @@ const roleKeys = {
   port: checkKeys.port,
   path: {
     ...key(is.textValue(rolePathCharsMax), '"/primary"', "none", "An instance has the role while a GET gives 200 to 399."),
-    stored: field("path", optional(text(rolePathCharsMax))),
+    stored: field("path", optional(privateField("path", text(rolePathCharsMax)))),
     tenants: free,
   },
   command: {

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { between, listOf, matching, text } from "../../../kernel/fields.ts";
+import { privateField } from "../../../kernel/private-fields.ts";
 import {
   Capability,
   CdiName,
@@ -49,7 +50,7 @@ export const containerKeys = {
       "the image's `CMD`",
       "Arguments for the image's `ENTRYPOINT`. Not together with `command`.",
     ),
-    stored: field("template.container.args", optional(Words), { omitted: [] }),
+    stored: field("template.container.args", optional(privateField("arguments", Words)), { omitted: [] }),
     tenants: free,
     feature: "containerSettings",
   },

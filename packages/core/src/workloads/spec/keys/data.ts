@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { between, listOf, text } from "../../../kernel/fields.ts";
+import { privateField } from "../../../kernel/private-fields.ts";
 import {
   field,
   free,
@@ -42,7 +43,7 @@ const fileKeys = {
   content: {
     ...key(is.textValue(65_536), '"token = ${secrets:shop/token}"', "from `source`", "The file's text."),
     ...holdsSecrets,
-    stored: field("content", text(65_536), { default: "" }),
+    stored: field("content", privateField("text", text(65_536)), { default: "" }),
     tenants: free,
   },
   source: {

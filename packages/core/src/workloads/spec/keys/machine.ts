@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { listOf, matching, text } from "../../../kernel/fields.ts";
+import { privateField } from "../../../kernel/private-fields.ts";
 import { furtherNicsMax } from "../bounds.ts";
 import {
   field,
@@ -175,7 +176,7 @@ const cloudInitKeys = {
   user_data: {
     ...key(is.textValue(65_536), String.raw`"#cloud-config\npackages: [nginx]"`, "none", "The user data."),
     ...holdsSecrets,
-    stored: field("userData", optional(text(65_536))),
+    stored: field("userData", optional(privateField("text", text(65_536)))),
     tenants: free,
   },
   source: {
@@ -185,7 +186,7 @@ const cloudInitKeys = {
   },
   network_config: {
     ...key(is.textValue(16_384), '"version: 2"', "none", "The network configuration."),
-    stored: field("networkConfig", optional(text(16_384))),
+    stored: field("networkConfig", optional(privateField("text", text(16_384)))),
     tenants: free,
   },
 } satisfies WorkloadKeys;

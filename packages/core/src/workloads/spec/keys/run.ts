@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { key } from "../../../config/toml/keys.ts";
 import { between, listOf, matching, text } from "../../../kernel/fields.ts";
 import { GroupName, LabelKey, Labels } from "../../../kernel/labels.ts";
+import { privateField } from "../../../kernel/private-fields.ts";
 import {
   convertedByCode,
   field,
@@ -330,7 +331,7 @@ export const runKeys = {
   environment: {
     ...key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables."),
     ...holdsSecrets,
-    stored: field("template.environment", Schema.Record(Schema.String, text(32_768)), { default: {} }),
+    stored: field("template.environment", Schema.Record(Schema.String, privateField("text", text(32_768))), { default: {} }),
     tenants: free,
   },
   /** The reader adds the variables of these files to `environment`. */

@@ -1,6 +1,7 @@
 /** The Schemas of single values in a stored spec. The key table builds the spec from them. */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching, text } from "../../../kernel/fields.ts";
+import { privateField } from "../../../kernel/private-fields.ts";
 
 export const dayMs = 86_400_000;
 export const replicasMax = 5_000;
@@ -36,7 +37,8 @@ export const User = matching(
   "USER or USER:GROUP, by name or number",
 );
 
-export const Words = listOf(text(16_384), 256);
+/** A program and its arguments. */
+export const Words = privateField("command", listOf(text(16_384), 256));
 export const Path = text(1_024);
 export const Permissions = between(0, 0o777);
 

@@ -36,5 +36,6 @@ function formatProbe(probe: Probe): string {
 function probeTarget(probe: Probe): string {
   if ("http" in probe) return probe.http;
   if ("tcp" in probe) return probe.tcp;
-  return probe.command.join(" ");
+  // Viewers read the message, and not the arguments.
+  return probe.command[0] ?? "";
 }

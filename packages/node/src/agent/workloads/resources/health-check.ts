@@ -114,7 +114,8 @@ async function ask(
   const isHtml = response.headers["content-type"]?.startsWith("text/html") === true;
   // Of an HTML page, keep only the text.
   const output = isHtml ? body.replaceAll(/<(style|script)\b[^]*?(?:<\/\1>|$)|<[^<>]*>/gi, " ") : body;
-  return { reason: `GET ${path} was answered with ${statusCode}`, output };
+  // Viewers read the reason, and not the path.
+  return { reason: `the request was answered with ${statusCode}`, output };
 }
 
 async function resolveHeaders(task: Task, check: Check, secrets: Secrets | undefined): Promise<Record<string, string>> {
