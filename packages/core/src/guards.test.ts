@@ -128,7 +128,6 @@ describe("the list is passed by", () => {
     site.decide(ConfigureCluster.decidedBy(() => nothing));
     expect(asked["ConfigureCluster"]).toEqual([
       "guardScope",
-      "guardHiddenValues",
       "guardNetworkSettings",
       "guardVisitorAddresses",
       "guardDefaultBackups",

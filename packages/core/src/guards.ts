@@ -39,13 +39,13 @@ export const guards: readonly Guard[] = [
   { admit: admitInScope, check: guardScope, covers: ({ roles }) => roles.some(isPersonRole) },
 
   // Would it work? These complete the rule of a lower domain. They come early, because no permission would make the command right.
-  { check: guardHiddenValues, covers: peoplesCommands },
   { check: guardLostPromotions, covers: only(SettleGeneration) },
   { check: guardEntranceReach, covers: only(OpenEntrance) },
   { check: guardRoutedPorts, covers: only(SetRouting) },
   { check: guardNetworkSettings, covers: only(ConfigureCluster) },
   { check: guardVisitorAddresses, covers: only(ConfigureCluster) },
   { check: guardDefaultBackups, covers: only(ConfigureCluster) },
+  { check: guardHiddenValues, covers: peoplesCommands },
 
   // Does the site allow it? These bind admins too, so nobody is sent to an admin in vain. The profile may amend an operation's policy.
   { check: guardSiteProfile, covers: (rule) => peoplesCommands(rule) || rule.type === AdvanceRollout.type },
