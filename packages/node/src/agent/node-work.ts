@@ -7,11 +7,9 @@ import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/inte
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
-import { peerAddressNeed } from "@aether/core/internal/workloads/spec/peers";
-import { privatePortsNeed } from "@aether/core/internal/workloads/spec/private-ports";
 import type { WebSocket } from "ws";
 import { Meter } from "./workloads/bid/meter.ts";
-import { isNetworkNeed, Needs, probeNeed } from "./workloads/bid/needs.ts";
+import type { Needs } from "./workloads/bid/needs.ts";
 import { summariseHardwareHealth, reservedIn } from "./workloads/bid/offer.ts";
 import { Risks } from "./workloads/bid/risks.ts";
 import { NodeLogs } from "./workloads/logs/node-logs.ts";
@@ -24,6 +22,7 @@ import type { Changes } from "./delivery/dns/directory.ts";
 import { NodeNames } from "./delivery/dns/node-names.ts";
 import { LazyNetwork } from "./network/lazy-network.ts";
 import { lazyLinks, type FindLinks } from "./network/tasks/lazy-links.ts";
+import { buildNeeds } from "./node-needs.ts";
 import type { NodeWorkOptions } from "./node-work-options.ts";
 import { closeMs, everyMs, firstSampleMs, pressureGraceMs, pressureRestFactor, restFactor } from "./node-work-times.ts";
 import type { Orders, Work } from "./ports.ts";
@@ -37,16 +36,14 @@ import { guardMetadata, type MetadataGuard } from "./workloads/metadata/guard.ts
 import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
 import { engineRules } from "./workloads/runtime/container/engine-rules.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
-import { lackOfPeerAddress } from "./workloads/resources/peers.ts";
 import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
 import { Resources } from "./workloads/resources/resources.ts";
 import { runHook } from "./workloads/resources/run-hook.ts";
-import { secretsIn } from "./workloads/resources/secrets.ts";
 import { TaskSecrets } from "./workloads/resources/task-secrets.ts";
 import { TaskStore } from "./workloads/resources/task-store.ts";
 import { execInVolume } from "./storage/volumes/exec.ts";
 import { WritingSessions } from "./storage/volumes/sessions.ts";
-import { isRuntimeName, Runtimes } from "./workloads/runtime/list.ts";
+import { Runtimes } from "./workloads/runtime/list.ts";
 import { evictSquatters } from "./workloads/resources/evict-squatters.ts";
 import { hasOwnInterface } from "./workloads/runtime/own-interface.ts";
 import type { ExecRequest, Execution, Task } from "./workloads/runtime/runtime.ts";
@@ -131,7 +128,6 @@ export class NodeWork implements Work {
   }
 
   private constructor(options: NodeWorkOptions, store: TaskStore, runtimes: Runtimes, stored: StoredWork) {
-    const readSecret = secretsIn(options.folder.path);
     this.#options = options;
     this.#store = store;
     this.runtimes = runtimes;
@@ -143,15 +139,8 @@ export class NodeWork implements Work {
     this.#volumes = new NodeVolumes({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
     runtimes.tryNetwork = this.network.tryInterface;
     runtimes.nodeLabels = () => ownView(this.#view, options.node)?.labels ?? {};
-    this.#needs = new Needs(options.clock, async (need) => {
-      if (isNetworkNeed(need)) return (await this.network.findLack(need)) ?? runtimes.findLack("network", null);
-      if (need.startsWith(`${peerAddressNeed}:`)) return lackOfPeerAddress(need, this.network, options.address);
-      if (need === privatePortsNeed) return this.privatePorts.findLack();
-      // Every workload needs one runtime, so that need carries a lack which holds for all.
-      const lackOfAll = isRuntimeName(need) ? await this.#metadata.findLack() : null;
-      return lackOfAll ?? probeNeed(need, runtimes, readSecret, this.#supervisor.tasks);
-    });
     this.#metadata = guardMetadata({ ...ofNode, tasks: this.listTasks });
+    this.#needs = buildNeeds(options, this, this.#metadata);
     this.#risks = new Risks({ ...options, labels: runtimes.nodeLabels, things: () => this.#view.things });
     this.meter = new Meter(options.folder.path, runtimes.launcher);
     this.pools = new StoragePools({ ...options, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
