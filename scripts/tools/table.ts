@@ -112,6 +112,7 @@ export const tools: readonly Tool[] = [
   },
   { for: "IPMI", unpack: ["ipmitool", "openipmi"], withDependencies: true, folder: "aether-ipmi", path: ["usr/bin"] },
   { for: "DNS", apt: ["bind9-dnsutils"], unpack: ["bind9"], withDependencies: true, folder: "aether-bind9" },
+  { for: "routes from labels, against Traefik itself", conda: "traefik", folder: "aether-traefik" },
   { for: "Compose files, against Compose itself", conda: "docker-compose", folder: "aether-compose" },
   {
     for: "the API server of Kubernetes, and the templates etcd and postgres",

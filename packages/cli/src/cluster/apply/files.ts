@@ -60,6 +60,7 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
     await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, isAgreedTo(plan, call));
   const isCommitted = !dryRun && plan.changes.length > 0;
   if (isCommitted) for (const project of made.projects) await project.confirmEmptyStart();
+  if (isCommitted) for (const project of made.projects) await project.confirmClosedRoutes(isAgreedTo(plan, call));
   if (isCommitted) await made.upload();
   const cluster = await applyClusterFileBeside(clusterFile, connection, call, shell);
   const commit = async () => (isCommitted ? commitPlan(made, connection, consent) : null);

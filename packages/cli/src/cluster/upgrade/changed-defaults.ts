@@ -24,6 +24,7 @@ interface Workload {
 }
 
 const ofCluster = [
+  "a Compose project's routes follow its proxy's own settings; its next deployment asks before it closes one, and names each new one",
   "from its next deployment, a route with a certificate redirects plain HTTP; to serve both, write redirect_https = false",
   "a route closes if its passwords have a hash that cannot be checked; the alert hash-as-password names such lines now",
   "access to single applications lets them grow to 8 cores, 16 GiB of memory and 200 GiB of disk",

@@ -8,11 +8,13 @@ import { connect } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { confirmEmptyStart } from "./empty-start.ts";
 import { storeSecrets, type StoredSecret } from "./secrets.ts";
 import { findDroppedVariables } from "@aether/node/internal/delivery/compose/dropped-variables";
-import { convertDraft, convertForCluster, reviseDraft } from "@aether/node/internal/delivery/compose/for-cluster";
+import { convertDraft, convertForCluster } from "@aether/node/internal/delivery/compose/for-cluster";
 import { listWarnedNotes, type ComposeInput, type Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { readClusterState } from "./cluster-state.ts";
@@ -27,6 +29,8 @@ export interface ComposeBlueprint extends Blueprint {
   readonly storeSecrets: (api: Api, dryRun: boolean, only?: readonly string[]) => Promise<readonly StoredSecret[]>;
   /** Asks before a service starts without its host name, or without the files of a bound folder. Call it after `forCluster`. */
   readonly confirmEmptyStart: () => Promise<void>;
+  /** Asks before a host loses a route that its labels no longer give. Call it after `forCluster`. */
+  readonly confirmClosedRoutes: (isAgreed: boolean) => Promise<void>;
   /** Prints those that are new since the last deployment. Call it after `forCluster`. */
   readonly warnOfNew: (warnings: readonly string[], clusterId: string) => Promise<readonly string[]>;
   /** Call it once the cluster has taken the deployment. */
@@ -59,7 +63,7 @@ export function readComposeBlueprint(
 export function prepareProject(
   input: ComposeInput,
   shell: Shell,
-  isSwitched: (flag: "label-routes" | "start-empty" | "force") => boolean,
+  isSwitched: (flag: "start-empty" | "force") => boolean,
   findImages = readImages,
 ): ComposeBlueprint {
   let imported = orRefuse(() => convertDraft(input));
@@ -69,15 +73,7 @@ export function prepareProject(
     const cluster = await readClusterState(api, draft, ownTenant);
     refuseUnset([...input.project.unset, ...findDroppedVariables(input, cluster)]);
     isNew = cluster.specs.size === 0;
-    const target = orRefuse(() =>
-      reviseDraft({
-        input,
-        draft: imported,
-        cluster,
-        addsLabelRoutes: isSwitched("label-routes"),
-        restartsAll: isSwitched("force"),
-      }),
-    );
+    const target = { input, draft: imported, cluster, restartsAll: isSwitched("force") };
     // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
     const images = levelSupports(cluster.featureLevel, "processors")
       ? await findImages(locateBlueprint(target.draft), shell, { api, tenant: draft.tenant ?? ownTenant })
@@ -93,6 +89,10 @@ export function prepareProject(
     ...draft,
     storeSecrets: (api, dryRun, only) => storeSecrets(imported, api, shell, dryRun, only),
     confirmEmptyStart: async () => (isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell)),
+    confirmClosedRoutes: async (isAgreed) => {
+      const closed = imported.routeChanges.filter(({ kind }) => kind === "closed");
+      if (closed.length > 0) await confirm(shell, printable(closed.map(({ text }) => text).join("; ")), isAgreed);
+    },
     warnOfNew: async (warnings, clusterId) => {
       remember = await warnOfNew(shell, `${clusterId} ${draft.name} ${input.path}`, warnings, isNew);
       return warnings;

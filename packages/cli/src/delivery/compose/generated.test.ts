@@ -42,7 +42,12 @@ it("projects get the templates that 0.7.0 gave them", { timeout: 120_000 }, () =
   const folder = projectWith(projectFiles);
   for (const line of readFromRoot("packages/cli/src/delivery/compose/testing/templates-of-070.txt").trim().split("\n")) {
     const text = line.slice(line.indexOf(" ") + 1);
-    const { services, jobs = [] } = convert(folder, text);
+    // Only a service that Traefik would serve gets a route, and with that its port.
+    const served = text.replaceAll(
+      /"traefik\.http\.routers\.a(\.rule=Host\(`(\w+))/g,
+      '"traefik.enable=true","traefik.http.routers.$2$1',
+    );
+    const { services, jobs = [] } = convert(folder, served);
     const templates = [...services, ...jobs].map(({ workload }) => toSpec(workload.file, {}).template);
     expect(`${hash("sha256", canonicalJson(templates))} ${text}`).toBe(line);
   }

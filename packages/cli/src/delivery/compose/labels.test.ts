@@ -13,8 +13,9 @@ function importing(labels: readonly string[], others: object = {}, keys: object 
   return { ...services[0], names: services.map(({ name }) => name), told: notes.map(({ message }) => message).join("\n") };
 }
 
+const enable = "traefik.enable=true";
 const router = "traefik.http.routers.web";
-const site = [`${router}.rule=Host(\`shop.example.com\`)`, `${router}.tls.certresolver=le`];
+const site = [enable, `${router}.rule=Host(\`shop.example.com\`)`, `${router}.tls.certresolver=le`];
 const secure = { host: "shop.example.com", path: "/", tls: "acme" };
 
 describe("Traefik's labels", () => {
@@ -28,6 +29,7 @@ describe("Traefik's labels", () => {
   it("have several hosts, a prefix that is stripped, and allowed addresses", () => {
     const { routes } = importing(
       [
+        enable,
         `${router}.rule=(Host(\`a.example.com\`) || Host(\`b.example.com\`)) && PathPrefix(\`/api/\`)`,
         `${router}.middlewares=strip@docker, office`,
         "traefik.http.middlewares.strip.stripprefix.prefixes=/api",
@@ -41,11 +43,15 @@ describe("Traefik's labels", () => {
   });
 
   it.each([
-    [[`${router}.rule=Host(\`\`)`], {}, "is no DNS name"],
-    [[`${router}.rule=PathPrefix(\`/a/../b\`)`], {}, "is no plain path"],
+    [[enable, `${router}.rule=Host(\`a_b\`)`], {}, "is no DNS name"],
+    [[enable, `${router}.rule=PathPrefix(\`/a/../b\`)`], {}, "is no plain path"],
     [[...site, `${router}.middlewares=m`, "traefik.http.middlewares.m.ipallowlist.sourcerange="], {}, "allowed addresses"],
     [site, { old: { image: "old", expose: [80], "x-aether": { routes: [{ host: secure.host }] } } }, "services.old asks for"],
-    [site, { twin: { image: "twin", labels: site } }, "services.twin gets no route"],
+    [
+      site,
+      { twin: { image: "twin", labels: site.map((label) => label.replace(".web.", ".twin.")) } },
+      "services.twin gets no route",
+    ],
   ])("that no blueprint could have refuse no project: %j", (labels, others, why) => {
     expect(importing(labels, others).told).toContain(why);
   });
@@ -59,8 +65,8 @@ describe("Traefik's labels", () => {
 
   const admin = "traefik.http.routers.admin";
   it.each([
-    [[`${admin}.rule=PathPrefix(\`/admin\`)`, `${admin}.middlewares=login@file`], `${admin}.middlewares`],
-    [[`${router}.middlewares=login`, "traefik.http.middlewares.login.basicauth.users=ann:x"], `${router}.middlewares`],
+    [[`${admin}.rule=PathPrefix(\`/admin\`)`, `${admin}.middlewares=login@file`], "the middleware login@file"],
+    [[`${router}.middlewares=login`, "traefik.http.middlewares.login.basicauth.users=ann:x"], "login.basicauth.users"],
     [[`${admin}.rule=Host(\`a.example.com\`) && ClientIP(\`10.0.0.0/8\`)`], `${admin}.rule`],
     [[`${admin}.rule=Host(\`a.example.com\`) && !PathPrefix(\`/admin\`)`], `${admin}.rule`],
     [[`${router}.entrypoints=vpn`], `${router}.entrypoints`],
@@ -68,7 +74,7 @@ describe("Traefik's labels", () => {
   ])("open nothing that Traefik would guard: %j", (labels, obstacle) => {
     const { routes, told } = importing([...site, ...labels]);
     expect(routes).toBeUndefined();
-    expect(told).toContain(`gets no route, because none can do what ${obstacle} asks`);
+    expect(told).toMatch(new RegExp(`gets no route, because .*${obstacle}`));
   });
 
   it("give way to traefik.enable=false, and to routes below x-aether", () => {
@@ -77,17 +83,25 @@ describe("Traefik's labels", () => {
     expect(importing(site, {}, own).routes).toEqual([{ host: "own.test" }]);
   });
 
-  it("are served by the entrances, in place of the project's Traefik", () => {
-    const proxy = {
-      image: "traefik:v3",
-      ports: ["80:80", "443:443"],
-      volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro"],
-      labels: ["traefik.http.middlewares.zip.compress=true"],
-    };
-    const { names, routes, told } = importing([...site, `${router}.middlewares=zip`], { proxy }, { depends_on: ["proxy"] });
-    expect([names, routes]).toEqual([["web"], [secure]]);
-    expect(told).toContain("proxy is left out: the entrances serve");
-    expect(told).not.toContain("profile");
+  it("need traefik.enable=true, since the project does not say what Traefik exposes", () => {
+    const { routes, told } = importing(site.filter((label) => label !== enable));
+    expect(routes).toBeUndefined();
+    expect(told).toContain("the project does not contain Traefik");
+  });
+
+  it("say where a route's path is narrower than PathPrefix", () => {
+    expect(importing([enable, `${router}.rule=PathPrefix(\`/api\`)`]).told).toContain("it takes /api/… and not /api2");
+    expect(importing([enable, `${router}.rule=PathPrefix(\`/api/\`)`]).told).not.toContain("PathPrefix");
+  });
+
+  it("give no route to a host whose guarded part belongs to another service", () => {
+    const guarded = (rule: string) => ({
+      tool: { image: "tool", labels: [enable, `${admin}.rule=${rule}`, `${admin}.middlewares=login@file`] },
+    });
+    const { routes, told } = importing(site, guarded("Host(`shop.example.com`) && PathPrefix(`/admin`)"));
+    expect(routes).toBeUndefined();
+    expect(told).toContain(`shop.example.com/ would also take the requests of ${admin} of tool`);
+    expect(importing(site, guarded("HostRegexp(`^.+\\.tools\\.example\\.com$`)")).routes).toEqual([secure]);
   });
 });
 

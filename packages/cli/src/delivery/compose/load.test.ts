@@ -6,6 +6,7 @@ import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { thisComputer } from "./computer.ts";
 import { convertProject } from "@aether/node/internal/delivery/compose/convert/blueprint";
+import { readProxies } from "@aether/node/internal/delivery/compose/convert/labels/proxies";
 import { importProject } from "./load.ts";
 import { readProject } from "@aether/node/internal/delivery/compose/read/project";
 import { projectWith } from "./testing/folder.ts";
@@ -300,7 +301,9 @@ describe("a bind", () => {
     });
     const computer = { ...thisComputer({}), home };
     const project = readProject({ files: [join(home, "app/compose.yaml")], envFiles: [], profiles: [] }, computer);
-    expect(convertProject(project, computer, home).notes).toContainEqual(expect.objectContaining({ kind: "refused", line: 4 }));
+    expect(convertProject(readProxies(project, computer), computer, home).notes).toContainEqual(
+      expect.objectContaining({ kind: "refused", line: 4 }),
+    );
   });
 
   it("for live editing is left out", () => {

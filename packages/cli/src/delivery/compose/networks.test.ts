@@ -88,7 +88,7 @@ describe("ports", () => {
     const proxy = withKeys('ports: ["80:80", "443:443"]');
     const fresh = convert(proxy);
     expect([fresh.templates["web"]?.ports.map(({ host }) => host), fresh.routes]).toEqual([[80, 443], []]);
-    const deployed = convert(proxy, { routed: ["web"] });
+    const deployed = convert(proxy, { routes: new Map([["web", [{ host: "*", path: "/" }]]]) });
     expect(deployed.templates["web"]?.ports.map(({ host }) => host)).toEqual([undefined, 443]);
     expect(deployed.routes).toMatchObject([{ host: "*", path: "/" }]);
   });

@@ -73,7 +73,12 @@ async function deployWeb(keys: string, cluster: Cluster, files: Readonly<Record<
     Object.assign(shell, { inIsTerminal, ask: async () => "n" });
     await read.confirmEmptyStart();
   }
-  return { web: services[0]!.workload.file, routes: services[0]!.content.routes, told: warnings.join("\n"), confirm };
+  const confirmAsScript = (isAgreed: boolean) => {
+    Object.assign(shell, { inIsTerminal: false });
+    return read.confirmClosedRoutes(isAgreed);
+  };
+  const { workload, content } = services[0]!;
+  return { web: workload.file, routes: content.routes, told: warnings.join("\n"), confirm, confirmAsScript };
 }
 
 describe("network_mode: host", () => {
@@ -207,31 +212,33 @@ describe("a bound folder that is not uploaded", () => {
 });
 
 describe("a host in Traefik's labels", () => {
-  const keys = 'labels: ["traefik.http.routers.web.rule=Host(`shop.example.com`)"]';
-  const routed = [{ host: "shop.example.com" }];
+  const rule = '"traefik.http.routers.web.rule=Host(`shop.example.com`)"';
+  const keys = `labels: [traefik.enable=true, ${rule}]`;
+  const routes = [{ host: "shop.example.com", path: "/" }];
 
-  it("becomes no route until somebody asks for it, whatever else changes in the project", async () => {
-    const first = await deployWeb(keys, {});
-    expect(first.routes).toEqual([]);
-    expect(first.told).toContain("--label-routes");
-    const later = { labels: toSpec(first.web, {}).labels, memoryLimitBytes: 0 };
-    expect((await deployWeb(keys, later)).routes).toEqual([]);
-    const asked = await deployWeb(keys, later, {}, "label-routes");
-    expect(asked.routes).toMatchObject(routed);
-    expect(asked.web.labels).toBeUndefined();
+  it.each([keys, `deploy: { ${keys} }`])("is the same route in every cluster, and is named if it is new: %s", async (written) => {
+    const added = await deployWeb(written, {});
+    expect(added).toMatchObject({ routes, told: expect.stringContaining("the project has not served it so far") });
+    await added.confirmAsScript(false);
+    for (const cluster of [{ routes }, { state: "purged" as const }])
+      expect(await deployWeb(written, cluster)).toMatchObject({ routes, told: expect.not.stringContaining("so far") });
   });
 
-  it("below deploy becomes a route of a running project only on request, and then stays one", async () => {
-    const ofSwarm = `deploy: { ${keys} }`;
-    const running = { memoryLimitBytes: 0 };
-    expect(await deployWeb(ofSwarm, running)).toMatchObject({ routes: [], told: expect.stringContaining("--label-routes") });
-    const asked = await deployWeb(ofSwarm, running, {}, "label-routes");
-    expect((await deployWeb(ofSwarm, { ...running, labels: asked.web.labels })).routes).toMatchObject(routed);
+  it("that runs, and whose labels give no route now, is closed only with consent", async () => {
+    const closing = await deployWeb(`labels: [${rule}]`, { routes });
+    expect(closing).toMatchObject({ routes: [], told: expect.stringContaining("add the label traefik.enable=true") });
+    await expect(closing.confirmAsScript(false)).rejects.toMatchObject({
+      code: 4,
+      message: expect.stringContaining("services.web stops serving shop.example.com/, because"),
+      hint: expect.stringContaining("--yes"),
+    });
+    await closing.confirmAsScript(true);
   });
 
-  it("becomes a route in a project of a later release, or whose labels have made a route before", async () => {
-    expect((await deployWeb(keys, { memoryLimitBytes: 0 })).routes).toMatchObject(routed);
-    expect((await deployWeb(keys, { routes: [{ host: "old.example.com", path: "/" }] })).routes).toMatchObject(routed);
+  it("that is switched off loses its route with a warning, and without a question", async () => {
+    const closing = await deployWeb(`labels: [traefik.enable=0, ${rule}]`, { routes });
+    expect(closing).toMatchObject({ routes: [], told: expect.stringContaining("shop.example.com/ loses its route") });
+    await closing.confirmAsScript(false);
   });
 });
 

@@ -77,6 +77,7 @@ export const run: Run = async (call, shell) => {
     const request = { ...unanswered, ...answered };
     if ("forCluster" in blueprint) await requireFreePorts(connection, name, request, planned);
     if ("forCluster" in blueprint && !isDry) await blueprint.confirmEmptyStart();
+    if ("forCluster" in blueprint && !isDry) await blueprint.confirmClosedRoutes(call.switched("yes"));
     if (planned.shortfalls !== undefined && !isDry) await confirm(shell, planned.shortfalls.join("; "), call.switched("yes"));
     const uploads = artifactsIn({ kind: "application", name, spec: request }).map(({ digest }) => digest);
     const stakes = await readStakes(connection.api, DeployApplication.unparsed(name, { ...request, dryRun: false }), uploads);

@@ -10,6 +10,9 @@ import { summariseApi, type ApiSummary } from "./api-summary.ts";
 
 const released = (file: string): string => readFileSync(join(folderOf(previousFixture), file), "utf8");
 
+/** The changelog has an upgrade step for each. */
+const removedFlags = / --label-routes\b/g;
+
 function parse(words: readonly string[]): Invocation {
   const parsed = parseCommandLine(words, commands, groups);
   if (parsed.kind !== "run") throw new Error(`${words.join(" ")} shows help`);
@@ -17,7 +20,7 @@ function parse(words: readonly string[]): Invocation {
 }
 
 it("every command line that the last release took names the same command, with the same values", () => {
-  for (const line of released("command-lines.txt").trim().split("\n")) {
+  for (const line of released("command-lines.txt").replaceAll(removedFlags, "").trim().split("\n")) {
     // command-lines.mjs writes the path, "x" for each argument, and then flags with their values.
     const [head = "", ...flags] = line.split(/ (?=-)/);
     const path = head.split(" ").filter((word) => word !== "x");

@@ -49,8 +49,15 @@ export type Neighbour = typeof Neighbour.Type;
 const Mention = Schema.Struct({ object: ObjectId, file: text(lineCharsMax) });
 export type Mention = typeof Mention.Type;
 
-/** `mergedFiles`: those laid over the file that the source names. `emptyStarts`: a line for each folder whose files are not uploaded. */
-const ComposeProject = Schema.Struct({ application: Name, mergedFiles: MergedFiles, emptyStarts: Lines });
+const ComposeProject = Schema.Struct({
+  application: Name,
+  /** Those laid over the file that the source names. */
+  mergedFiles: MergedFiles,
+  /** A line for each folder whose files are not uploaded. */
+  emptyStarts: Lines,
+  /** A line for each host that labels publish or close, although no commit has asked for that. */
+  routeChanges: Lines,
+});
 export type ComposeProject = typeof ComposeProject.Type;
 
 /** `revision`: of the settings with which the commit was read. `base`: the commit that was applied then. */

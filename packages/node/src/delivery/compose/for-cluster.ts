@@ -6,14 +6,12 @@ import { levelSupports, type Feature } from "@aether/core/internal/kernel/featur
 import { grantCommand } from "@aether/core/internal/workloads/spec/privileges";
 import type { ClusterState } from "./cluster-state.ts";
 import type { ClusterNetwork, ServiceImages } from "./convert/conversion.ts";
-import { markDeployLabels, runsWithoutDeployLabels } from "./deploy-labels.ts";
 import { fitLimits } from "./fit-limits.ts";
 import { toBlueprint, type ComposeInput, type Imported } from "./to-blueprint.ts";
-import { withholdLabelRoutes } from "./withheld-routes.ts";
 import { listEarlierServices } from "./earlier-services.ts";
 
 /** That of a new cluster. */
-export const usualNetwork: ClusterNetwork = { supports: () => true, isEnforcing: true, routed: [] };
+export const usualNetwork: ClusterNetwork = { supports: () => true, isEnforcing: true };
 
 /** Until the cluster is asked, the application is taken to have no grant. */
 export const convertDraft = (input: ComposeInput): Imported =>
@@ -24,38 +22,25 @@ export interface Target {
   /** It names the images. */
   readonly draft: Imported;
   readonly cluster: ClusterState;
-  /** Labels make routes, although the project runs without them. */
-  readonly addsLabelRoutes: boolean;
   /** Every service gets a new release, so none needs to stay as an earlier converter made it. */
   readonly restartsAll?: boolean;
-}
-
-/** Call it before the images are read: a project that runs without its `deploy.labels` keeps its proxy, which has an image too. */
-export function reviseDraft(target: Target): Target {
-  if (target.addsLabelRoutes || !runsWithoutDeployLabels(target.input.project, target.cluster)) return target;
-  const input = { ...target.input, ignoresDeployLabels: true } as const;
-  return { ...target, input, draft: convertDraft(input) };
 }
 
 export function convertForCluster(target: Target, described: ServiceImages): Imported & ReturnType<typeof fitLimits> {
   const { input, cluster } = target;
   const { volumes, isTenant, isEnforcing } = cluster;
   const supports = (feature: Feature): boolean => levelSupports(cluster.featureLevel, feature);
-  const routed = [...cluster.routes].flatMap(([name, routes]) => (routes.length > 0 ? name : []));
+  const routes = cluster.specs.size > 0 ? cluster.routes : undefined;
   const earlierServices = target.restartsAll === true ? [] : listEarlierServices(cluster);
-  const network = { supports, isEnforcing, routed, earlierServices, hostNetworkRemedy: findHostNetworkRemedy(target) };
+  const network = { supports, isEnforcing, routes, earlierServices, hostNetworkRemedy: findHostNetworkRemedy(target) };
   const running = new Map(Array.from(cluster.specs, ([name, { template }]) => [name, template]));
   const destination = { volumes, running, lacksMountOptions: !supports("mountOptions"), isTenant };
   // A service keeps its volumes, also if its new image does not declare them.
   const images = new Map(
     Array.from(described, ([name, image]) => [name, { ...image, mounted: running.get(name)?.volumes ?? [] }]),
   );
-  const convert = (withholdsLabelRoutes: boolean): Imported =>
-    toBlueprint(input, destination, { ...network, withholdsLabelRoutes }, images);
-  const usual = convert(false);
-  const imported = target.addsLabelRoutes ? usual : (withholdLabelRoutes(cluster, usual.blueprint, () => convert(true)) ?? usual);
-  const marked = input.ignoresDeployLabels === true ? imported.blueprint : markDeployLabels(input.project, imported.blueprint);
-  return { ...imported, ...fitLimits(marked, cluster, running) };
+  const imported = toBlueprint(input, destination, network, images);
+  return { ...imported, ...fitLimits(imported.blueprint, cluster, running) };
 }
 
 const grantRemedy = (application: string): string =>

@@ -4,7 +4,7 @@ import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/inter
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { convertProject, type Converted } from "./convert/blueprint.ts";
 import type { ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
-import { withDeployLabels, withoutLabelProxies } from "./convert/labels/routes.ts";
+import { readProxies } from "./convert/labels/proxies.ts";
 import type { Destination } from "./convert/stored-volumes.ts";
 import type { Computer } from "./read/computer.ts";
 import type { Project } from "./read/project.ts";
@@ -18,8 +18,6 @@ export interface ComposeInput {
   readonly path: string;
   readonly around: FileEnvironment;
   readonly choices: Choices;
-  /** See deploy-labels.ts. */
-  readonly ignoresDeployLabels?: true;
 }
 
 export interface Imported extends Converted {
@@ -55,7 +53,7 @@ export function toBlueprint(
   images?: ServiceImages,
 ): Imported {
   const { computer, path, around, choices } = input;
-  const project = withoutLabelProxies(input.ignoresDeployLabels === true ? input.project : withDeployLabels(input.project));
+  const project = readProxies(input.project, computer);
   const convert = (target: Destination): Imported | readonly Finding[] => {
     const converted = convertProject(project, computer, dirname(path), choices.name, target, network, images);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");

@@ -101,10 +101,11 @@ export class FileReader {
       objects: parts.flatMap((part) => part.objects),
       sopsFiles,
       clearSecrets,
-      projects: converted.projects.map(({ blueprint, mergedFiles, emptyStarts }) => ({
+      projects: converted.projects.map(({ blueprint, mergedFiles, emptyStarts, routeChanges }) => ({
         application: blueprint.name,
         mergedFiles,
         emptyStarts: cutLines(emptyStarts),
+        routeChanges,
       })),
       foreign,
       faults: [...faults, ...parts.flatMap((part) => part.faults).map((fault) => withPathHint(fault, documents))],

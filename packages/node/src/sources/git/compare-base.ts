@@ -1,7 +1,7 @@
-/** Compares parts of a commit with the applied one, for the rule in core/src/sources/git-source/overrides.ts. */
+/** Compares parts of a commit with the applied one, for the rules in overrides.ts and compose-projects.ts of core/src/sources/git-source. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { FileObject } from "@aether/core/internal/sources/file/read";
-import type { Comparison } from "@aether/core/internal/sources/git-source/commands";
+import type { Comparison, ComposeProject } from "@aether/core/internal/sources/git-source/commands";
 import { secretId } from "@aether/core/internal/sources/git-source/overrides";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { idOf } from "@aether/core/internal/sources/object/object";
@@ -40,6 +40,15 @@ export async function compareWithBase(
     if (before !== undefined) comparisons.push({ id: secretId(path), isChanged: !isSameJson(before.sealed, sealed) });
   }
   return comparisons;
+}
+
+/** Keeps the changes of routes that the applied commit would make too. The others are what the new commit asks for. */
+export async function withUnaskedRouteChanges({ spec, base, next }: ComparedCommits): Promise<readonly ComposeProject[]> {
+  const files = await unlessUnreadable(new FileReader(base.tree, spec, base.pinner.projectPorts).readAll());
+  return next.reading.projects.map((project) => {
+    const before = files?.projects.find(({ application }) => application === project.application);
+    return { ...project, routeChanges: project.routeChanges.filter((line) => before?.routeChanges.includes(line) !== false) };
+  });
 }
 
 /** Any edit of its file counts, so that a comment can ask for another try. So does a change of the code or the image that the file names. */

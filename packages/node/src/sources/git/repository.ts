@@ -32,7 +32,7 @@ import { FileReader } from "./commit-files.ts";
 import { parseCommit } from "./commit-header.ts";
 import { AgeKeyFault } from "./commit-rules.ts";
 import { CommitTree } from "./commit-tree.ts";
-import { compareWithBase, type ComparedCommits } from "./compare-base.ts";
+import { compareWithBase, withUnaskedRouteChanges, type ComparedCommits } from "./compare-base.ts";
 import { makeDriftPatch, proposePatch } from "./drift-patch.ts";
 import { Mirror } from "./mirror.ts";
 import { Pinner, withArtifactFile, type PinnerParts } from "./pins.ts";
@@ -163,7 +163,7 @@ export class Repository {
       sinceBase: commit.id === row.base ? [] : await this.#compareWithBase(source, mirror, { tree, reading }),
       neighbours: await this.#readNeighbours(source, tree, objects, signal),
       mentions: this.#findMentions(source, reading),
-      projects: reading.projects,
+      projects: await this.#listProjects(source, mirror, { tree, reading }),
       pins: pinner.pins,
       notes: cutLines(notes),
     };
@@ -192,14 +192,30 @@ export class Repository {
 
   /** The applied commit is read only if something overrides it. */
   async #compareWithBase(source: GitSource, mirror: Mirror, next: ComparedCommits["next"]): Promise<readonly Comparison[]> {
-    const { base, spec } = source.row;
     const overridden = new Set(listOverridden(this.#ports.world, source, next.reading.secrets));
-    // The fetch has brought the applied commit, unless the history was rewritten.
-    if (base === null || overridden.size === 0 || !(await mirror.has(base))) return [];
+    if (overridden.size === 0) return [];
+    return (await this.#withBase(source, mirror, next, (commits) => compareWithBase(overridden, commits, this.#ports))) ?? [];
+  }
+
+  async #listProjects(source: GitSource, mirror: Mirror, next: ComparedCommits["next"]): Promise<Reading["projects"]> {
+    const { projects } = next.reading;
+    if (projects.every(({ routeChanges }) => routeChanges.length === 0)) return projects;
+    const compared = (await this.#withBase(source, mirror, next, withUnaskedRouteChanges)) ?? projects;
+    return compared.map((project) => ({ ...project, routeChanges: cutLines(project.routeChanges) }));
+  }
+
+  /** Undefined without the applied commit. The fetch has brought it, unless the history was rewritten. */
+  async #withBase<T>(
+    source: GitSource,
+    mirror: Mirror,
+    next: ComparedCommits["next"],
+    compare: (commits: ComparedCommits) => Promise<T>,
+  ): Promise<T | undefined> {
+    const { base, spec } = source.row;
+    if (base === null || !(await mirror.has(base))) return undefined;
     const tree = await CommitTree.open(base, mirror.call);
     try {
-      const pinner = this.#makePinner(source, base, tree, mirror.call.signal);
-      return await compareWithBase(overridden, { spec, base: { tree, pinner }, next }, this.#ports);
+      return await compare({ spec, base: { tree, pinner: this.#makePinner(source, base, tree, mirror.call.signal) }, next });
     } finally {
       tree.close();
     }

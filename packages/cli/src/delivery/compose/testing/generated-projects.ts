@@ -24,7 +24,8 @@ const mounts = fc
   )
   .map((all) => all.map(({ source, target, access }) => (source === "" ? target : `${source}:${target}${access}`)));
 
-const labels = (host: string) => one([`traefik.http.routers.a.rule=Host(\`${host}.example.com\`)`], { team: "shop" });
+const labels = (host: string) =>
+  one(["traefik.enable=true", `traefik.http.routers.${host}.rule=Host(\`${host}.example.com\`)`], { team: "shop" });
 
 const service = (host: string, earlier: readonly string[], ports: readonly string[] = []) =>
   fc.record({

@@ -14,6 +14,7 @@ import {
   type ClusterNetwork,
   type EmptiedFolder,
   type Note,
+  type RouteChange,
   type ServiceImages,
   type Table,
   type Take,
@@ -26,6 +27,7 @@ import { convertCheck, type TcpPorts } from "./healthcheck.ts";
 import { convertProcessors, keyOf, noteUnreadImages, runsAsBefore, settingsOf } from "./image-settings.ts";
 import { addImageVolumes } from "./image-volumes.ts";
 import { recogniseImage } from "./known-images.ts";
+import type { RoutedProject } from "./labels/proxies.ts";
 import { addLabelledRoutes } from "./labels/routes.ts";
 import { mentionedPorts, readMentions } from "./mentions.ts";
 import { checkNetworks, convertNetworks } from "./networks.ts";
@@ -52,6 +54,7 @@ export interface Converted {
   readonly passwords: ReadonlyMap<string, string>;
   readonly emptied: readonly EmptiedFolder[];
   readonly hostNameDoubts: ReadonlySet<string>;
+  readonly routeChanges: readonly RouteChange[];
   /** What in the Compose file a line of the text comes from. */
   readonly originOf: (line: number) => Place;
 }
@@ -61,7 +64,7 @@ export const applicationName = (project: Pick<Project, "name">): string => toNam
 
 /** `target`: the folder of the blueprint. `name` is also the folder of its secrets. Throws a ComposeFault for a value of the wrong form. */
 export function convertProject(
-  project: Project,
+  project: RoutedProject,
   computer: Computer,
   target: string,
   name = applicationName(project),
@@ -126,8 +129,9 @@ export function convertProject(
   const rendered = render(project, top, tables, dependencies.jobs);
   noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
-  const { passwords, hostNameDoubts } = c;
-  return { name, notes, secrets: listSecrets(c), passwords, hostNameDoubts, emptied: [...c.emptied.values()], ...rendered };
+  const { passwords, hostNameDoubts, routeChanges } = c;
+  const emptied = [...c.emptied.values()];
+  return { name, notes, secrets: listSecrets(c), passwords, hostNameDoubts, routeChanges, emptied, ...rendered };
 }
 
 function convertLinks(project: Project, key: string, links: ReturnType<Dependencies["linksOf"]>, mentions: string): Table {

@@ -1,12 +1,13 @@
 /** What all parts of a conversion share. A key counts as carried over once it is taken; `reportLeftovers` names the others. */
 import { isAbsolute, relative, sep } from "node:path";
+import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import type { Feature } from "@aether/core/internal/kernel/features";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import { purposeOf } from "@aether/core/internal/workloads/secret/names";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import type { Computer } from "../read/computer.ts";
-import type { Project } from "../read/project.ts";
 import { child, ComposeFault, entriesOf, scalarText, toPlain, type Node, type Place } from "../read/tree.ts";
+import type { RoutedProject } from "./labels/proxies.ts";
 import { explainLeftover, serviceKeys } from "./leftovers.ts";
 
 /** A part of the blueprint. Keys that are undefined are left out. */
@@ -41,17 +42,21 @@ export interface EmptiedFolder {
   readonly why: string;
 }
 
+/** Labels publish a host that the running project does not serve, or they no longer give a route that it has. */
+export interface RouteChange {
+  readonly kind: "opened" | "closed";
+  readonly text: string;
+}
+
 /** What `aether deploy` knows of its cluster. An import knows nothing. */
 export interface ClusterNetwork {
   readonly supports: (feature: Feature) => boolean;
   /** The private network is. */
   readonly isEnforcing: boolean;
-  /** The application's services that have a route now. */
-  readonly routed: readonly string[];
+  /** Those that each service has now. Undefined if the application does not run. */
+  readonly routes?: ReadonlyMap<string, readonly Route[]> | undefined;
   /** The services that stay as an earlier release has converted them: see ../earlier-services.ts. */
   readonly earlierServices?: readonly string[];
-  /** The labels of proxies make no routes: see ../withheld-routes.ts. */
-  readonly withholdsLabelRoutes?: boolean;
   /** Set if the application may not have its nodes' network: what to do about that. */
   readonly hostNetworkRemedy?: string | undefined;
 }
@@ -71,7 +76,7 @@ export class Conversion {
   /** Undefined in the first conversion, which finds out what the images are. */
   images: ServiceImages | undefined;
   network: ClusterNetwork | undefined;
-  readonly project: Project;
+  readonly project: RoutedProject;
   readonly computer: Computer;
   readonly notes: Note[] = [];
   readonly secrets = new Map<string, WantedSecret>();
@@ -81,12 +86,13 @@ export class Conversion {
   readonly emptied = new Map<string, EmptiedFolder>();
   /** The services whose kept data has an unknown host name. */
   readonly hostNameDoubts = new Set<string>();
+  readonly routeChanges: RouteChange[] = [];
   /** The folder of the blueprint. */
   readonly #target: string;
   /** The mappings that were looked into, with the keys that were taken and the prefix that the others have in `leftovers.ts`. */
   readonly #opened = new Map<Node, { readonly prefix: string; readonly taken: Set<string> }>();
 
-  constructor(project: Project, computer: Computer, target: string) {
+  constructor(project: RoutedProject, computer: Computer, target: string) {
     this.project = project;
     this.computer = computer;
     this.#target = target;

@@ -22,7 +22,7 @@ const refused: Readonly<Record<string, string>> = {
 const leftOut: Readonly<Record<string, string>> = {
   "service.domainname": "write the whole name as hostname",
   "service.hostname": "others find it by its hostname, but it sees its instance's name",
-  "service.labels service.label_file service.annotations":
+  "service.labels deploy.labels service.label_file service.annotations":
     "only the hosts in Traefik's and Caddy's labels count; for another proxy write x-aether: {routes: [{host: NAME}]}",
   "service.logging service.attach": "read its output with: aether logs SERVICE",
   "service.tty service.stdin_open": "its input is empty; for a terminal: aether shell SERVICE",
@@ -43,8 +43,6 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.mac_address network-use.*": "a container has no fixed address: others must use the service's name",
   "service.healthcheck service.ports service.expose service.restart service.scale service.network_mode":
     "a job runs to its end once, and serves nobody",
-  "deploy.labels":
-    "the project runs without them; to publish their hosts, move them to labels, or use aether deploy --label-routes once",
   "deploy.placement": "write x-aether: {constraints: {labels: {KEY: VALUE}}}",
   "deploy.update_config deploy.rollback_config": "write x-aether: {deployment: {strategy: rolling}}",
   "deploy.* restart_policy.* resources.* limits.*": "docs/reference/blueprint-toml.md has the keys for x-aether",

@@ -75,7 +75,8 @@ function findRoutedPort(c: Conversion, key: string, service: Node, ports: readon
   const https = publishedAt(443);
   const { place } = child(service, "ports") ?? service;
   const { routes } = overridesOf(service);
-  const hasRoute = Array.isArray(routes) ? routes.length > 0 : c.network?.routed.includes(serviceName(c.project, key)) === true;
+  const running = c.network?.routes?.get(serviceName(c.project, key)) ?? [];
+  const hasRoute = (Array.isArray(routes) ? routes : running).length > 0;
   const isRouted = http !== undefined && (https === undefined || hasRoute);
   if (https !== undefined)
     c.note(

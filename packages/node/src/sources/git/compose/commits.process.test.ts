@@ -110,6 +110,47 @@ describe("a Compose file in git", { timeout: 300_000 }, () => {
     });
   });
 
+  describe("with labels of Traefik", () => {
+    const rule = '"traefik.http.routers.web.rule=Host(`shop.example.com`)"';
+    const shop = (keys = ""): string => `name: fleet
+${web(`expose: [80]
+    ${keys}`)}`;
+    const labelled = shop(`labels: [traefik.enable=true, ${rule}]`);
+    const routesOf = ({ world }: Leader) => applicationKind.read(world, "fleet")?.services[0]?.content.routes;
+
+    it("publishes a host that a commit asks for, and closes it when a commit guards it in Traefik's file", async () => {
+      const leader = startLeader({ paths });
+      const proxy =
+        "  proxy: { image: traefik, ports: ['80:80'], volumes: [./traefik.yml:/traefik.yml:ro, /run/docker.sock:/docker.sock] }";
+      const settings = (more: string) => `{ providers: { docker: {} }, entryPoints: { web: { address: ":80", ${more} } } }`;
+      await leader.push("first", { "compose.yaml": shop() });
+      expect(await leader.push("open", { "compose.yaml": labelled + proxy, "traefik.yml": settings("") })).toBe("applied open");
+      expect(leader.shown.applied?.plan.notes).toContain("fleet: shop.example.com is published from the labels of services.web");
+      expect(await leader.push("guard", { "traefik.yml": settings("http: { middlewares: [login@file] }") })).toBe(
+        "applied guard",
+      );
+      expect(routesOf(leader)).toEqual([]);
+    });
+
+    it.each([
+      [shop(), labelled, "shop.example.com is published", 1],
+      [labelled, shop(`labels: [${rule}]`), "stops serving shop.example.com/, because", 0],
+    ])(
+      "waits for approval if the applied commit gives other routes than those that run: %#",
+      async (then, now, reason, count) => {
+        // Another file of the same commit stands for what an earlier release made of it.
+        const leader = startLeader({ paths: ["then/compose.yaml"] });
+        await leader.push("first", { "then/compose.yaml": then, "compose.yaml": now });
+        leader.configure({ paths });
+        await leader.push("unrelated");
+        expect(leader.shown.waiting?.reasons).toEqual([expect.stringContaining(reason)]);
+        leader.must(ApproveGitCommit.of("fleet", { digest: leader.shown.waiting?.digest ?? "" }));
+        expect(await leader.sync()).toBe("applied unrelated");
+        expect(routesOf(leader)).toHaveLength(count);
+      },
+    );
+  });
+
   it("waits for approval before a database starts without its committed folder", async () => {
     const leader = startLeader({ paths });
     await leader.push("first", { "compose.yaml": web("volumes: [./pg:/data]"), "pg/PG_VERSION": "17" });

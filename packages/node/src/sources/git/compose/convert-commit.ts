@@ -9,7 +9,7 @@ import type { FileEnvironment } from "@aether/core/internal/workloads/file/reade
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { ServiceImage, ServiceImages } from "../../../delivery/compose/convert/conversion.ts";
 import { serviceName } from "../../../delivery/compose/convert/names.ts";
-import { convertDraft, convertForCluster, reviseDraft } from "../../../delivery/compose/for-cluster.ts";
+import { convertDraft, convertForCluster } from "../../../delivery/compose/for-cluster.ts";
 import type { Computer } from "../../../delivery/compose/read/computer.ts";
 import { readerOf, type FileSystem } from "../../../delivery/compose/read/file-system.ts";
 import { absolutePath } from "../../../delivery/compose/read/long-form.ts";
@@ -68,14 +68,18 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
   const draft = convertDraft(input);
   const { name, tenant, renames } = draft.blueprint;
   const cluster = ask("cluster", { name, tenant, ...(renames && { renames }) });
-  const target = reviseDraft({ input, draft, cluster, addsLabelRoutes: false });
-  const imported = convertForCluster(target, readImages(target.draft.blueprint, project, file, ask));
+  const imported = convertForCluster({ input, draft, cluster }, readImages(draft.blueprint, project, file, ask));
+  const routeChanges = imported.routeChanges.map(({ text }) => `${name}: ${text}`);
   return {
     file,
     blueprint: imported.blueprint,
     secrets: readSecretValues(imported, commit),
     // A source's status has room for few lines.
-    notes: [`${file} has warnings (${listWarnedNotes(imported).length}); to read them: aether validate ${shellWord(file)}`],
+    notes: [
+      ...routeChanges,
+      `${file} has warnings (${listWarnedNotes(imported).length}); to read them: aether validate ${shellWord(file)}`,
+    ],
+    routeChanges,
     mergedFiles: request.files.slice(1).map((path) => relative(top, path)),
     emptyStarts: imported.emptied.map(({ folder, why }) => `${file}: ${folder} starts empty, because ${why}`),
   };

@@ -1,57 +1,38 @@
-/** Labels of Traefik and caddy-docker-proxy become routes: docs/guides/delivery/compose-networks.md#labels-of-traefik-and-caddy. */
-import * as Schema from "effect/Schema";
-import { routeKeys } from "@aether/core/internal/delivery/blueprint/schema";
-import { pathFault } from "@aether/core/internal/delivery/routing/path";
-import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import { merge } from "../../read/merge.ts";
-import type { Project } from "../../read/project.ts";
-import {
-  child,
-  ComposeFault,
-  entriesOf,
-  itemsOf,
-  scalarText,
-  tableAt,
-  textAt,
-  textsOf,
-  withFields,
-  type Node,
-} from "../../read/tree.ts";
+/** Gives a service the routes that proxies.ts has found for it, and tells how they differ from those that it runs with. */
+import { isHttp, routeText } from "@aether/core/internal/delivery/routing/plan";
+import { child, type Node, type Place } from "../../read/tree.ts";
 import { overridesOf, type Conversion, type Table, type Take } from "../conversion.ts";
-import { readCaddyLabels } from "./caddy.ts";
-import type { LabelledRoute, Labels, Reading } from "./labelled-route.ts";
-import { readTraefikLabels } from "./traefik.ts";
+import { keyOf } from "../image-settings.ts";
+import { serviceName } from "../names.ts";
+import { Obstacle } from "./claim.ts";
+import { routeId, type LabelledRoute } from "./resolve-claims.ts";
 
 interface Served {
   readonly ports: readonly Table[];
   readonly routes: readonly Table[] | undefined;
 }
 
-const byHand = "write its routes yourself: x-aether: {routes: [{host: NAME, tls: acme}]}";
+const byHand =
+  "write its routes yourself, with the password or allow that they need: x-aether: {routes: [{host: NAME, tls: acme}]}";
 
 /** Adds the routes that the service's labels ask for, and the ports that they lead to. Routes below `x-aether` replace them. */
 export function addLabelledRoutes(c: Conversion, take: Take, service: Node, served: Served): Served {
-  const reading = readLabels(c.project, service);
-  if ("routes" in reading && reading.routes.length === 0) return served;
-  const { place } = take("labels") ?? service;
+  const outcome = c.project.labelOutcomes.get(keyOf(c, service));
+  if (outcome === undefined) return served;
+  const ofSwarm = c.open(child(service, "deploy"), "deploy")("labels");
+  const { place } = take("labels") ?? ofSwarm ?? service;
   if ("routes" in overridesOf(service)) return served;
-  const merged = "obstacle" in reading ? reading : mergeRoutes(reading.routes);
-  if ("obstacle" in merged) {
-    c.note("changed", place, `${service.place.key} gets no route, because none can do what ${merged.obstacle} asks`, byHand);
+  if (outcome.routes instanceof Obstacle) {
+    noteObstacle(c, service, place, outcome.routes, served);
     return served;
   }
-  const fault = merged.routes.map((route) => findFault(c.project, service, route)).find((each) => each !== undefined);
-  if (fault !== undefined) {
-    c.note("changed", place, `${service.place.key} gets no route, because ${fault}`, byHand);
-    return served;
-  }
-  if (c.network?.withholdsLabelRoutes === true) {
-    const message = `${service.place.key} gets no route from its labels, because the project runs without one`;
-    c.note("changed", place, message, "to publish these hosts, deploy once with --label-routes");
+  if (outcome.routes.length === 0) {
+    for (const route of listLostRoutes(c, service, served))
+      c.note("changed", place, `${route} loses its route, because the proxy does not expose ${service.place.key}`, byHand);
     return served;
   }
   const ports = [...served.ports];
-  const resolved = merged.routes.map((route) => ({ ...route, port: route.port ?? choosePort(served.ports) }));
+  const resolved = outcome.routes.map((route) => ({ ...route, port: route.port ?? choosePort(served.ports) }));
   const named = resolved.map((route) => ({ route, name: findOrAddPort(ports, route.port, route.isHttpsPort) }));
   // Without `to` a route leads to the first port, which a cluster of 0.6.0 can do too. A plain TCP port beside one for HTTP must be named.
   const isFirstImplied = ports[0]?.["protocol"] !== "tcp" || ports.every(({ protocol }) => !String(protocol).startsWith("http"));
@@ -66,57 +47,38 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
     );
     return served;
   }
-  for (const { host = "every host", path, port } of resolved) {
-    const message = `${host}${path === "/" ? "" : path} becomes a route to port ${port} of ${service.place.key}`;
-    c.note("changed", place, message, "the entrances serve it, and ignore the other labels; see: aether ingress list");
-  }
+  for (const route of resolved) noteRoute(c, service, place, route, outcome.isProxyUnread);
   return { ports, routes: [...(served.routes ?? []), ...routes] };
 }
 
-const isHost: (value: unknown) => boolean = Schema.is(routeKeys.host.schema);
-const isPath: (value: unknown) => boolean = Schema.is(routeKeys.path.schema);
-const areNetworks: (value: unknown) => boolean = Schema.is(routeKeys.allow.schema);
-
-/** The blueprint would be refused with such a route. Docker and 0.6.0 run a project whatever its labels say. */
-function findFault(project: Project, service: Node, { host = "*", path, allow }: LabelledRoute): string | undefined {
-  if (!isHost(host)) return `"${host}" is no DNS name`;
-  if (!isPath(path) || pathFault(path) !== undefined) return `"${path}" is no plain path`;
-  if (allow !== undefined && !areNetworks(allow)) return "its allowed addresses cannot be read";
-  const all = [...project.services.values()];
-  const rival = all.find((other, at) => {
-    const written = child(child(other, "x-aether"), "routes");
-    if (written !== undefined)
-      return itemsOf(written).some((route) => (textAt(route, "host") ?? "*") === host && (textAt(route, "path") ?? "/") === path);
-    const reading = at < all.indexOf(service) ? readLabels(project, other) : { routes: [] };
-    return "routes" in reading && reading.routes.some((route) => (route.host ?? "*") === host && route.path === path);
-  });
-  return rival && `${rival.place.key} asks for ${host}${path} too`;
+/** The routes with which the service runs, without that of its published port 80. */
+function listLostRoutes(c: Conversion, service: Node, served: Served): readonly string[] {
+  const running = c.network?.routes?.get(serviceName(c.project, keyOf(c, service))) ?? [];
+  const all = running.filter(isHttp).map(routeText);
+  return all.filter((route) => served.routes === undefined || route !== "*/");
 }
 
-const labelsOf = (service: Node): Labels =>
-  new Map([...entriesOf(child(service, "labels"))].map(([key, node]) => [key, scalarText(node) ?? ""]));
-
-function readLabels(project: Project, service: Node): Reading {
-  const own = labelsOf(service);
-  if (own.size === 0) return { routes: [] };
-  const all = new Map([...project.services.values()].flatMap((each) => [...labelsOf(each)]));
-  const traefik = readTraefikLabels(own, all);
-  const isGuarded = "routes" in traefik && traefik.routes.length > 0 && [...project.services.values()].some(guardsAll);
-  if (isGuarded) return { obstacle: "the middleware of Traefik's entry point" };
-  return "obstacle" in traefik || traefik.routes.length > 0 ? traefik : readCaddyLabels(own);
+function noteObstacle(c: Conversion, service: Node, place: Place, { message, remedy }: Obstacle, served: Served): void {
+  const lost = listLostRoutes(c, service, served).join(", ");
+  const effect = lost === "" ? `${service.place.key} gets no route` : `${service.place.key} stops serving ${lost}`;
+  c.note("changed", place, `${effect}, because ${message}`, remedy === undefined ? byHand : `${remedy}; or ${byHand}`);
+  if (lost !== "") c.routeChanges.push({ kind: "closed", text: `${effect}, because ${message}` });
 }
 
-/** A proxy has one router for HTTP and one for HTTPS where one route does both. */
-function mergeRoutes(routes: readonly LabelledRoute[]): Reading {
-  const merged = new Map<string, LabelledRoute>();
-  for (const route of routes) {
-    const id = `${route.host ?? ""}${route.path}`;
-    const other = merged.get(id) ?? route;
-    const both = { hasTls: route.hasTls || other.hasTls, hasPlain: route.hasPlain || other.hasPlain };
-    if (!isSameJson({ ...route, ...both }, { ...other, ...both })) return { obstacle: `the second label for ${id}` };
-    merged.set(id, { ...route, ...both });
-  }
-  return { routes: [...merged.values()] };
+function noteRoute(c: Conversion, service: Node, place: Place, route: LabelledRoute, isProxyUnread: boolean): void {
+  const { host = "every host", path, port, wasWider } = route;
+  const name = `${host}${path === "/" ? "" : path}`;
+  const running = c.network?.routes;
+  const isNew = running !== undefined && ![...running.values()].flat().some((each) => routeText(each) === routeId(route));
+  const effect = `${name} becomes a route to port ${port} of ${service.place.key}`;
+  const remarks = [
+    isNew && "the project has not served it so far",
+    wasWider && `unlike PathPrefix, it takes ${path}/… and not ${path}2`,
+    isProxyUnread && "the project does not contain the proxy, so a login in the proxy's own settings is not carried over",
+  ];
+  const message = [effect, ...remarks.filter((remark) => remark !== false)].join("; ");
+  c.note("changed", place, message, "the entrances serve it, and ignore the other labels; see: aether ingress list");
+  if (isNew) c.routeChanges.push({ kind: "opened", text: `${name} is published from the labels of ${service.place.key}` });
 }
 
 /** Traefik takes the lowest port. Without any, 80 is that of most images. */
@@ -138,7 +100,7 @@ function findOrAddPort(ports: Table[], to: number, isHttps: boolean): unknown {
 /** No public authority signs such a name. */
 const privateHost = /^[^.]+$|\.(?:localhost|local|lan|home|home\.arpa|internal|test)$/;
 
-function toRoute({ host, path, hasTls, hasPlain, isSelfSigned, stripsPrefix, allow }: LabelledRoute, to: unknown): Table {
+function toRoute({ host, path, hasTls, hasPlain, isSelfSigned, strippedPath, allow }: LabelledRoute, to: unknown): Table {
   const authority = isSelfSigned === true || privateHost.test(host ?? "") ? "cluster" : "acme";
   const tls = hasTls && host !== undefined ? authority : undefined;
   return {
@@ -146,73 +108,8 @@ function toRoute({ host, path, hasTls, hasPlain, isSelfSigned, stripsPrefix, all
     path,
     tls,
     redirect_https: tls && hasPlain ? false : undefined,
-    strip_prefix: stripsPrefix || undefined,
+    strip_prefix: strippedPath === undefined ? undefined : true,
     allow,
     to,
   };
 }
-
-/** Under Swarm a proxy reads `deploy.labels`, so they join the service's own. */
-export function withDeployLabels(project: Project): Project {
-  const services = Array.from(project.services, ([key, service]) => {
-    const deploy = child(service, "deploy");
-    const labels = child(deploy, "labels");
-    if (deploy === undefined || labels === undefined) return [key, service] as const;
-    const moved = { labels: merge(child(service, "labels"), labels), deploy: withFields(deploy, { labels: undefined }) };
-    return [key, withFields(service, moved)] as const;
-  });
-  return { ...project, services: new Map(services) };
-}
-
-/**
- * Leaves out a proxy that finds its sites in the labels of the project's containers. Containers get no labels here, so it would find none,
- * and would only hold the ports of the entrances, which do its work.
- */
-export function withoutLabelProxies(project: Project): Project {
-  const proxies = [...project.services].filter(([, service]) => readsLabels(service) && !guardsAll(service));
-  const isRouted = ([key, service]: readonly [string, Node]): boolean => {
-    const reading = readLabels(project, service);
-    return proxies.every(([proxy]) => proxy !== key) && ("obstacle" in reading || reading.routes.length > 0);
-  };
-  if (proxies.length === 0 || ![...project.services].some(isRouted)) return project;
-  const gone = Object.fromEntries(proxies.map(([key]) => [key, undefined]));
-  // Another service may use a middleware that the proxy's labels define.
-  const middlewares = proxies.flatMap(([, proxy]) =>
-    [...entriesOf(child(proxy, "labels"))].filter(([key]) => key.startsWith("traefik.http.middlewares.")),
-  );
-  const kept = [...project.services].flatMap(([key, service]) => {
-    if (Object.hasOwn(gone, key)) return [];
-    const awaited = child(service, "depends_on");
-    const labels = child(service, "labels");
-    const changed = {
-      depends_on: awaited && withFields(awaited, gone),
-      labels: labels && tableAt(labels, [...middlewares, ...entriesOf(labels)]),
-    };
-    return [[key, withFields(service, changed)] as const];
-  });
-  const written = child(project.root, "services");
-  const warnings = proxies.map(([key, { place }]) => {
-    const message = `${key} is left out: the entrances serve the hosts in the labels, with their certificates`;
-    return new ComposeFault(place, message, "for anything else that it did, see docs/guides/delivery/ingress.md");
-  });
-  return {
-    ...project,
-    root: withFields(project.root, { services: written && withFields(written, gone) }),
-    services: new Map(kept),
-    warnings: [...project.warnings, ...warnings],
-  };
-}
-
-function readsLabels(service: Node): boolean {
-  const image = textAt(service, "image") ?? "";
-  if (/(?:^|\/)caddy-docker-proxy(?:[:@]|$)/.test(image)) return true;
-  const hasSocket = itemsOf(child(service, "volumes")).some((mount) => textAt(mount, "target")?.endsWith("/docker.sock"));
-  return /(?:^|\/)traefik(?:[:@]|$)/.test(image) && (hasSocket || /providers[._]docker/i.test(settingsOf(service)));
-}
-
-/** A middleware on an entry point holds for every router, and may ask for a login. */
-const guardsAll = (service: Node): boolean =>
-  readsLabels(service) && /entrypoints[._].*[._]http[._]middlewares/i.test(settingsOf(service));
-
-const settingsOf = (service: Node): string =>
-  [...textsOf(child(service, "command")), ...entriesOf(child(service, "environment")).keys()].join("\n");

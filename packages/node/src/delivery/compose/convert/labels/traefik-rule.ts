@@ -1,59 +1,53 @@
-/** Reads the rule of one of Traefik's routers, as far as it consists of `Host` and `PathPrefix`. */
+/** Which requests the rule of one of Traefik's routers takes. */
+import type { Match } from "./claim.ts";
+import { compilePattern, parseExpression, type Expression } from "./traefik-expression.ts";
 
-export interface Match {
-  readonly host?: string;
-  readonly path?: string;
+/** A request that fits the rule fits one of the matches. `isExact`: the reverse holds too, so routes can stand for the rule. */
+export interface Rule {
+  readonly matches: readonly Match[];
+  readonly isExact: boolean;
 }
 
-const token = /\s*(?:(Host|PathPrefix)\(([^()]*)\)|(&&|\|\||[()]))/y;
-const tokensMax = 64;
 const matchesMax = 64;
+export const unknownRule: Rule = { matches: [{ prefix: "/" }], isExact: false };
 
-type Token = string | readonly Match[];
-
-/** A request fits the rule if it fits one of the matches. Undefined: the rule has other matchers, or a negation. */
-export function parseRule(rule: string): readonly Match[] | undefined {
-  const tokens = splitRule(rule.trim());
-  if (tokens === undefined) return undefined;
-  const matches = readAlternatives(tokens);
-  return tokens.length === 0 ? matches : undefined;
+/** `isOfVersion2`: a matcher may have several values. */
+export function parseRule(text: string, isOfVersion2: boolean): Rule {
+  const expression = parseExpression(text);
+  return expression === undefined ? unknownRule : evaluate(expression, isOfVersion2);
 }
 
-function splitRule(rule: string): Token[] | undefined {
-  const tokens: Token[] = [];
-  for (token.lastIndex = 0; token.lastIndex < rule.length;) {
-    const [whole, matcher, list = "", operator] = token.exec(rule) ?? [];
-    if (whole === undefined || tokens.length >= tokensMax) return undefined;
-    // Traefik 2 takes several values in one matcher.
-    const values = list.split(",").map((value) => value.trim().replaceAll(/^[`"]|[`"]$/g, ""));
-    tokens.push(operator ?? values.map((value) => (matcher === "Host" ? { host: value.toLowerCase() } : { path: value })));
+function evaluate(expression: Expression, isOfVersion2: boolean): Rule {
+  if (expression.kind === "not") return unknownRule;
+  if (expression.kind === "call") {
+    const { name, values } = expression;
+    const isValid = values.length === 1 || (isOfVersion2 && values.length > 1);
+    const matches = values.map((value) => toMatch(name, value));
+    const hasPattern = values.some((value) => value.includes("{"));
+    return { matches, isExact: isValid && !hasPattern && (name === "Host" || name === "PathPrefix") };
   }
-  return tokens;
+  const left = evaluate(expression.left, isOfVersion2);
+  const right = evaluate(expression.right, isOfVersion2);
+  const isExact = left.isExact && right.isExact;
+  if (expression.kind === "||") return { matches: [...left.matches, ...right.matches], isExact };
+  if (left.matches.length * right.matches.length > matchesMax) return unknownRule;
+  const pairs = left.matches.flatMap((one) => right.matches.map((other) => ({ one, other })));
+  // Of two hosts or two paths the first is kept, which takes more requests than the rule does.
+  const isRepeated = pairs.some(({ one, other }) => (one.host && other.host) || (one.prefix !== "/" && other.prefix !== "/"));
+  const matches = pairs.map(({ one, other }) => ({ ...other, ...one, prefix: one.prefix === "/" ? other.prefix : one.prefix }));
+  return { matches, isExact: isExact && !isRepeated };
 }
 
-/** These functions take what they read off the front of `tokens`. */
-function readAlternatives(tokens: Token[]): readonly Match[] | undefined {
-  const first = readConditions(tokens);
-  if (first === undefined || tokens[0] !== "||") return first;
-  tokens.shift();
-  const rest = readAlternatives(tokens);
-  return rest && [...first, ...rest];
+/** Version 2 has patterns in braces. */
+function toMatch(matcher: string, value: string): Match {
+  if (matcher === "Host" && value !== "*") return { host: value.toLowerCase().replace(/\.$/, ""), prefix: "/" };
+  if (matcher === "HostRegexp") return { hostPattern: compileHostPattern(value), prefix: "/" };
+  if (matcher === "PathPrefix" || matcher === "Path") return { prefix: value.replace(/\{.*/s, "") };
+  return { prefix: "/" };
 }
 
-function readConditions(tokens: Token[]): readonly Match[] | undefined {
-  const first = readOperand(tokens);
-  if (first === undefined || tokens[0] !== "&&") return first;
-  tokens.shift();
-  const rest = readConditions(tokens);
-  if (rest === undefined || first.length * rest.length > matchesMax) return undefined;
-  const pairs = first.flatMap((left) => rest.map((right) => [left, right] as const));
-  const isRepeated = pairs.some(([left, right]) => Object.keys(left).some((key) => key in right));
-  return isRepeated ? undefined : pairs.map(([left, right]) => ({ ...left, ...right }));
-}
-
-function readOperand(tokens: Token[]): readonly Match[] | undefined {
-  const first = tokens.shift();
-  if (typeof first === "object") return first;
-  const inner = first === "(" ? readAlternatives(tokens) : undefined;
-  return tokens.shift() === ")" ? inner : undefined;
+/** Version 2 writes `{name:[a-z]+}.example.com`, of which the end is enough here. */
+function compileHostPattern(value: string): RegExp | undefined {
+  const end = /\{[a-z_]/i.test(value) ? /[\w.-]*$/.exec(value)?.[0] : undefined;
+  return compilePattern(end === undefined ? value : `${end}$`, "i");
 }
