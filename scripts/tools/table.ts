@@ -110,6 +110,7 @@ export const tools: readonly Tool[] = [
     release: "trixie",
     folder: "aether-netavark-nftables",
   },
+  { for: "containers' networks with CNI", unpack: ["containernetworking-plugins"], folder: "aether-cni" },
   { for: "IPMI", unpack: ["ipmitool", "openipmi"], withDependencies: true, folder: "aether-ipmi", path: ["usr/bin"] },
   { for: "DNS", apt: ["bind9-dnsutils"], unpack: ["bind9"], withDependencies: true, folder: "aether-bind9" },
   { for: "routes from labels, against Traefik itself", conda: "traefik", folder: "aether-traefik" },

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { cniFunctions, hasCni } from "./testing/cni.ts";
 import { hasNetavark, runWithNetavark, type Firewall } from "./testing/netavark.ts";
 
 const ask = `
@@ -45,4 +46,15 @@ describe.skipIf(!hasNetavark)("with the real netavark", () => {
       reload 1; ask 1`;
     expect(await run(script, "nftables")).toEqual([lacking, whole]);
   });
+});
+
+describe.skipIf(!hasNetavark || !hasCni)("with the real plugins of CNI", () => {
+  it.each(["iptables -F", "iptables -t nat -F", "nft flush ruleset"])(
+    "`%s` is noticed, also after another container's start, and a reload repairs it",
+    async (flush) => {
+      const isolation = "iptables -S CNI-ISOLATION-STAGE-1 | grep -c -- '-i cni-podman1'";
+      const script = `${cniFunctions}\nrun 1; ask 1; ${flush}; run 2; ask 1; ask 2; reload 1; ask 1; ${isolation}`;
+      expect(await run(script, "iptables")).toEqual([whole, lacking, whole, whole, "1"]);
+    },
+  );
 });
