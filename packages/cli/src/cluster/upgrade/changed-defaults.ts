@@ -31,6 +31,7 @@ const ofCluster = [
   "an upgraded agent closes the cloud's metadata service to its workloads. If one uses its machine's role, first run " +
     "aether node label NODE allow-cloud-metadata=yes; after --finalize, give it cloud_metadata = true and remove the label",
   "a container or machine of a tenant with a VLAN no longer starts on a node without AETHER_UPLINK; set it, or remove the VLAN",
+  "in an enforcing network, a subnet in allow_from no longer admits the nodes in it; list the address of a node that needs that",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",
@@ -83,6 +84,11 @@ const ofWorkloads: readonly { readonly change: string; readonly appliesTo: (spec
   {
     change: "its variables and commands move into a secret, without a restart; the next deployment makes its literals readable",
     appliesTo: (spec) => (spec.service ?? spec.application) !== undefined && mayHoldClearValues(spec),
+  },
+  {
+    change:
+      "in an enforcing network, from its next start the tenant's process has an interface of its own, and no service of its node",
+    appliesTo: ({ tenant, template }) => tenant !== undefined && template.kind === "process" && template.user === undefined,
   },
   {
     change: "from its next start the process cannot remove the links to its volumes, and a new volume's path is only its own",

@@ -19,7 +19,7 @@ export function admittedNodeRefusal(world: World): Rejection | null {
     return reject(
       "forbidden",
       `access to single applications allows no deployment while allow_from has ${admitted}: ` +
-        `that covers the node ${node.id}, whose instances so reach every service`,
+        `that covers the node ${node.id}, whose instances may so reach every service`,
       "an operator narrows [network] allow_from to addresses that are no nodes, then: aether cluster apply FILE",
     );
   }

@@ -282,7 +282,8 @@ export const runKeys = {
       is.truth,
       "true",
       "`false`",
-      "Gives a process an interface of its own in the private network. It then cannot reach the node's loopback.",
+      "Gives a process an interface of its own in the private network. It then cannot reach the node's loopback. " +
+        "A tenant's process has one without asking.",
     ),
     stored: field("template.ownNetwork", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,

@@ -153,12 +153,14 @@ export class NodeLinks implements TaskLinks {
   }
 
   /** A guest keeps its link through a migration, since that is part of its hardware. */
-  #linkOf({ template, vlan, incoming }: NodeAssignment): NetworkLink {
+  #linkOf({ template, tenant, vlan, incoming }: NodeAssignment): NetworkLink {
     if (incoming !== undefined) return incoming.machine.link ?? "host";
     if (template.container?.hostNetwork === true) return "host";
     const ownLink = template.kind === "vm" ? "tap" : "veth";
     if (asksForInterface(template) || needsPeerAddress(template)) return ownLink;
-    if (this.#options.network.settings?.mode !== "enforcing" || template.kind === "process") return "host";
+    if (this.#options.network.settings?.mode !== "enforcing") return "host";
+    // The host's network has the node's own services. Only the operator's processes keep it, and those whose `user` an operator has named.
+    if (template.kind === "process") return tenant !== null && template.user === undefined ? "veth" : "host";
     const hasFixedNetwork = template.vm?.engine === "firecracker" || Boolean(process.env["AETHER_VM_NETWORK"]);
     return vlan !== null || (template.kind === "vm" && hasFixedNetwork) ? "host" : ownLink;
   }

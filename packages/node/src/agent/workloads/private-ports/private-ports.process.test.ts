@@ -201,6 +201,21 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     expect(await site.reached("peer", allTargets)).toEqual(allTargets);
   });
 
+  it("stay closed to a node, and so to its workloads, in a subnet of allow_from, unless the list names that node", async () => {
+    const network = { mode: "enforcing", range: "10.112.0.0/12", port: 7401, blocked: [] } as const;
+    await rig.ports.close();
+    rig = new Rig(dataDir, newTable(), tasks);
+    rig.ports.take({ whole: true, things: nodes, removed: [] });
+    const subnets = ["192.0.2.0/24", "2001:db8::/64"];
+    rig.obey({ privatePorts: true, allowFrom: subnets, network });
+    await rig.ports.check();
+    expect(await site.reached("stranger", allTargets)).toEqual(allTargets);
+    expect(await site.reached("peer", allTargets)).toEqual(publicTargets);
+    rig.obey({ privatePorts: true, allowFrom: [...subnets, "192.0.2.3", "2001:db8:0::3"], network });
+    await rig.ports.check();
+    expect(await site.reached("peer", allTargets)).toEqual(allTargets);
+  });
+
   it("keep a tenant's instance with an interface from other nodes' unlisted ports while those may admit its node", async () => {
     const network = { mode: "counting", range: "10.112.0.0/12", port: 7401, blocked: [] } as const;
     await rig.ports.close();

@@ -8,6 +8,7 @@ import { membersInView } from "@aether/core/internal/cluster/member/view-key";
 import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
+import { isInSubnet, parseIp, parseIpOrSubnet } from "@aether/core/internal/kernel/ip";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import {
   isKeptToItsTenant,
@@ -197,6 +198,7 @@ export class PrivatePorts {
       // This node's own address may not have come back in a broadcast yet.
       nodes: [...this.#nodes.addresses, ...ofMembers, ...tasks.map(({ host }) => host)],
       allowFrom,
+      excepted: network?.mode === "enforcing" ? listCoveredNodes(this.#nodes.addresses, allowFrom) : [],
       ...(network !== undefined && { networkMode: network.mode }),
       containerSubnets: [...subnets.values()].flat(),
       tenants: this.#listTenants(tasks).map((tenant) => this.#buildAccess(tenant, tasks, subnets.get(tenant) ?? [])),
@@ -255,6 +257,18 @@ export class PrivatePorts {
     if (fault === null) this.#options.log.info("ports-private", {});
     else this.#options.log.warn("ports-not-private", { why: fault });
   }
+}
+
+/**
+ * What a workload sends out has its node's address, so a subnet of `allow_from` would admit every workload of the nodes in it. Such a node
+ * is admitted only if the list names its own address.
+ */
+function listCoveredNodes(addresses: readonly string[], allowFrom: readonly string[]): readonly string[] {
+  const admitted = allowFrom.flatMap((entry) => parseIpOrSubnet(entry) ?? []);
+  return addresses.filter((address) => {
+    const covering = admitted.filter((subnet) => isInSubnet(parseIp(address), subnet));
+    return covering.length > 0 && covering.every(({ prefix, bits }) => prefix < bits);
+  });
 }
 
 const transportOf = (protocol: string): Port["protocol"] => (protocol === "udp" ? "udp" : "tcp");

@@ -28,6 +28,8 @@ export interface PortFilter {
   readonly nodes: readonly string[];
   /** Further addresses and subnets that are admitted. */
   readonly allowFrom: readonly string[];
+  /** Addresses that `allowFrom` does not admit, although one of its subnets has them. */
+  readonly excepted?: readonly string[];
   readonly containerSubnets: readonly string[];
   readonly tenants: readonly TenantAccess[];
   /** Absent while the private network is off. */
@@ -99,7 +101,7 @@ function fromNodesRules(mode: NetworkMode | undefined): readonly string[] {
     ...(mode === undefined ? [] : [`iifname "${hostInterface}" accept`]),
     ...families.flatMap(({ match, version }) => [
       `${state}${match} saddr @nodes${version} ${match} daddr @nodes${version} accept`,
-      `${match} saddr @allowed${version} accept`,
+      `${match} saddr @allowed${version} ${match} saddr != @excepted${version} accept`,
       `${match} saddr @containers${version} fib saddr . iif oif exists ${state}accept`,
     ]),
     ...(mode === "enforcing" ? ["ip saddr @containers4 fib saddr . iif oif exists ct mark != 0 accept"] : []),
@@ -141,7 +143,7 @@ const toOtherTenantsRules = [
   ]),
 ];
 
-function renderAddressSets(family: Family, { nodes, allowFrom, containerSubnets }: PortFilter): readonly string[] {
+function renderAddressSets(family: Family, { nodes, allowFrom, excepted = [], containerSubnets }: PortFilter): readonly string[] {
   const ofFamily = (addresses: readonly string[]) => addresses.filter((address) => isOfFamily(address, family));
   const ranges = `type ${family.type}; flags interval; auto-merge`;
   // Thousands of nodes load much faster into a set without intervals.
@@ -149,6 +151,7 @@ function renderAddressSets(family: Family, { nodes, allowFrom, containerSubnets 
   return [
     renderSet(`nodes${family.version}`, `type ${family.type}`, ofFamily(singleNodes)),
     renderSet(`allowed${family.version}`, ranges, ofFamily(allowFrom)),
+    renderSet(`excepted${family.version}`, `type ${family.type}`, ofFamily(excepted)),
     renderSet(`containers${family.version}`, ranges, ofFamily(containerSubnets)),
   ];
 }

@@ -170,6 +170,18 @@ async function runAndAdopt(template: Partial<Template>, changes: Partial<Task> =
 
 async function processes(): Promise<void> {
   await remove(await runAndAdopt({ kind: "process" }));
+
+  const service = spawn("busybox", "nc -ll -p 6379 -e echo hello".split(" "), { stdio: "ignore" });
+  process.on("exit", () => service.kill("SIGKILL"));
+  await untilMatch(() => sh(call("127.0.0.1", 6379)), /hello/);
+  for (const [tenant, answer] of [
+    [null, "hello"],
+    ["blue", "refused"],
+  ] as const) {
+    const client = await start(buildTask("client", { kind: "process", command: idle }, { tenant }));
+    for (const address of ["127.0.0.1", host]) assert.equal(await exec(client, call(address, 6379)), answer);
+    await remove(client);
+  }
 }
 
 async function containers(): Promise<void> {
