@@ -68,12 +68,23 @@ function turningOn(): void {
     await rented.aether("cluster upgrade --yes");
     await rented.aether("cluster upgrade --yes --finalize");
     expect(await rented.aether("cluster status")).not.toContain("not at version");
-    expect(Object.values(await rented.operator.run("health")).join("\n")).toMatch(/not encrypted.*aether network count/s);
+    expect(Object.values(await rented.operator.run("health")).join("\n")).toMatch(/not encrypted.*aether cluster protect/s);
+    expect(await rented.aether(`cluster apply ${rented.operator.file}`)).toContain("has all that");
     expect(await capture()).toEqual(visitorSecrets);
   });
 
-  step("counting opens the tunnels behind ufw, and finds nothing undeclared", async () => {
-    await rented.aether("network count --yes");
+  step("one command closes the ports and opens the tunnels behind ufw, and loses no request", async () => {
+    await rented.lab.on("gamma", "dpkg --purge wireguard-tools wireguard-go");
+    const [host, port] = (await rented.findAddressOf("db")).split(":");
+    // ufw does not protect a container's port from the spare server, which is no node.
+    const callDatabase = () =>
+      rented.lab.on("delta", `timeout 3 bash -c 'echo >/dev/tcp/${host}/${port}' && echo open || echo closed`);
+    expect(await callDatabase()).toContain("open");
+    await rented.aether("cluster protect --yes");
+    await expect.poll(callDatabase, patiently).toContain("closed");
+    await visitor.untilVisited();
+    expect(await rented.aether(`cluster apply ${rented.operator.file}`)).toContain("has all that");
+    expect((await rented.operator.run("health")).stdout).not.toContain("cluster protect");
     await expect.poll(async () => (await rented.aether("network")).match(/^n\d +n\d +direct/gm), patiently).toHaveLength(6);
     await expect.poll(capture, patiently).toEqual([]);
     expect(await rented.aether("network refusal list")).toContain("no refused connections");

@@ -73,7 +73,8 @@ export const cloud = struct({
     choice(providers, `one of ${providers.join(", ")}`),
     '"hetzner"',
     null,
-    "Where the instances are made. `local`: processes on this computer. `hosts`: the machines of `[[hosts]]`; a file that has these may leave the key out.",
+    "Where the instances are made. `local`: processes on this computer. `hosts`: the machines of `[[hosts]]`. " +
+      "A file that has these may leave the key out.",
   ),
   region: key(optionalText(regionPattern, regionRule), '"fsn1"', "none; needed in a cloud", "The provider's region or location."),
   instance_type: key(

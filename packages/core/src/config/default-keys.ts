@@ -59,6 +59,13 @@ export function keepOmittedKeys(file: unknown, inForce: unknown): unknown {
   return fill(offAlready.reduce(withoutKey, file), (key) => valueIn(inForce, key));
 }
 
+/** The names of the protections that a cluster has neither turned on nor declined, as one from before 0.9.0 may. */
+export function findUndecidedProtections(configuration: unknown): readonly string[] {
+  const isEnforcing = sectionsOf(configuration)["network"]?.["mode"] === "enforcing";
+  const undecided = protections.filter((key) => valueIn(configuration, key) === undefined).map(({ name }) => name);
+  return undecided.filter((name) => !(isEnforcing && name === "private_ports"));
+}
+
 function fill(file: unknown, valueOf: (key: KeptKey) => unknown): unknown {
   let filled = file;
   for (const key of keptKeys) {

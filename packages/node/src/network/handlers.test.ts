@@ -1,5 +1,5 @@
 import type { ConnectAnswer, Refusal } from "@aether/core/internal/network/protocol/report";
-import { networkNotes } from "@aether/core/internal/monitoring/health/network-notes";
+import { protectionNotes } from "@aether/core/internal/monitoring/health/protection-notes";
 import { networkConditions } from "@aether/core/internal/network/status/conditions";
 import { listRefusals } from "@aether/core/internal/network/status/refusals";
 import type { CheckRequest } from "@aether/core/internal/network/status/shapes";
@@ -145,7 +145,7 @@ it("the conditions name what is wrong, and hold only while the network is on", a
     { summary: "a cannot change its private network: nft has failed" },
   ]);
   // A slow node is no fault, so it must not change the exit code of `aether health`.
-  expect(networkNotes(bench.market.world)).toEqual([expect.stringMatching(/wireguard-go: a$/)]);
+  expect(protectionNotes(bench.market.world)).toContainEqual(expect.stringMatching(/wireguard-go: a$/));
   expect(bench.configure({ mode: "off" })).toBe("accepted");
   expect(findings()).toEqual([]);
 });

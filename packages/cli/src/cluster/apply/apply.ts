@@ -1,6 +1,5 @@
 /** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
-import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import { readFile } from "node:fs/promises";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { value as reveal } from "effect/Redacted";
@@ -25,6 +24,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { askMembers, type Applying } from "./applying.ts";
+import { openPortOfNewNetwork } from "../../base/members/change-keys.ts";
 import { changeText, differencesFrom, differenceTable } from "./difference.ts";
 import { updateAgents, updateJournal, withJournalLock } from "./journal-update.ts";
 import { restartForConfiguration, wantsRestart } from "./restarts.ts";
@@ -170,7 +170,7 @@ async function carryOut(
   const a = { ...asked, plan: (await balancer?.prepareLoadBalancer(asked, cluster)) ?? asked.plan };
   const { shell, plan } = a;
   await balancer?.grantTargetGroup(a, cluster.configuration);
-  await openPortOfNewNetwork(a, cluster.configuration);
+  await openPortOfNewNetwork(shell, cluster, plan.configuration);
   await provideRepositorySecrets(a.connection.api, shell, plan.configuration);
   const secrets = await withToken(a, wanted);
   const done = await untilInterrupted(shell, async () => {
@@ -212,13 +212,6 @@ async function warnOfCloudChecks(a: Applying, featureLevel: number): Promise<voi
   const [member] = await askMembers(a);
   const processor = parseProcessor(member?.release?.running.platform.replace("linux-", "") ?? "");
   for (const doubt of await doubtsAbout(plan, plan.cloud, shell, processor)) shell.err(`warning: ${doubt}\n`);
-}
-
-async function openPortOfNewNetwork({ plan, shell }: Applying, inForce: unknown): Promise<void> {
-  const network = networkSettingsIn(plan.configuration);
-  if (plan.cloud === null || network === undefined || networkSettingsIn(inForce) !== undefined) return;
-  const { openTunnelPort } = await import("../../base/provider/tunnel-port.ts");
-  await openTunnelPort(plan.name, plan.cloud, network.port, shell);
 }
 
 async function refuseAdminSources({ configuration, cloud }: ClusterPlan, members: readonly MemberAnswer[]): Promise<void> {

@@ -1,7 +1,6 @@
 /** `aether cluster close-ports`: sets `[network] private_ports` in a running cluster, without its file. */
-import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
 import { networkSectionIn } from "@aether/core/internal/config/network-settings";
-import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext, resolveContext } from "../../base/context/connection.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -9,6 +8,7 @@ import { confirm } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { changeKeys } from "../../base/members/change-keys.ts";
 
 const effect =
   "only the cluster's nodes will reach the ports that nodes have chosen for workloads; routes and ports with `host` stay public";
@@ -19,7 +19,6 @@ export const run: Run = async (call, shell) => {
   const lines = [
     `the automatically chosen ports of ${result.name} are private${result.changed ? " now" : " already"}`,
     "a node that cannot close them raises an alert after five minutes; see: aether health",
-    "for a cluster that you make from the same file, add to it: [network] private_ports = true",
   ];
   printResult(call, shell, result, lines.join("\n"));
   return exit.done;
@@ -27,12 +26,10 @@ export const run: Run = async (call, shell) => {
 
 async function closePorts(api: Api, shell: Shell, isConfirmed: boolean) {
   await requireFeature(api, "privatePorts", "closing ports");
-  const { name, configuration, configurationIndex = 0 } = await clientOf(api).cluster.get();
-  const network = networkSectionIn(configuration);
-  if (network.private_ports === true) return { name, changed: false, index: configurationIndex };
+  const cluster = await clientOf(api).cluster.get();
+  const { name, configuration, configurationIndex = 0 } = cluster;
+  if (networkSectionIn(configuration).private_ports === true) return { name, changed: false, index: configurationIndex };
   await confirm(shell, effect, isConfirmed);
-  const closed = { ...(configuration as object), network: { ...network, private_ports: true } };
-  const body = ConfigureCluster.of(name, { configuration: closed, replaces: configurationIndex });
-  const { changed, index } = await clientOf(api).cluster.command(once({ body }));
+  const { changed, index } = await changeKeys(api, shell, cluster, { network: { private_ports: true } });
   return { name, changed, index };
 }

@@ -1,4 +1,4 @@
-import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, chmodSync, cpSync, existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BackedUp } from "@aether/store/internal/backup/testing/backed-up";
@@ -163,6 +163,26 @@ describe("a cluster that is made from a backup", () => {
     expectExit(await from(named, backup.old.slice(0, 12)).ended, exit.done);
     const now = await settings(named);
     expect([now.get("app/x"), now.get("cpu_warning"), now.has("disk_critical")]).toEqual([1, 0.75, true]);
+  });
+
+  it("is no more closed than the old one, whose workloads may rely on that, while an empty one is closed", async () => {
+    const withoutAgents = (name: string): Operator => {
+      const made = operator(name);
+      appendFileSync(made.file, "[members]\nagents = false\n");
+      return made;
+    };
+    const restored = withoutAgents("restored");
+    expectExit(await from(restored).ended, exit.done);
+    expect((await restored.succeed("cluster", "export")).stdout).not.toMatch(/enforcing|private_ports|protect_disk/);
+    expect(await restored.json("cluster", "protect", "--yes")).toMatchObject({
+      turnedOn: ["private_ports", "mode", "protect_disk"],
+      mode: "counting",
+    });
+    expect(await restored.json("cluster", "apply", restored.file)).toMatchObject({ changes: [] });
+
+    const empty = withoutAgents("empty");
+    expectExit(await empty.bootstrap(), exit.done);
+    expect(await empty.json("cluster", "protect")).toMatchObject({ turnedOn: [], mode: "enforcing" });
   });
 
   it("is not begun from what is damaged, missing or no repository: nothing is made", async () => {

@@ -4,7 +4,7 @@ import type { Bootstrap } from "../provision/steps.ts";
 import { verifyNetwork } from "./verify-network.ts";
 
 it.each([
-  [{}, 7, [/no \[network\] mode, so .* is not encrypted/]],
+  [{}, 7, [/as open as the one in the backup.*aether cluster protect/]],
   [{ mode: "off" }, 7, []],
   [{ mode: "enforcing" }, 6, [/is not encrypted: .* 0\.7\.0/, /ports are open to strangers/]],
 ])("a bootstrap with %j at feature level %i says what is left open", async (network, featureLevel, expected) => {

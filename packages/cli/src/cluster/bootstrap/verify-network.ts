@@ -33,9 +33,13 @@ async function awaitRouters({ plan, steps }: Bootstrap, api: Api): Promise<reado
 function warnOfOpenNetwork({ plan, steps }: Bootstrap, featureLevel: number): void {
   const { mode, private_ports: isPrivate } = networkSectionIn(plan.configuration);
   const inClear = "traffic between workloads on different nodes is not encrypted";
-  if (mode === undefined) steps.warn(`the file has no [network] mode, so ${inClear}; to turn that on: aether network enforce`);
-  else if (mode !== "off") steps.warn(`${inClear}: for the private network, bundle_url or the image must be of 0.7.0 or later`);
-  if (isPrivate === undefined) steps.warn("workloads' ports are open to strangers; close them: aether cluster close-ports");
+  // Only a cluster from the backup of an older one has no value.
+  if (mode === undefined || isPrivate === undefined)
+    steps.warn(
+      "the cluster is as open as the one in the backup; to give it the protections of a new one: aether cluster protect",
+    );
+  if (mode !== undefined && mode !== "off")
+    steps.warn(`${inClear}: for the private network, bundle_url or the image must be of 0.7.0 or later`);
   if (isPrivate === true && !levelSupports(featureLevel, "privateNetwork"))
     steps.warn("workloads' ports are open to strangers: for private ports, bundle_url or the image must be of 0.7.0 or later");
 }

@@ -88,11 +88,25 @@ export const clusterCommands: readonly CommandSpec[] = [
     load: () => import("../apply/apply.ts"),
   },
   {
+    path: ["cluster", "protect"],
+    summary: "Give a cluster from before 0.9.0 the protections of a new one",
+    about:
+      "Lets the private network count, installs its packages, and waits until every\n" +
+      "node passes its check. Then it closes workloads' automatically chosen ports\n" +
+      "and protects the disks. Nothing restarts, and what the cluster file declines\n" +
+      "stays off. See docs/guides/network/private-network.md.",
+    examples: [{ line: "aether cluster protect", about: "a day later: aether network enforce" }],
+    args: [],
+    flags: [{ name: "yes", short: "y", kind: "switch", about: "do not ask" }, timeout("longest wait for one node (5m)")],
+    outputs: tableAndJson,
+    load: () => import("../apply/protect.ts"),
+  },
+  {
     path: ["cluster", "close-ports"],
     summary: "Let only nodes reach workloads' automatically chosen ports",
     about:
-      "Sets [network] private_ports, which `aether cluster init` writes for new\n" +
-      "clusters. Nothing restarts. Routes and ports with `host` stay public. Agents\n" +
+      "Sets [network] private_ports, as a new cluster has it, and nothing else.\n" +
+      "Nothing restarts. Routes and ports with `host` stay public. Agents\n" +
       "need root and nftables. See docs/guides/workloads/private-ports.md.",
     examples: [{ line: "aether cluster close-ports", about: "asks, then closes them" }],
     args: [],

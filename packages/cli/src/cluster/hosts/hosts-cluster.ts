@@ -169,8 +169,8 @@ export class HostsCluster {
     const keys = compareConfigurations(configuration, this.#journal.configuration)
       .filter(({ change }) => change !== "scale" && typeof change !== "object")
       .map(({ key }) => key)
-      // `aether network` and `cluster close-ports` change these without a file, and no node is installed with them.
-      .filter((key) => !key.startsWith("network."));
+      // `aether network` and `cluster protect` change these without a file, and no node is installed with them.
+      .filter((key) => !key.startsWith("network.") && key !== "volumes.protect_disk");
     if (configurationIndex === 0 || keys.length === 0) return;
     const hint = "run this again";
     throw new Failure(exit.rejected, `this computer has an older configuration than the cluster: ${keys.join(", ")}`, hint);

@@ -130,7 +130,7 @@ async function warnOfClearTraffic(api: Api, shell: Shell): Promise<void> {
     .catch(() => undefined);
   if (cluster?.configuration === undefined || cluster.provider === "local") return;
   if (networkSectionIn(cluster.configuration).mode === undefined)
-    warn(shell, ["traffic between nodes is not encrypted; turn on the private network: aether network count"]);
+    warn(shell, ["traffic between nodes is not encrypted; turn on the private network: aether cluster protect"]);
 }
 
 function withoutPrivateKey(workload: ParsedWorkload): ParsedWorkload {

@@ -1,14 +1,7 @@
 /** `aether network count` and `aether network enforce`: they set `[network] mode` in a running cluster, without its file. */
-import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
-import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
-import {
-  networkDefaults,
-  networkSectionIn,
-  networkSettingsIn,
-  type NetworkMode,
-} from "@aether/core/internal/config/network-settings";
+import { networkSectionIn, type NetworkMode } from "@aether/core/internal/config/network-settings";
 import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
-import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { formatRefusals } from "../../base/placement/refusals.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -16,6 +9,7 @@ import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { changeKeys } from "../../base/members/change-keys.ts";
 import { withNetwork } from "./with-network.ts";
 
 export const count: Run = (call, shell) =>
@@ -55,18 +49,11 @@ export const enforce: Run = (call, shell) =>
 async function setMode(api: Api, shell: Shell, mode: NetworkMode, approve: (status: NetworkStatus) => Promise<void>) {
   await requireFeature(api, "privateNetwork", "the private network");
   const client = clientOf(api);
-  const { name, configuration, configurationIndex = 0 } = await client.cluster.get();
-  const network = networkSectionIn(configuration);
-  if (network.mode === mode) return { name, mode, changed: false, index: configurationIndex };
+  const cluster = await client.cluster.get();
+  const { name, configuration, configurationIndex = 0 } = cluster;
+  if (networkSectionIn(configuration).mode === mode) return { name, mode, changed: false, index: configurationIndex };
   await approve(await client.privateNetwork.status());
-  const cloud = networkSettingsIn(configuration) === undefined ? parseCloudSettings(configuration) : null;
-  if (cloud !== null) {
-    const { openTunnelPort } = await import("../../base/provider/tunnel-port.ts");
-    await openTunnelPort(name, cloud, network.port ?? networkDefaults.port, shell);
-  }
-  const wanted = { ...(configuration as object), network: { ...network, mode } };
-  const body = ConfigureCluster.of(name, { configuration: wanted, replaces: configurationIndex });
-  const { changed, index } = await client.cluster.command(once({ body }));
+  const { changed, index } = await changeKeys(api, shell, cluster, { network: { mode } });
   return { name, mode, changed, index };
 }
 

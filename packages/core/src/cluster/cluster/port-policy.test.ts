@@ -3,8 +3,7 @@ import { expect, it } from "vitest";
 import { findAdminSourcesObstacle } from "../../config/admin-sources.ts";
 import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
 import { withDefaultKeys } from "../../config/default-keys.ts";
-import { networkNotes } from "../../monitoring/health/network-notes.ts";
-import { openPortNotes } from "../../monitoring/health/open-ports.ts";
+import { protectionNotes } from "../../monitoring/health/protection-notes.ts";
 import { clusterId, firstMembers, memberOf, RulesBench } from "../../testing/rules-bench.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { AgentJoined, AgentReported } from "../agent/events.ts";
@@ -48,23 +47,24 @@ function joinOldAgent(bench: RulesBench): void {
 
 it("a new cluster from a short file enforces the private network, and health has nothing to say", () => {
   const bench = clusterOf(oldFile, withDefaultKeys);
-  expect([arePortsPrivate(bench.world), openPortNotes(bench.world)]).toEqual([true, []]);
-  expect([networkSettingsOf(bench.world)?.mode, networkNotes(bench.world)]).toEqual(["enforcing", []]);
+  expect(arePortsPrivate(bench.world)).toBe(true);
+  expect([networkSettingsOf(bench.world)?.mode, protectionNotes(bench.world)]).toEqual(["enforcing", []]);
 });
 
-it("an older cluster without a mode has no private network, and health says so until its operator has decided", () => {
+it("an older cluster stays open, and health names one command for all that its operator has not declined", () => {
   const bench = clusterOf(oldFile);
-  expect(networkSettingsOf(bench.world)).toBeUndefined();
-  expect(networkNotes(bench.world)).toEqual([expect.stringMatching(/not encrypted.*aether network count$/)]);
-  applyFile(bench, `${oldFile}[network]\nmode = "off"\n`);
-  expect(networkNotes(bench.world)).toEqual([]);
+  expect(applyFile(bench, oldFile)).not.toHaveProperty("reason");
+  expect([arePortsPrivate(bench.world), networkSettingsOf(bench.world)]).toEqual([false, undefined]);
+  expect(protectionNotes(bench.world)).toEqual([expect.stringMatching(/OPEN.*not encrypted.*disk.*: aether cluster protect$/)]);
+  applyFile(bench, `${oldFile}[network]\nmode = "off"\nprivate_ports = false\n`);
+  expect(protectionNotes(bench.world)).toEqual([expect.stringMatching(/^a volume can fill/)]);
+  applyFile(bench, `${oldFile}[volumes]\nprotect_disk = false\n`);
+  expect(protectionNotes(bench.world)).toEqual([]);
 });
 
-it("health names the command that closes an older cluster's ports, until its operator has decided", () => {
-  const bench = clusterOf(oldFile);
-  expect(openPortNotes(bench.world)).toEqual([expect.stringMatching(/OPEN.*; close them: aether cluster close-ports$/)]);
-  applyFile(bench, `${oldFile}[network]\nprivate_ports = false\n`);
-  expect([arePortsPrivate(bench.world), openPortNotes(bench.world)]).toEqual([false, []]);
+it("health reminds a cluster that only counts to enforce", () => {
+  const bench = clusterOf(`${oldFile}[network]\nmode = "counting"\n`, withDefaultKeys);
+  expect(protectionNotes(bench.world)).toEqual([expect.stringMatching(/aether network enforce$/)]);
 });
 
 it("a file without the keys, as an older command sends it, turns no protection off", () => {
@@ -85,9 +85,9 @@ it("ports are not closed while a member or an agent is too old for that", () => 
 });
 
 it("health names an old agent that joins later", () => {
-  const bench = clusterOf(closedFile);
+  const bench = clusterOf(oldFile, withDefaultKeys);
   joinOldAgent(bench);
-  expect(openPortNotes(bench.world)).toEqual([expect.stringContaining("keep no port private: old;")]);
+  expect(protectionNotes(bench.world)).toEqual([expect.stringContaining("keep no port private: old;")]);
 });
 
 it("allow_from takes only addresses and subnets", () => {

@@ -22,8 +22,7 @@ import {
   votersOf,
 } from "../../cluster/member/conditions.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
-import { networkNotes } from "./network-notes.ts";
-import { openPortNotes } from "./open-ports.ts";
+import { protectionNotes } from "./protection-notes.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { unverifiedDeviceNotes } from "./unverified-devices.ts";
 import { counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
@@ -76,13 +75,7 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     ),
   ];
   const alerts = countAlerts(firing);
-  const notes = [
-    ...signingNotes(world),
-    ...oldAgentNotes(world),
-    ...openPortNotes(world),
-    ...networkNotes(world),
-    ...unverifiedDeviceNotes(world),
-  ];
+  const notes = [...signingNotes(world), ...oldAgentNotes(world), ...protectionNotes(world), ...unverifiedDeviceNotes(world)];
   const member = observation?.member ?? null;
   return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }

@@ -16,6 +16,7 @@ import { Bindings, readPage, type PageCommand } from "../../../testing/page.ts";
 import { labFiles, type LabFiles } from "../lab-file.ts";
 import type { BoxShown } from "../list.ts";
 import { labNeeds } from "../qemu-command.ts";
+import { declineDefaults } from "../../../testing/decline-defaults.ts";
 
 /** Why this computer cannot run a lab, or null. */
 export function labObstacle(): string | null {
@@ -46,7 +47,7 @@ export class Tutorial {
   async bootstrap(members: number): Promise<void> {
     writeFileSync(
       join(this.shell.folder, "cluster.toml"),
-      `[cluster]\nname = "local"\nsize = ${members}\n[cloud]\nprovider = "local"\n[members]\nagents = false\n[network]\nmode = "off"\nprivate_ports = false\n`,
+      declineDefaults(`[cluster]\nname = "local"\nsize = ${members}\n[cloud]\nprovider = "local"\n[members]\nagents = false\n`),
     );
     await this.run("aether cluster bootstrap");
   }

@@ -90,6 +90,10 @@ describe("the check", () => {
       state: "failed",
       fix: [install("conntrack-tools")],
     });
+    const withoutEngine = { state: "unavailable", why: "the package wireguard-go is not installed" } as const;
+    expect(evaluateNetwork(withoutEngine, 7401, hostWith({}, ["apt-get", "nft", "ip", "wg", "conntrack"])).fix).toEqual([
+      install("wireguard-go"),
+    ]);
     const report = { state: "ready", brokenPaths: [{ peer: "n2", cause: "silent" }] } as unknown as Parameters<
       typeof evaluateNetwork
     >[0];

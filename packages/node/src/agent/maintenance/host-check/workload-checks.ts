@@ -118,8 +118,10 @@ async function checkNetwork(dataDir: string, { network, runtimes }: NodeWork): P
 export function evaluateNetwork(report: NetworkReport | undefined, port: number, host = ownHost): Finding {
   if (report === undefined) return { state: "unknown", found: "the node is still joining the private network" };
   if (report.state === "loopback") return { state: "passed", found: "a node on loopback needs no tunnels" };
-  const missing = findMissingPackages(networkPrograms.wireguard, host);
   const fault = report.state === "unavailable" ? report.why : report.fault;
+  // Only a node whose kernel has no WireGuard names that program.
+  const engine = fault?.includes("wireguard-go") === true ? (["wireguard-go"] as const) : [];
+  const missing = findMissingPackages([...networkPrograms.wireguard, ...engine], host);
   if (fault !== undefined) return { state: "failed", remedy: "see: aether network", ...missing, found: fault };
   if (missing !== undefined) return { state: "warning", ...missing };
   const broken = report.state === "ready" ? report.brokenPaths : [];
