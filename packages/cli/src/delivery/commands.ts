@@ -1,5 +1,5 @@
 import type { Domain } from "../base/terminal/command.ts";
-import { importComposeCommand } from "./compose/commands.ts";
+import { importComposeCommand, importSecretsCommand } from "./compose/commands.ts";
 import { importDataCommand } from "./docker-import/commands.ts";
 import { deployCommands } from "./deploy/commands.ts";
 import { serviceCommands } from "./discovery/commands.ts";
@@ -24,6 +24,7 @@ export const delivery: Domain = {
     ...deployCommands,
     ...backupCommands,
     importComposeCommand,
+    importSecretsCommand,
     importDataCommand,
     ...scalingCommands,
     ...routeCommands,

@@ -34,7 +34,8 @@ import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
 import { secretsOf, withProjects, withReviewHint, type Review } from "./review.ts";
 import { isRecord } from "@aether/core/internal/kernel/json";
-import type { StoredSecret } from "../delivery/compose/secrets.ts";
+import type { ProjectValues } from "@aether/core/internal/delivery/application/commands";
+import { holdsOtherVariables, toProjectValues, type StoredSecret } from "../delivery/compose/secrets.ts";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
@@ -46,6 +47,7 @@ export interface MadePlan {
   readonly changedSecrets: readonly string[];
   /** Those of them that the cluster lacks. */
   readonly newSecrets: readonly string[];
+  readonly values: ProjectValues;
   /** Sends the local files of the objects that change. */
   readonly upload: () => Promise<void>;
 }
@@ -120,11 +122,15 @@ export async function makePlan(named: Files, session: Following, review?: Review
   const uploads = [
     ...new Set(request.objects.filter(isUploaded).flatMap((object) => artifactsIn(object).map(({ digest }) => digest))),
   ];
-  const offers = await compareProjectSecrets(files, session);
+  const compared = await compareProjectSecrets(files, session);
+  const values = toProjectValues(compared);
+  const offers = compared.filter(
+    ({ name, outcome }) => (outcome === "created" || outcome === "changed") && !holdsOtherVariables(name),
+  );
   const changedSecrets = offers.map(({ name }) => name);
-  const newSecrets = offers.flatMap(({ name, outcome }) => (outcome === "created" ? name : []));
+  const newSecrets = compared.flatMap(({ name, outcome }) => (outcome === "created" ? name : []));
   const secrets = [...secretsOf(review), ...changedSecrets];
-  const body = { ...request, uploads, ...(secrets.length > 0 && { secrets }) };
+  const body = { ...request, ...values, uploads, ...(secrets.length > 0 && { secrets }) };
   if (request.objects.length > objectsMax || Buffer.byteLength(JSON.stringify(body)) > planBytesMax)
     throw usage(
       `one plan has at most ${objectsMax} objects, of ${planBytesMax / 2 ** 20} MiB in all`,
@@ -148,22 +154,23 @@ export async function makePlan(named: Files, session: Following, review?: Review
     projects: files.projects,
     changedSecrets,
     newSecrets,
+    values,
     upload: () => pinner.upload(changed),
   };
 }
 
 async function compareProjectSecrets({ projects }: Files, { connection, shell }: Following): Promise<readonly StoredSecret[]> {
-  const changed: StoredSecret[] = [];
+  const compared: StoredSecret[] = [];
   for (const project of projects) {
-    const offers = await project.storeSecrets(connection.api, true).catch((error: unknown) => {
+    const offers = await project.storeSecrets(connection.api, { dryRun: true }).catch((error: unknown) => {
       // A viewer could guess a password by comparing it.
       if (!(error instanceof Failure) || error.reason !== "forbidden") throw error;
-      shell.err(`note: the passwords of ${project.name} are not compared, which only an operator may do\n`);
+      shell.err(`note: the values of ${project.name} are not compared, which only an operator may do\n`);
       return [];
     });
-    changed.push(...offers.filter(({ outcome }) => outcome === "created" || outcome === "changed"));
+    compared.push(...offers);
   }
-  return changed;
+  return compared;
 }
 
 const listDoubtfulRemovals = ({ foreign }: Files, changes: readonly Change[]): readonly string[] =>
@@ -198,8 +205,13 @@ async function warnOfChanges(
 const applicationsIn = (objects: readonly DeclaredObject[]): readonly DeclaredApplication[] =>
   objects.flatMap(({ kind, spec }) => (kind === "application" ? (spec as DeclaredApplication) : []));
 
-export function commitPlan({ request, plan }: MadePlan, { api }: Connection, consent: Consent = {}): Promise<Written> {
-  const body = { ...withChangedSpecs(request, plan.changes), revision: plan.revision, rollOut: plan.rollouts !== undefined };
+export function commitPlan({ request, plan, values }: MadePlan, { api }: Connection, consent: Consent = {}): Promise<Written> {
+  const body = {
+    ...withChangedSpecs(request, plan.changes),
+    ...values,
+    revision: plan.revision,
+    rollOut: plan.rollouts !== undefined,
+  };
   return sendWithConsent(consent, (fields) => clientOf(api).plans.apply(once({ body: { ...body, ...fields }, timeoutMs })));
 }
 

@@ -266,6 +266,8 @@ export const clientRoutes = {
     get: "GET /v1/secrets/{name...}",
     set: "PUT /v1/secrets/{name...}",
     offer: "POST /v1/secrets/{name...}",
+    offerMany: "POST /v1/secret-offers",
+    read: "POST /v1/secret-reads",
     remove: "DELETE /v1/secrets/{name...}",
     reseal: "POST /v1/secrets",
   },

@@ -12,7 +12,7 @@ it("a commit that is refused changes no password that is in use", async () => {
   const shell = { env: {}, err: (text: string) => lines.push(text) } as unknown as Shell;
   const api = { call: async () => ({ featureLevel: 8, answer: { outcome: "changed" } }) } as unknown as Api;
   const project = readComposeBlueprint({ args: { file }, texts: () => [] } as unknown as Invocation, shell, {});
-  const made = { projects: [project], newSecrets: ["shop/db.NEW_PASS"] };
+  const made = { projects: [project], newSecrets: ["shop/db.NEW_PASS"], values: {} };
 
   await expect(commitWithSecrets(made, api, () => Promise.reject(new Error("stale")))).rejects.toThrow("stale");
   expect(lines).toEqual([expect.stringContaining("NEW_PASS")]);

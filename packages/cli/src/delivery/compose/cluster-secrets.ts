@@ -2,7 +2,7 @@
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import type { Computer } from "@aether/node/internal/delivery/compose/read/computer";
 import { readHeading, type Request } from "@aether/node/internal/delivery/compose/read/project";
-import { findSecretVariables } from "@aether/node/internal/delivery/compose/secret-variables";
+import { findSecretVariables, standsIn } from "@aether/node/internal/delivery/compose/secret-variables";
 import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -25,7 +25,9 @@ export async function readSecretVariables(
   const tenant = heading.tenant ?? (connection && (await ownTenant(connection.context)));
   const stored = connection === undefined ? [] : (await clientOf(connection.api).secrets.list({ query: { tenant } })).secrets;
   const withoutTenant = (path: string): string => path.replace(inTenant("", tenant), "");
-  const kept = stored.filter(({ state }) => state !== "removed").map(({ name }) => withoutTenant(name));
+  const kept = stored
+    .filter(({ name, state, project }) => state !== "removed" && standsIn(name, project !== undefined))
+    .map(({ name }) => withoutTenant(name));
   const names = { ofSops: ofSops.map(withoutTenant), ofCluster: kept };
   return findSecretVariables(heading, names, application);
 }

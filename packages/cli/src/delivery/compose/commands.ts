@@ -2,6 +2,12 @@ import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
 import { tableAndJson } from "../../base/terminal/flags.ts";
 
 const file = { kind: "text", placeholder: "FILE", many: true, completion: "file" } as const;
+const fileOrFolder = {
+  name: "file",
+  about: "a Compose file, or its folder (this one)",
+  optional: true,
+  completion: "file",
+} as const;
 
 /** Node.js takes `--env-file` for itself, wherever it stands. */
 export const composeFlags: readonly Flag[] = [
@@ -16,6 +22,17 @@ export const startEmpty: Flag = {
   about: "agree that a Compose service starts without the data that it had",
 };
 
+export const importSecretsCommand: CommandSpec = {
+  path: ["secret", "import"],
+  summary: "Store the values of a Compose project, for the blueprint that was imported from it",
+  about: "`aether deploy compose.yaml` does that by itself. A value that was set by hand stays.",
+  examples: [{ line: "aether secret import compose.yaml", about: "" }],
+  args: [fileOrFolder],
+  flags: composeFlags,
+  outputs: tableAndJson,
+  load: () => import("./import-secrets.ts"),
+};
+
 export const importComposeCommand: CommandSpec = {
   path: ["import", "compose"],
   summary: "Write a blueprint from a Compose file",
@@ -28,7 +45,7 @@ export const importComposeCommand: CommandSpec = {
     { line: "aether import compose compose.yaml --dry-run", about: "only show it" },
     { line: "aether import compose compose.yaml --override prod.yaml", about: "" },
   ],
-  args: [{ name: "file", about: "a Compose file, or its folder (this one)", optional: true, completion: "file" }],
+  args: [fileOrFolder],
   flags: [
     ...composeFlags,
     { name: "to", kind: "text", placeholder: "FILE", about: "where to write (blueprint.toml beside it)", completion: "file" },

@@ -12,7 +12,7 @@ import { confirm } from "../../base/terminal/confirm.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { confirmEmptyStart } from "./empty-start.ts";
-import { storeSecrets, type StoredSecret } from "./secrets.ts";
+import { storeSecrets, type StoredSecret, type StoreOptions } from "./secrets.ts";
 import { findDroppedVariables } from "@aether/node/internal/delivery/compose/dropped-variables";
 import { convertDraft, convertForCluster } from "@aether/node/internal/delivery/compose/for-cluster";
 import { listWarnedNotes, type ComposeInput, type Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
@@ -25,8 +25,8 @@ import { warnOfNew } from "./known-warnings.ts";
 import { findingText, locateBlueprint, nameFiles, orRefuse, readInput, refuseUnset } from "./load.ts";
 
 export interface ComposeBlueprint extends Blueprint {
-  /** Call it once the cluster has accepted the plan. `only`: the names of the secrets, if not all. */
-  readonly storeSecrets: (api: Api, dryRun: boolean, only?: readonly string[]) => Promise<readonly StoredSecret[]>;
+  /** Call it once the cluster has accepted the plan. */
+  readonly storeSecrets: (api: Api, options: StoreOptions) => Promise<readonly StoredSecret[]>;
   /** Asks before a service starts without its host name, or without the files of a bound folder. Call it after `forCluster`. */
   readonly confirmEmptyStart: () => Promise<void>;
   /** Asks before a host loses a route that its labels no longer give. Call it after `forCluster`. */
@@ -87,7 +87,7 @@ export function prepareProject(
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...draft,
-    storeSecrets: (api, dryRun, only) => storeSecrets(imported, api, shell, dryRun, only),
+    storeSecrets: (api, options) => storeSecrets(imported, api, shell, options),
     confirmEmptyStart: async () => (isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell)),
     confirmClosedRoutes: async (isAgreed) => {
       const closed = imported.routeChanges.filter(({ kind }) => kind === "closed");

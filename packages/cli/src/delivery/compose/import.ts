@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { errnoOf } from "@aether/system/internal/durable-file";
-import type { Run } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { faultText } from "../../base/terminal/machine-fault.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -9,6 +9,9 @@ import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import type { Note, ServiceImages, WantedSecret } from "@aether/node/internal/delivery/compose/convert/conversion";
 import { findingLines, importProject, locateBlueprint, nameFiles, readInput, refuseUnset, shownPath } from "./load.ts";
+import { listProjectSecrets } from "@aether/node/internal/delivery/compose/project-secrets";
+import type { Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
+import { composeFlags } from "./commands.ts";
 import { thisComputer } from "./computer.ts";
 import { readImages, unreadImages } from "./images.ts";
 import { findGrantCommand } from "@aether/node/internal/delivery/compose/convert/host-access";
@@ -30,7 +33,8 @@ export const run: Run = async (call, shell) => {
     importProject(call, shell.env, {}, to && homePath(to), undefined, undefined, images);
   const first = locateBlueprint(convert());
   const images = call.switched("offline") ? unreadImages(first, "--offline is given") : await readImages(first, shell);
-  const { name, path, text, secrets, blueprint, ...imported } = convert(images);
+  const imported = convert(images);
+  const { name, path, text, secrets, blueprint } = imported;
   // Whoever keeps the blueprint has to set its secrets, which is not as in Compose.
   const notes = imported.notes.map((note): Note => (note.kind === "secret" ? { ...note, kind: "changed" } : note));
   if (!isDry)
@@ -43,7 +47,9 @@ export const run: Run = async (call, shell) => {
     });
   const grant = findGrantCommand(blueprint);
   const granting: readonly Step[] = grant === undefined ? [] : [{ command: grant }];
-  const steps = isDry ? [] : [...granting, ...secrets.map(setStep), { command: `aether deploy ${shellWord(shownPath(path))}` }];
+  const steps = isDry
+    ? []
+    : [...granting, ...listSecretSteps(call, imported), { command: `aether deploy ${shellWord(shownPath(path))}` }];
   const next = steps.map(({ command }) => command);
   const list = (heading: string, lines: readonly string[]) => (lines.length === 0 ? [] : [heading, ...lines]);
   const ofKind = (wanted: string) => findingLines(notes.filter(({ kind }) => kind === wanted));
@@ -59,12 +65,18 @@ export const run: Run = async (call, shell) => {
   return exit.done;
 };
 
-function setStep({ name, file, variable, about }: WantedSecret): Step {
-  const command = `aether secret set ${shellWord(name)} ${file === undefined ? "-" : shellWord(`@${shownPath(file)}`)}`;
-  if (file !== undefined) return { command };
-  const source = variable === undefined ? "the value of that external secret" : `the value of the variable ${variable}`;
-  return { command, input: about ?? source };
+function listSecretSteps(call: Invocation, imported: Imported): readonly Step[] {
+  const stored = new Set(listProjectSecrets(imported).map(({ name }) => name));
+  const flags = composeFlags.flatMap(({ name }) => call.texts(name).flatMap((value) => [`--${name}`, value]));
+  const store = ["aether secret import", ...[call.args["file"] ?? [], flags].flat().map(shellWord)].join(" ");
+  const lacking = imported.secrets.filter(({ name }) => !stored.has(name));
+  return [...(stored.size === 0 ? [] : [{ command: store }]), ...lacking.map(setStep)];
 }
+
+const setStep = ({ name, variable }: WantedSecret): Step => ({
+  command: `aether secret set ${shellWord(name)} -`,
+  input: variable === undefined ? "the value of that external secret" : `the value of the variable ${variable}`,
+});
 
 const stepLines = ({ command, input }: Step): readonly string[] =>
   [`  ${command}`, ...(input === undefined ? [] : [`    give it ${input}`])].map(printable);

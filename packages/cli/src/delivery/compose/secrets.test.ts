@@ -16,9 +16,11 @@ async function deploy(service: string, outcome: OfferOutcome, featureLevel = 7, 
   const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
   const lines: string[] = [];
   const shell = { env: {}, err: (text: string) => lines.push(text) } as unknown as Shell;
-  const api = { call: async () => ({ featureLevel, answer: { outcome, ...more } }) } as unknown as Api;
+  const api = {
+    call: async () => ({ featureLevel, answer: { outcome, ...more }, secrets: [{ name: "shop/DB_PASS", outcome, ...more }] }),
+  } as unknown as Api;
   const blueprint = readComposeBlueprint(call, shell, {});
-  await blueprint.storeSecrets(api, false);
+  await blueprint.storeSecrets(api, {});
   return [...blueprint.warnings.filter((warning) => warning.includes("secret shop/DB_PASS")), ...lines].join("");
 }
 

@@ -1,71 +1,134 @@
-/** Brings a Compose project's passwords and secret files into the cluster: docs/handbook/compose.md#when-a-password-changes. */
+/** Brings a Compose project's values and secret files into the cluster: docs/handbook/compose.md#when-a-value-changes. */
+import type { ProjectValues } from "@aether/core/internal/delivery/application/commands";
 import { levelFor } from "@aether/core/internal/kernel/features";
-import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
-import { isFirstPasswordVariable } from "@aether/core/internal/workloads/secret/places";
-import type { OfferOutcome } from "@aether/core/internal/workloads/secret/routes";
+import { someOf } from "@aether/core/internal/monitoring/alert/names";
+import { otherVariablesName, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import type { OfferAnswer } from "@aether/core/internal/workloads/secret/routes";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import {
+  findOtherVariables,
+  listProjectSecrets,
+  type ProjectSecret,
+} from "@aether/node/internal/delivery/compose/project-secrets";
+import type { Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readBytes } from "../../base/terminal/text-file.ts";
 import { orNew } from "../../workloads/tenancy/change.ts";
-import type { Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
 
-export interface StoredSecret {
+export interface StoredSecret extends OfferAnswer {
   readonly name: string;
-  readonly outcome: OfferOutcome;
-  /** The secret keeps a value that has come back with restored data. */
-  readonly cameWithData?: true;
+  /** A changed value waits for the deployment, which must list it. */
+  readonly goesWithRelease?: true;
 }
+
+export interface StoreOptions {
+  readonly dryRun?: boolean;
+  readonly isQuiet?: boolean;
+  /** The names of the secrets, if not all. */
+  readonly only?: readonly string[];
+  /** No deployment follows, so no value waits for one. */
+  readonly atOnce?: boolean;
+}
+
+interface Offer {
+  readonly name: string;
+  readonly base64: string;
+  readonly forRelease: boolean;
+}
+
+const namedMax = 5;
 
 /** Says nothing of a secret for which the project has the value that it had at the last deployment. */
 export async function storeSecrets(
   imported: Imported,
   api: Api,
   shell: Shell,
-  dryRun: boolean,
-  only?: readonly string[],
+  options: StoreOptions,
 ): Promise<readonly StoredSecret[]> {
-  const { secrets, passwords, variables, blueprint } = imported;
-  const canOffer = secrets.length > 0 && (await clusterSupports(api, "offeredSecrets"));
-  const stored: StoredSecret[] = [];
-  for (const { name: own, file, variable = "" } of secrets) {
-    const name = inTenant(own, blueprint.tenant);
-    if (only?.includes(name) === false) continue;
-    const exists = async () => (await clientOf(api).secrets.get(name).catch(orNew)) !== null;
-    const value = await (file === undefined ? (passwords.get(own) ?? variables[variable]) : readSecretFile(file, exists));
+  const { dryRun = false, isQuiet = false, only, atOnce = false } = options;
+  const own = [...listProjectSecrets(imported)];
+  const others = findOtherVariables(imported);
+  const hasProjectValues = (own.length > 0 || others !== undefined) && (await clusterSupports(api, "projectValues"));
+  if (hasProjectValues && others !== undefined) own.push(others);
+  const byName = new Map(own.map((secret) => [inTenant(secret.name, imported.blueprint.tenant), secret]));
+  const offers: Offer[] = [];
+  for (const [name, secret] of byName) {
+    const value = only?.includes(name) === false ? undefined : await readValue(secret, () => exists(api, name));
     // The deployment warns of a secret that is still missing.
     if (!value?.length) continue;
-    const base64 = Buffer.from(value).toString("base64");
-    if (!canOffer && (await exists())) {
+    const forRelease = hasProjectValues && secret.goesWithRelease && !atOnce;
+    offers.push({ name, base64: Buffer.from(value).toString("base64"), forRelease });
+  }
+  if (offers.length === 0) return [];
+  const report = (line: string): void => (isQuiet ? undefined : shell.err(`${printable(line)}\n`));
+  const stored = hasProjectValues ? await offerAll(api, offers, dryRun) : await offerEach(api, offers, dryRun, report);
+  const shown = stored.filter(({ name }) => !holdsOtherVariables(name));
+  const created = shown.flatMap(({ name, outcome }) => (outcome === "created" ? name : []));
+  if (created.length === 1) report(`the secret ${created[0]} ${dryRun ? "would be" : "is"} set`);
+  if (created.length > 1) report(`the secrets ${someOf(created, namedMax)} ${dryRun ? "would be" : "are"} set`);
+  for (const secret of shown) for (const line of describeChange(secret, byName.get(secret.name)?.database, dryRun)) report(line);
+  return stored;
+}
+
+/** What a deployment says of these secrets. A cluster below feature level 9 is told nothing. */
+export function toProjectValues(stored: readonly StoredSecret[]): ProjectValues {
+  const following = stored.filter(({ outcome, isOverridden }) => outcome !== "kept" && isOverridden !== true);
+  const own = following.filter(({ name, goesWithRelease }) => goesWithRelease === true || holdsOtherVariables(name));
+  if (own.length === 0) return {};
+  const changed = own.filter(({ outcome, goesWithRelease }) => outcome === "changed" && goesWithRelease === true);
+  return { projectSecrets: own.map(({ name }) => name), changedSecrets: changed.map(({ name }) => name) };
+}
+
+/** No workload gets that secret, so a change of it is no change of the deployment. */
+export const holdsOtherVariables = (name: string): boolean => name.endsWith(`/${otherVariablesName}`);
+
+async function offerAll(api: Api, offers: readonly Offer[], dryRun: boolean): Promise<readonly StoredSecret[]> {
+  const { secrets } = await clientOf(api).secrets.offerMany({ body: { secrets: offers, dryRun }, timeoutMs: 60_000 });
+  return secrets.map((secret, at) => ({ ...secret, ...(offers[at]?.forRelease === true && { goesWithRelease: true }) }));
+}
+
+/** For a cluster below feature level 9. */
+async function offerEach(
+  api: Api,
+  offers: readonly Offer[],
+  dryRun: boolean,
+  report: (line: string) => void,
+): Promise<readonly StoredSecret[]> {
+  const canOffer = await clusterSupports(api, "offeredSecrets");
+  const stored: StoredSecret[] = [];
+  for (const { name, base64 } of offers) {
+    if (!canOffer && (await exists(api, name))) {
       const line = `the secret ${name} keeps the value that the cluster has, below feature level ${levelFor("offeredSecrets")}`;
-      shell.err(`${printable(`${line}; to change it: aether secret set ${name} -`)}\n`);
+      report(`${line}; to change it: aether secret set ${name} -`);
       continue;
     }
     if (!canOffer && !dryRun) await clientOf(api).secrets.set(name, once({ body: { base64 } }));
     const offer = canOffer ? await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun } })) : undefined;
-    const secret: StoredSecret = { name, outcome: "created", ...offer?.answer };
-    stored.push(secret);
-    for (const line of describeOutcome(secret, findDatabase(imported, own), dryRun)) shell.err(`${printable(line)}\n`);
+    stored.push({ name, outcome: "created", ...offer?.answer });
   }
   return stored;
 }
 
+const exists = async (api: Api, name: string): Promise<boolean> => (await clientOf(api).secrets.get(name).catch(orNew)) !== null;
+
 /** A checkout need not have the file of a secret that the cluster has. */
-const readSecretFile = (file: string, exists: () => Promise<boolean>) =>
-  readBytes(file, { what: "the secret", bytesMax: secretBytesMax }).catch(async (error: unknown) => {
-    if (await exists()) return undefined;
+async function readValue({ source }: ProjectSecret, isStored: () => Promise<boolean>): Promise<string | Uint8Array | null | undefined> {
+  if (source.kind === "text") return source.text;
+  return readBytes(source.path, { what: "the secret", bytesMax: secretBytesMax }).catch(async (error: unknown) => {
+    if (await isStored()) return undefined;
     throw error;
   });
+}
 
-function describeOutcome(
-  { name, outcome, cameWithData }: StoredSecret,
+function describeChange(
+  { name, outcome, cameWithData, goesWithRelease }: StoredSecret,
   database: string | undefined,
   dryRun: boolean,
 ): readonly string[] {
-  if (outcome === "unchanged") return [];
-  if (outcome === "created") return [`the secret ${name} ${dryRun ? "would be" : "is"} set`];
+  if (outcome === "unchanged" || outcome === "created") return [];
   if (cameWithData === true)
     return [
       `note: the secret ${name} keeps the value that came back with the restored data, and the project has another; ` +
@@ -77,23 +140,12 @@ function describeOutcome(
         "no earlier deployment is known to have set that; " +
         `to follow the project, give it the project's value once: aether secret set ${name} -`,
     ];
+  if (goesWithRelease === true) return [`the secret ${name} ${dryRun ? "would get" : "gets"} a new value with this release`];
   const changed = `the secret ${name} ${dryRun ? "would get" : "has"} a new value, which restarts the services that use it`;
   if (database === undefined) return [changed];
   return [
     changed,
     `warning: ${database} reads that password only when it creates its data, so change it inside the database too: aether shell ${database}; ` +
-      "to go back, deploy with the earlier value, since a rollback changes no secret",
+      "to go back, deploy with the earlier value, since a rollback does not change it",
   ];
-}
-
-/** The service that takes this secret as the first password of its data. */
-function findDatabase({ blueprint }: Imported, secret: string): string | undefined {
-  const reference = `\${secrets:${secret}}`;
-  return blueprint.services.find(({ workload: { file } }) => {
-    const paths = (file.files ?? []).filter(({ content }) => content === reference).map(({ path }) => path);
-    const values = Object.entries(file.environment ?? {}).flatMap(([name, value]) =>
-      isFirstPasswordVariable(name) ? [value] : [],
-    );
-    return values.some((value) => value.includes(reference) || paths.includes(value));
-  })?.name;
 }

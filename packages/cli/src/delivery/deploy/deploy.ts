@@ -18,6 +18,7 @@ import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import { composeFlags } from "../compose/commands.ts";
 import type { ComposeBlueprint } from "../compose/deploy.ts";
+import { holdsOtherVariables, toProjectValues } from "../compose/secrets.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
@@ -70,7 +71,9 @@ export const run: Run = async (call, shell) => {
     // What would be refused is refused before anything is uploaded.
     const copy = await fitCopyFields(connection.api, copyFields);
     const requests = prepareRequests(fitted, { connection, call, shell });
-    const unanswered = { ...(await requests.forPlan()), ...copy };
+    const compared =
+      "storeSecrets" in blueprint ? await blueprint.storeSecrets(connection.api, { dryRun: true, isQuiet: !isDry }) : undefined;
+    const unanswered = { ...(await requests.forPlan()), ...copy, ...toProjectValues(compared ?? []) };
     const planned = await submit(connection, name, unanswered);
     const answers = await answerQuestions(shell, name, planned, isDry);
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
@@ -89,11 +92,13 @@ export const run: Run = async (call, shell) => {
     // secrets are warned of.
     const storesSecrets = !isDry && "storeSecrets" in blueprint;
     const uploaded = storesSecrets ? await requireAgents().then(upload) : undefined;
-    const secrets = "storeSecrets" in blueprint ? await blueprint.storeSecrets(connection.api, isDry) : undefined;
+    const stored = storesSecrets ? await blueprint.storeSecrets(connection.api, {}) : compared;
+    const secrets = stored?.filter((secret) => !holdsOtherVariables(secret.name));
+    const decided = { ...answered, ...toProjectValues(stored ?? []) };
     const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant, copy.generatedSecrets);
     if (!storesSecrets) await requireAgents();
     const unfit = await askForWarnings(connection, name, request, isDry);
-    const plan = isDry ? planned : await submit(connection, name, { ...(uploaded ?? (await upload())), ...answered }, consent);
+    const plan = isDry ? planned : await submit(connection, name, { ...(uploaded ?? (await upload())), ...decided }, consent);
     if ("rememberWarnings" in blueprint) await blueprint.rememberWarnings();
     const result = {
       application: name,

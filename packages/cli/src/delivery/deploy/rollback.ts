@@ -7,6 +7,7 @@ import { readAllStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { followToConclusion } from "./follow.ts";
 import { ofOneApplication, readServices, servicesNamed, withApplications } from "./targets.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
@@ -41,16 +42,19 @@ export const run: Run = (call, shell) =>
         `name one of ${services.map(nameCell(all, ({ name }) => name)).join(", ")}`,
       );
     const reverted = to === undefined ? releasedLast(services) : services;
-    const release = to === undefined ? {} : { to };
+    const release = to === undefined ? { together: reverted.map(({ name }) => name) } : { to };
     const reverts = reverted.map(({ name }) => RevertService.unparsed(name, release));
     const consent = await confirmStakes(shell, await readAllStakes(api, reverts), confirmedVolumes(call));
     const ids = [];
+    const notes = new Set<string>();
     for (const { name } of reverted) {
       const { answer } = await sendWithConsent(consent, (fields) =>
         clientOf(api).applications.revert(name, once({ body: { ...release, ...fields } })),
       );
       ids.push(answer.deployment);
+      for (const note of answer.notes ?? []) notes.add(note);
     }
+    for (const note of notes) shell.err(`${printable(note)}\n`);
     return followToConclusion(following, ids, "end");
   });
 

@@ -24,6 +24,30 @@ export const secretCommands: readonly CommandSpec[] = [
     load: async () => ({ run: (await import("./change.ts")).set }),
   },
   {
+    path: ["secret", "get"],
+    summary: "Print the value of a secret; the cluster records who has read it",
+    examples: [
+      { line: "aether secret get db/password", about: "" },
+      { line: "aether secret get web/tls.key > tls.key", about: "every byte, as it was set" },
+    ],
+    args: [name],
+    flags: [],
+    outputs: tableAndJson,
+    load: async () => ({ run: (await import("./read.ts")).get }),
+  },
+  {
+    path: ["secret", "env"],
+    summary: "Print the .env of a deployed Compose project again; the cluster records who has read it",
+    examples: [
+      { line: "aether secret env shop > .env", about: "" },
+      { line: "aether secret env shop --service web > web.env", about: "what the env files of this service had" },
+    ],
+    args: [{ name: "application", about: "the project's application" }],
+    flags: [text("service", "NAME", "the variables of its env files"), text("tenant", "NAME", "whose application it is")],
+    outputs: tableAndJson,
+    load: async () => ({ run: (await import("./read.ts")).env }),
+  },
+  {
     path: ["secret", "list"],
     summary: "Show the secrets and what uses them; never a value",
     examples: [{ line: "aether secret list", about: "" }],
@@ -34,7 +58,7 @@ export const secretCommands: readonly CommandSpec[] = [
   },
   {
     path: ["secret", "history"],
-    summary: "Show who set or removed a secret, and when",
+    summary: "Show who set, read or removed a secret, and when",
     examples: [{ line: "aether secret history db/password", about: "" }],
     args: [name],
     flags: [],

@@ -1,7 +1,7 @@
 /** `aether secret list|history`. */
 import { SecretPath } from "@aether/core/internal/workloads/secret/events";
 import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
-import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
+import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
 import { clientOf } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -26,7 +26,12 @@ const columns: readonly Column<SecretListed>[] = [
   },
 ];
 
-const historyColumns: readonly Column<SecretShown["history"][number]>[] = [
+const historyColumns: readonly Column<{
+  readonly revision: number;
+  readonly at: number;
+  readonly action: string;
+  readonly by: string;
+}>[] = [
   { title: "REVISION", cell: ({ revision }) => String(revision), right: true },
   { title: "TIME (UTC)", cell: ({ at }) => momentText(at) },
   { title: "ACTION", cell: ({ action }) => action },
@@ -56,6 +61,8 @@ export const list: Run = (call, shell) =>
 export const history: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
     const secret = await clientOf(api).secrets.get(parseSecretPath(call));
-    printResult(call, shell, secret, renderTable(historyColumns, secret.history, false, shell.columns).trimEnd());
+    const reads = (secret.reads ?? []).map((read) => ({ ...read, action: "read" }));
+    const rows = [...reads, ...secret.history].toSorted((a, b) => b.at - a.at);
+    printResult(call, shell, secret, renderTable(historyColumns, rows, false, shell.columns).trimEnd());
     return exit.done;
   });

@@ -7,6 +7,8 @@ import { hex, listOf, matching, text } from "../../kernel/fields.ts";
 import { consentFields } from "../../storage/consent/commands.ts";
 import { DeclaredJob, jobsMax } from "../release/job.ts";
 import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
+import { SecretPath } from "../../workloads/secret/events.ts";
+import { projectSecretsMax } from "../../workloads/secret/names.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 import { Renames } from "../rename/commands.ts";
 import { Offer } from "../../workloads/secret/commands.ts";
@@ -14,6 +16,15 @@ import { Sealed } from "../../workloads/secret/events.ts";
 
 const optional = Schema.optionalKey;
 const operator = { roles: ["operator"], tenants: "own" } as const;
+
+/** Feature level 9. Only secrets in the application's own folder count. */
+export const projectValueFields = {
+  /** The secrets that have the values of the application's project. */
+  projectSecrets: optional(listOf(SecretPath, projectSecretsMax)),
+  /** Those whose value changes. The services that name one get a release, with which it takes the value that was proposed. */
+  changedSecrets: optional(listOf(SecretPath, projectSecretsMax)),
+};
+export type ProjectValues = Schema.Struct.Type<typeof projectValueFields>;
 
 export const deployFields = {
   tenant: optional(Name),
@@ -31,12 +42,18 @@ export const deployFields = {
   force: optional(Schema.Boolean),
   /** Answers with the plan, and changes nothing. */
   dryRun: optional(Schema.Boolean),
+  ...projectValueFields,
   ...copyFields,
   ...consentFields,
 };
 /** `total`: the number of instances. `floor`: the least that scaling may go down to; if it is left out, the present floor holds. */
 export const scaleFields = { total: Total, floor: optional(Total), cause: text(300), ...consentFields };
-export const revertFields = { to: optional(ReleaseNumber), ...consentFields };
+/** `together`: the services that the caller takes back next. A value that they share with this one can then go back too. */
+export const revertFields = {
+  to: optional(ReleaseNumber),
+  together: optional(listOf(ServiceName, servicesMax)),
+  ...consentFields,
+};
 
 /** The id is the application's name. Answer: `DeployPlan`. */
 export const DeployApplication = defineCommand({
@@ -54,7 +71,7 @@ export const ScaleService = defineCommand({
   id: ServiceName,
   fields: scaleFields,
 });
-/** Deploys an earlier release with the fast plan. Answer: `{deployment}`. */
+/** Deploys an earlier release with the fast plan. Answer: `{deployment, notes}`. */
 export const RevertService = defineCommand({ ...operator, type: "RevertService", id: ServiceName, fields: revertFields });
 export const RemoveService = defineCommand({ ...operator, type: "RemoveService", id: ServiceName, fields: consentFields });
 /** Each of these is answered with `{warnings}`. Feature level 7. */

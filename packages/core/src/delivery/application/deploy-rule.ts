@@ -54,6 +54,8 @@ import { networkWarnings } from "./network-advice.ts";
 import { passedDataWarnings } from "./passed-data.ts";
 import { chooseRollout, floorWarnings } from "./choose-rollout.ts";
 import { numbered } from "./plan.ts";
+import { listChangedValues, takeProjectValues } from "./project-values.ts";
+import { secrets } from "../../workloads/secret/state.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { guardWarnings, handoverHint, tlsWarnings } from "./route-advice.ts";
 import { scalingRefusal } from "./scaling-refusal.ts";
@@ -104,7 +106,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   const admitted = admitBlueprint(world, context, given);
   if ("rejected" in admitted) return admitted;
   const wording = new BlueprintWording({ world, unseal: context.unseal, offered: given.offered });
-  const command = { ...admitted, services: admitted.services.map((each) => inWording(world, wording, each, given.force)) };
+  const command = { ...admitted, services: admitted.services.map((each) => inWording(world, wording, each, mustRelease(admitted, each))) };
   const jobs = admitJobs(world, context.actor, command, wording);
   if ("rejected" in jobs) return jobs;
 
@@ -130,7 +132,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     action === "release" ? floorWarnings(world, declared, row) : [],
   );
   const answer: DeployPlan = {
-    services: changes.map((change) => showChange(world, command.id, change)),
+    services: changes.map((change) => showChange(world, command, change)),
     ...(jobChanges.length > 0 && { jobs: jobChanges.map(({ planned }) => planned) }),
     replaced: replaced.map(({ id }) => id),
     missing: existing.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
@@ -159,14 +161,20 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     ...jobChanges.flatMap((change) => change.events),
     ...copy.events,
   ];
-  return { events: [...events, ...wording.events(events, context)], answer };
+  const values = takeProjectValues(world, command, events);
+  if ("rejected" in values) return values;
+  return { events: [...values, ...events, ...wording.events([...values, ...events], context)], answer };
 });
 
+/** Whether the service gets a release although its spec may be the same. */
+const mustRelease = (command: Deploy, { content }: BoundService): boolean =>
+  command.force === true || listChangedValues(command, content.spec).length > 0;
+
 /** The service in the wording of the release that it heads for, if that is all that would give it new instances. */
-function inWording(world: World, wording: BlueprintWording, declared: BoundService, force: boolean | undefined): BoundService {
+function inWording(world: World, wording: BlueprintWording, declared: BoundService, force: boolean): BoundService {
   const { name, content } = declared;
   const underWay = deploymentsOf(world, name, "open").find(({ row }) => isForward(row.state))?.row.release;
-  const release = force === true ? null : (underWay ?? world.get(services, name)?.row.stable);
+  const release = force ? null : (underWay ?? world.get(services, name)?.row.stable);
   const spec = wording.choose(name, content.spec, release?.spec, (kept) => {
     if (release == null) return false;
     // Any other change replaces a deployment under way, with a release that must have the blueprint's own wording.
@@ -185,7 +193,7 @@ function compareBlueprint(
   // A deployment is under way while it still heads for its candidate. One that drains or rolls back only has to finish, and a new one is
   // queued behind it. The deployments of all the application's services count, also of those that the blueprint lacks.
   const underWay = existing.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
-  const changes = command.services.map((declared) => planChange(world, declared, command.force, underWay));
+  const changes = command.services.map((declared) => planChange(world, declared, mustRelease(command, declared), underWay));
   const [first] = underWay;
   if (first === undefined) return { changes, replaced: [], isRepetition: false };
 
@@ -199,15 +207,19 @@ function compareBlueprint(
     return reject("conflict", `${first.id} is still ${first.row.state}`, hint);
   }
   // All deployments under way will be rolled back, so the services are planned again as if there were none.
-  const changesAfterRollback = command.services.map((declared) => planChange(world, declared, command.force, []));
+  // That would also take back the values that are staged for them, unless a new release takes those over.
+  const hasStagedValue = ({ name }: BoundService): boolean => world.countBy(secrets, "staged", name) > 0;
+  const changesAfterRollback = command.services.map((declared) =>
+    planChange(world, declared, mustRelease(command, declared) || hasStagedValue(declared), []),
+  );
   return { changes: changesAfterRollback, replaced: underWay, isRepetition: false };
 }
 
 /** With `force`, the service gets a new release even if nothing has changed. */
-function planChange(world: World, declared: BoundService, force: boolean | undefined, underWay: readonly Deployment[]): Change {
+function planChange(world: World, declared: BoundService, force: boolean, underWay: readonly Deployment[]): Change {
   const { name, content, settings } = declared;
   const row = world.get(services, name)?.row;
-  if (force === true) return planRelease(world, declared, row);
+  if (force) return planRelease(world, declared, row);
 
   const deployment = underWay.find(({ id, row: { release } }) => id === deploymentId(name, release.number))?.row;
   if (deployment !== undefined && isSameContent(deployment.release, comparableTo(deployment.release, content)))
@@ -391,14 +403,14 @@ const candidateOfAction = { release: "new", "under-way": "under-way", amend: "no
  */
 const sizeOf = ({ row, declared, action }: Change) => sizeAfter(row, declared.settings, candidateOfAction[action]);
 
-function showChange(world: World, application: string, change: Change): DeployPlan["services"][number] {
+function showChange(world: World, command: Deploy, change: Change): DeployPlan["services"][number] {
   const { declared, row, action, release, rollout } = change;
   return {
     name: declared.name,
-    fullName: joinFullName(application, declared.shortName ?? declared.name),
+    fullName: joinFullName(command.id, declared.shortName ?? declared.name),
     action,
     deployment: action === "release" || action === "under-way" ? deploymentOf(change) : null,
-    changes: row?.stable ? changedFields(row.stable, release) : [],
+    changes: row?.stable ? [...changedFields(row.stable, release), ...listChangedValues(command, release.spec)] : [],
     total: countWanted(world, declared.name, release.spec, sizeOf(change).total),
     totalBefore: row === undefined ? null : countWanted(world, declared.name, row.stable?.spec, stableSizing(row).total),
     rollout,

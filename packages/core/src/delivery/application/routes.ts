@@ -88,7 +88,7 @@ export const applicationRoutes = routeGroup("applications", "The services that b
     ...write,
     path: "/v1/app-services/{name}/revert",
     summary: "Deploy an earlier release again",
-    success: writtenWith({ deployment: Schema.String }),
+    success: writtenWith({ deployment: Schema.String, notes: Schema.optionalKey(Schema.Array(Schema.String)) }),
     params: byName,
     payload: Schema.Struct(commands.revertFields),
     command: (_world, { params, payload }) => commands.RevertService.unparsed(params.name, payload),

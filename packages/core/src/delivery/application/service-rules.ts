@@ -17,6 +17,7 @@ import { isOwn } from "./deployment-retention.ts";
 import { revertJobs } from "./job-changes.ts";
 import { numbered, planService } from "./plan.ts";
 import { withPresentGuards } from "./present-guards.ts";
+import { revertProjectValues } from "./project-values.ts";
 import { hasSize, resizeForRollback } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
@@ -52,7 +53,8 @@ export const serviceRules = [
     }),
   ),
   commands.RevertService.decidedBy(
-    withService(({ id, row }, { to }, world, context) => {
+    withService((service, { to, together = [] }, world, context) => {
+      const { id, row } = service;
       const open = deploymentsOf(world, id, "open").find((each) => each.row.state !== "draining");
       if (open !== undefined)
         return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether app cancel ${open.id}`);
@@ -61,7 +63,8 @@ export const serviceRules = [
         const message = to === undefined ? `${id} has no earlier release` : `${id} has no completed release ${to}`;
         return reject("not_found", message, `see: aether app history ${id}`);
       }
-      if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable))
+      const values = revertProjectValues(world, service, earlier, together);
+      if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable) && values.events.length === 0)
         return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
       const guarded = withPresentGuards(withPresentSharing(earlier, row.stable), row.stable);
       const release = numbered(world, id, narrowGrant(guarded, row.stable?.spec.sharedWith));
@@ -77,7 +80,8 @@ export const serviceRules = [
         validateRelease(world, context, id, release) ?? revertJobs(world, context.actor, { id, row }, deployment, context.at);
       if ("rejected" in jobs) return jobs;
       const resized = resizeForRollback(world, { id, row }, release);
-      return { events: [...resized, DeploymentRequested.of(deployment, request), ...jobs], answer: { deployment } };
+      const answer = { deployment, ...(values.notes.length > 0 && { notes: values.notes }) };
+      return { events: [...values.events, ...resized, DeploymentRequested.of(deployment, request), ...jobs], answer };
     }),
   ),
   commands.RemoveService.decidedBy((world, { id }, context) => {

@@ -1,5 +1,5 @@
 /**
- * A secret that a commit changes together with the releases of all its users belongs to those releases
+ * A secret that a commit or a deployment changes together with the releases of all its users belongs to those releases
  * (docs/internals/sources/git.md#secrets-that-belong-to-a-release). The stable releases are not restarted for it, and a rollback takes it back.
  */
 import { supports } from "../../cluster/cluster/state.ts";
@@ -7,9 +7,9 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { isActive } from "../../workloads/placement/state.ts";
 import { planSecretChange } from "../../workloads/secret/restart-on-change.ts";
-import { SecretReleased, SecretReverted, SecretStaged } from "../../workloads/secret/events.ts";
+import { SecretOffered, SecretReleased, SecretReverted, SecretStaged, type Sealed } from "../../workloads/secret/events.ts";
 import { repositoryPasswordRefusal } from "../../workloads/secret/repository-password.ts";
-import { secrets, type SecretRow } from "../../workloads/secret/state.ts";
+import { fingerprintOf, secrets, type SecretRow } from "../../workloads/secret/state.ts";
 import { tpmKeyRefusal } from "../../workloads/secret/tpm-key.ts";
 import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -62,7 +62,17 @@ function settleSecret(world: World, { id, row }: Stored<SecretRow>, now: number)
   const locksData = (tpmKeyRefusal(world, id) ?? repositoryPasswordRefusal(world, id, staged.previous)) !== null;
   if (!isReadable || locksData) return [SecretReleased.of(id, {})];
   const strays = staged.services.flatMap((service) => findStableStartedSince(world, service, changes[0].at) ?? []);
-  return [SecretReverted.of(id, {}), ...strays.flatMap((workload) => planSecretChange(world, workload, id, now))];
+  return [
+    SecretReverted.of(id, {}),
+    ...keepFollowingOffers(id, row, staged.previous),
+    ...strays.flatMap((workload) => planSecretChange(world, workload, id, now)),
+  ];
+}
+
+/** For a value that goes back. Without this it would count as set by hand, and no later deployment would replace it. */
+export function keepFollowingOffers(path: string, { sealed, offered }: SecretRow, value: Sealed): readonly DomainEvent[] {
+  const follows = sealed !== null && offered === fingerprintOf(sealed);
+  return follows ? [SecretOffered.of(path, { fingerprint: fingerprintOf(value) })] : [];
 }
 
 /** The stable release's workload, if one of its instances may have started since then. That one has fetched the value that is taken back. */

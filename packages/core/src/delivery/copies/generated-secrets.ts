@@ -38,7 +38,7 @@ export function generatedSecretsRefusal(
     const byHand = `take it out of generated_secrets, and set it: aether secret set ${path} -`;
     if (purposeOf(inTenant(path, tenant)) !== undefined)
       return refuse("its folder is for the members' own use", "choose another path");
-    // No command shows a value, so nobody could open these backups once the cluster is lost.
+    // Only the cluster would have the value, so nobody could open these backups once the cluster is lost.
     if (parts.some(({ spec }) => passwordPathOf(spec.backup?.repository, null) === path))
       return refuse("you need the password of a repository outside the cluster too", byHand);
     if (!used.has(path))

@@ -85,12 +85,13 @@ export class Attempt {
       answers.push(decision.answer);
     }
     const after = kind.read(this.draft, name) ?? null;
-    // Further commands remove parts that `read` may not show, such as a service whose first deployment has failed.
-    if (isSameJson(before, after) && commands.length === 1 && formerName === name) {
+    const deployments = events.flatMap(({ type, id }) => (type === DeploymentRequested.type ? id : []));
+    // `read` shows neither the value of a secret, for which a service may get a release, nor all parts that further commands remove,
+    // such as a service whose first deployment has failed.
+    if (isSameJson(before, after) && deployments.length === 0 && commands.length === 1 && formerName === name) {
       undo();
       return answers;
     }
-    const deployments = events.flatMap(({ type, id }) => (type === DeploymentRequested.type ? id : []));
     const action = nameAction(before, after);
     this.changes.push({
       kind: kind.kind,

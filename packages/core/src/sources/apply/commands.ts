@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { projectValueFields } from "../../delivery/application/commands.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex, listOf } from "../../kernel/fields.ts";
 import { consentFields } from "../../storage/consent/commands.ts";
@@ -28,6 +29,7 @@ export type ApplyRequest = typeof ApplyRequest.Type;
 /** `rollOut`: as in `ApplyFleet`. The revision "new" stands for any plan that only adds objects, so a program need not plan first. */
 export const applyFields = {
   ...ApplyRequest.fields,
+  ...projectValueFields,
   revision: Schema.Union([hex(16, 16), Schema.Literal("new")]),
   rollOut: optional(Schema.Boolean),
   ...consentFields,

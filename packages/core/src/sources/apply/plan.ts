@@ -7,6 +7,7 @@
 import { hash } from "node:crypto";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { supports } from "../../cluster/cluster/state.ts";
+import type { ProjectValues } from "../../delivery/application/commands.ts";
 import type { DeployPlan } from "../../delivery/application/shapes.ts";
 import { services } from "../../delivery/application/state.ts";
 import { backupLossRefusal } from "../data-guard/guard.ts";
@@ -38,7 +39,7 @@ import { isOfFleet, findUnlisted, listUndeclared } from "../ownership/unlisted.t
 import { assumeSet, assumeUploaded } from "../object/assumed.ts";
 import { planRefusal } from "../scope/command-decisions.ts";
 
-export interface PlanRequest extends ApplyRequest {
+export interface PlanRequest extends ApplyRequest, ProjectValues {
   readonly rollOut?: boolean;
   /** Digests of artifacts that count as uploaded. Only for a plan that is shown: its files are uploaded once it is accepted. */
   readonly uploads?: readonly string[];
@@ -167,9 +168,11 @@ function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
  * An object that is refused is tried again after the others, which may bring what it needs: a volume to read, or a free VLAN. The work ends
  * once the plan is sure to be refused.
  */
-function attemptDeclarations(attempt: Attempt, world: World, objects: readonly DeclaredObject[], request: ApplyRequest): void {
+function attemptDeclarations(attempt: Attempt, world: World, objects: readonly DeclaredObject[], request: PlanRequest): void {
   const { actor } = attempt.context;
-  const options = { world: attempt.draft, actor, replace: request.replace === true, prune: request.prune === true };
+  const { projectSecrets = [], changedSecrets = [] } = request;
+  const values = { projectSecrets, changedSecrets };
+  const options = { world: attempt.draft, actor, replace: request.replace === true, prune: request.prune === true, values };
   let pending = withProvidersFirst(objects.filter(({ spec }) => spec !== undefined));
   for (let pass = 1; pending.length > 0; pass++) {
     const refused: { readonly object: DeclaredObject; readonly rejection: Rejection }[] = [];

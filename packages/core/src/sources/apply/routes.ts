@@ -1,5 +1,6 @@
 /** Planning and applying objects of all kinds. The plan has a handler in the daemon, which asks the nodes for bids. */
 import * as Schema from "effect/Schema";
+import { projectValueFields } from "../../delivery/application/commands.ts";
 import { listOf } from "../../kernel/fields.ts";
 import { Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -24,6 +25,7 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
       "`uploads` count as artifacts of the cluster, and `secrets` as set. With `fit: false` no node is asked, and the answer's `fit` is empty.",
     payload: Schema.Struct({
       ...ApplyRequest.fields,
+      ...projectValueFields,
       uploads: Schema.optionalKey(listOf(Digest, objectsMax)),
       secrets: Schema.optionalKey(listOf(SecretPath, commitSecretsMax)),
       fit: Schema.optionalKey(Schema.Boolean),

@@ -1,5 +1,6 @@
 /** An export is made to be committed. So the passwords among a workload's variables go into env files that git ignores. */
 import { isTable, type Table } from "../../config/toml/file.ts";
+import { formatStoredVariable } from "../../workloads/file/env-lines.ts";
 import { findPassword } from "../../workloads/spec/passwords.ts";
 
 export const passwordFolder = "passwords";
@@ -19,11 +20,6 @@ export function withPasswordsApart(keys: Table, stem: string, files: Map<string,
   );
   if (passwords === undefined) return all;
   const path = `${passwordFolder}/${stem}.env`;
-  files.set(path, passwords.map(([name, value]) => `${name}="${escaped(value)}"\n`).join(""));
+  files.set(path, passwords.map(([name, value]) => formatStoredVariable(name, value)).join(""));
   return { ...rest, env_file: path, ...(others && { environment: Object.fromEntries(others) }) };
 }
-
-const escapes: Readonly<Record<string, string>> = { $: "$$", "\\": "\\\\", '"': '\\"', "\n": "\\n", "\r": "\\r" };
-
-/** `${` and `$${` mean the same in a stored value and in an env file. */
-const escaped = (value: string): string => value.replaceAll(/\$?\$\{|[$\\"\n\r]/g, (piece) => escapes[piece] ?? piece);

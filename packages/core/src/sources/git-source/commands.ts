@@ -3,6 +3,7 @@ import { defineCommand } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 import { consentFields } from "../../storage/consent/commands.ts";
 import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
+import { projectSecretsMax } from "../../workloads/secret/names.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { objectsMax } from "../apply/commands.ts";
 import { DeclaredObject, ObjectId } from "../object/object.ts";
@@ -16,7 +17,7 @@ const people = { ...operator, tenants: "own" } as const;
 const member = { roles: ["member"], id: Name } as const;
 
 export const sourcesMax = 64;
-export const commitSecretsMax = 500;
+export const commitSecretsMax = projectSecretsMax;
 
 export const SetGitSource = defineCommand({ ...operator, type: "SetGitSource", fields: { spec: SourceSpec } });
 /** Its objects stay, without an owner. */
@@ -34,7 +35,8 @@ export const ApproveGitCommit = defineCommand({
   fields: { digest: PlanDigest, ...consentFields },
 });
 
-const CommitSecret = Schema.Struct({ path: SecretPath, sealed: Sealed });
+/** `project`: the application whose Compose project has the value, which then goes with a release. */
+const CommitSecret = Schema.Struct({ path: SecretPath, sealed: Sealed, project: Schema.optionalKey(Schema.String) });
 export type CommitSecret = typeof CommitSecret.Type;
 
 /** Whether an object or a secret, as KIND/NAME, differs from what the commit `base` has. */

@@ -80,10 +80,12 @@ function decideSecrets(world: World, source: GitSource, command: Apply, held: Re
   for (const secret of command.secrets) {
     const change = findChangeByHand(world, source, secret);
     if (change === undefined) continue;
-    const { revertedWith } = world.get(secrets, secret.path)?.row ?? {};
-    if (revertedWith !== undefined) {
+    const { revertedWith, project } = world.get(secrets, secret.path)?.row ?? {};
+    // A value that is still its project's was not set by hand.
+    if ((revertedWith ?? project) !== undefined) {
       // A rollback has taken it back with its release, so it is held for as long as that release, unless git has yet another value.
-      const isHeld = revertedWith.some((id) => held.has(`application/${world.get(services, id)?.row.application}`));
+      const applications = revertedWith?.map((id) => world.get(services, id)?.row.application) ?? [project?.application];
+      const isHeld = applications.some((application) => held.has(`application/${application}`));
       if (isHeld && compare(command, secretId(secret.path)) !== "changed") kept.add(secret.path);
       continue;
     }

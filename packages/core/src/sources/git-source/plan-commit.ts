@@ -1,4 +1,5 @@
 /** What a commit would change: the plan of `aether apply`, with the commit's secrets, and without what the source leaves alone. */
+import { replaceValue } from "../../delivery/application/project-values.ts";
 import { stageSecret } from "../../delivery/application/staged-secrets.ts";
 import type { DecideContext, Rejection } from "../../kernel/command.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
@@ -6,7 +7,8 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
-import { sealedAt } from "../../workloads/secret/state.ts";
+import { SecretAdopted } from "../../workloads/secret/events.ts";
+import { sealedAt, secrets as secretRows } from "../../workloads/secret/state.ts";
 import { Attempt } from "../apply/attempt.ts";
 import { planObjects, type Planned } from "../apply/plan.ts";
 import type { Change, PlanFault } from "../apply/shapes.ts";
@@ -48,6 +50,10 @@ export function planCommit(
   const secrets = attemptSecrets(new Attempt(registry, world, context), overrides.secrets);
   if ("faults" in secrets) return secrets;
 
+  const projectOf = new Map(
+    overrides.secrets.flatMap(({ path, project }) => (project === undefined ? [] : [[path, project] as const])),
+  );
+
   // An object that is listed without its spec is neither changed nor pruned. After a first release that failed there is none to list.
   const untouched = new Set([...overrides.held, ...handovers.heirs.keys()]);
   const withoutSpecs = [...untouched].map(parseId).filter((object) => readVisible(world, context.actor, object) !== undefined);
@@ -59,6 +65,7 @@ export function planCommit(
     replace: true,
     rollOut: true,
     uploads: command.uploads,
+    changedSecrets: secrets.changes.flatMap(({ name, action }) => (action === "change" && projectOf.has(name) ? name : [])),
   } as const;
   // The plan warns of a certificate whose secret is missing, so it must see the commit's.
   const withSecrets = new DraftWorld(world, registry, context);
@@ -74,6 +81,7 @@ export function planCommit(
   const declared = new Set([...command.objects.map(idOf), ...untouched]);
   const givenUp = [...handovers.heirs.keys(), ...listUncorrectable(world, source, declared)];
   const moved = Array.from(handovers.heirs, ([id, heir]) => `${objectText(parseId(id))} has moved to git source ${heir}`);
+  const staging = secrets.changes.flatMap(({ name }) => stageSecret(world, name, planned.events));
   return {
     after: planned.after,
     held: overrides.held,
@@ -88,8 +96,9 @@ export function planCommit(
       notes: [...overrides.notes, ...moved, ...plan.notes],
     },
     events: [
-      ...secrets.changes.flatMap(({ name }) => stageSecret(world, name, planned.events)),
+      ...staging,
       ...secrets.events,
+      ...adoptValues(world, projectOf, secrets.changes, staging),
       ...planned.events.filter((event) => !isOfUntouched(event)),
       ...givenUp.map((id) => OwnerRemoved.of(id, {})),
     ],
@@ -99,16 +108,32 @@ export function planCommit(
 function attemptSecrets(attempt: Attempt, secrets: readonly CommitSecret[]): Pick<Attempt, "events" | "changes"> | RefusedCommit {
   const events: DomainEvent[] = [];
   const changes: Change[] = [];
-  for (const { path, sealed } of secrets) {
+  for (const { path, sealed, project } of secrets) {
     const decision = attempt.decide(SetSecret.unparsed(path, { sealed }));
     if ("rejected" in decision) return refusedFor({ ...decision, message: `secret ${path}: ${decision.message}` });
     if (decision.events.length === 0) continue;
     const action = sealedAt(attempt.draft, path) === undefined ? "add" : "change";
     changes.push({ kind: "secret", name: path, action, before: null, after: null });
-    attempt.draft.apply(decision.events);
-    events.push(...decision.events);
+    // A rollback needs the value that a project had before.
+    const own = project !== undefined && action === "change" ? replaceValue(path, sealed) : decision.events;
+    attempt.draft.apply(own);
+    events.push(...own);
   }
   return { events, changes };
+}
+
+/** `projectOf`: the application of each secret that has its project's value. A change that is not staged ends an earlier adoption. */
+function adoptValues(
+  world: World,
+  projectOf: ReadonlyMap<string, string>,
+  changes: readonly Change[],
+  staging: readonly DomainEvent[],
+) {
+  return [...projectOf].flatMap(([path, application]) => {
+    const isSetAtOnce = changes.some(({ name }) => name === path) && !staging.some(({ id }) => id === path);
+    const isAdopted = world.get(secretRows, path)?.row.project?.application === application;
+    return isAdopted && !isSetAtOnce ? [] : SecretAdopted.of(path, { application });
+  });
 }
 
 /** Drifted objects that no file declares, so nothing corrects them. If their drift stayed, the commit would be applied again for ever. */

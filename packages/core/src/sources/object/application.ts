@@ -42,9 +42,15 @@ export const applicationKind: ObjectKind<DeclaredApplication> = {
   namesIn: (world, tenant) => [...new Set(world.by(services, "tenant", tenant).map(({ row }) => row.application))],
   read: readApplication,
   tenantOf: ({ tenant }) => tenant,
-  declare: (name, spec, { world, actor, replace, prune }) => [
+  declare: (name, spec, { world, actor, replace, prune, values }) => [
     // A spec from outside must not bring options such as `force`, or another `type` or `id`.
-    DeployApplication.unparsed(name, { ...only(spec, declaredKeys), confirm: answersIn(spec), replace, prunes: prune } as never),
+    DeployApplication.unparsed(name, {
+      ...only(spec, declaredKeys),
+      ...values,
+      confirm: answersIn(spec),
+      replace,
+      prunes: prune,
+    } as never),
     ...(prune ? removeServices(undeclaredServices(world, actor, name, spec)) : []),
   ],
   remove: (world, name) => removeServices(liveServices(world, name).map(({ id }) => id)),

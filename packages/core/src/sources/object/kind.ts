@@ -1,4 +1,5 @@
 import type * as Schema from "effect/Schema";
+import type { ProjectValues } from "../../delivery/application/commands.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -38,4 +39,5 @@ export interface DeclareOptions {
   readonly replace: boolean;
   /** Parts that the spec lacks are removed. */
   readonly prune: boolean;
+  readonly values: ProjectValues;
 }

@@ -40,7 +40,7 @@ import {
   RollBackDeployment,
   CompleteDeployment,
 } from "../../delivery/deployment/commands.ts";
-import { SetSecret, OfferSecret } from "../../workloads/secret/commands.ts";
+import { SetSecret, OfferSecret, ReadSecret } from "../../workloads/secret/commands.ts";
 import { admittedNodeRefusal } from "./network.ts";
 
 type Admit = (request: Omit<Proposal, "decision">, scope: AccessScope) => Rejection | null;
@@ -65,8 +65,8 @@ export const secretRefusal = (scope: AccessScope, path: string): Rejection => ({
   hint: "you may set a secret APPLICATION/NAME, unless a backup has used it or another application uses it",
 });
 
-/** An offer tells whether a value is right. So it needs a secret that the caller could read anyway. `guardScope` asks again if it sets one. */
-const ofOffer: Admit = (request, scope) => {
+/** A secret that the caller could read through a workload. An offer tells whether a value is right; `guardScope` asks again if it sets one. */
+const ofReadableSecret: Admit = (request, scope) => {
   const { world, command } = request;
   const isReadable = world
     .by(workloads, "secret", command.id)
@@ -123,7 +123,7 @@ export const commandDecisions: ReadonlyMap<string, Admit> = new Map([
   ...each(ofStart, [StartWorkloadInstance]),
   ...each(ofService, [PromoteDeployment, PauseDeployment, ResumeDeployment, RollBackDeployment, CompleteDeployment]),
   ...each(ofSecret, [SetSecret]),
-  ...each(ofOffer, [OfferSecret]),
+  ...each(ofReadableSecret, [OfferSecret, ReadSecret]),
   ...each(byItsPlan, [ApplyObjects, SubmitProposal, ApproveProposal]),
   ...each(inConfinedWorld, [RejectProposal]),
 ]);

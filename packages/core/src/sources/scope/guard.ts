@@ -18,7 +18,7 @@ import type { Proposal } from "../../kernel/guard.ts";
 import type { World } from "../../kernel/world.ts";
 import { ownsApplication, stemOf } from "../../workloads/scope/ownership.ts";
 import { OfferSecret, SetSecret } from "../../workloads/secret/commands.ts";
-import { SecretSet } from "../../workloads/secret/events.ts";
+import { SecretProposed, SecretSet } from "../../workloads/secret/events.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -55,7 +55,7 @@ export function guardScope(proposal: Proposal): Decision {
       return guardApplication(proposal, scope, world.get(services, stemOf(command.id))?.row.application ?? "");
     case SetSecret.type:
     case OfferSecret.type:
-      if (!decision.events.some(({ type }) => type === SecretSet.type)) return decision;
+      if (!decision.events.some(({ type }) => type === SecretSet.type || type === SecretProposed.type)) return decision;
       if (!isOwnSecret(registry, world, scope, command.id)) return secretRefusal(scope, command.id);
       return secretQuotaRefusal(world, scope, [command.id]) ?? decision;
     default:

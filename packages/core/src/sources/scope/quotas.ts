@@ -40,7 +40,7 @@ const poolOf = (things: string, table: Table<never>, max: number): Quota["pool"]
   count: (world) => world.count(table),
 });
 
-const secretQuota: Quota = { things: "secrets", max: 1_000, pool: secretPool };
+const secretQuota: Quota = { things: "secrets", max: 2_500, pool: secretPool };
 const serviceQuota: Quota = { things: "services", max: 250, pool: poolOf("services", services, clusterServicesMax) };
 const artifactQuota: Quota = { things: "artifacts", max: 2_000, pool: poolOf("artifacts", artifacts, artifactsMax) };
 const applicationQuotas: readonly ApplicationQuota[] = [

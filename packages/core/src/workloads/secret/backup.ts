@@ -19,7 +19,12 @@ export const secretBackup: BackupCodec<SecretRow> = {
   v: 1,
   upcast: {},
   wanted: ({ sealed }) => ({ sealed }),
-  observed: ({ changes, untoldAfter, earlier }) => ({ changes, untoldAfter, ...(earlier && { earlier }) }),
+  observed: ({ changes, untoldAfter, earlier, reads }) => ({
+    changes,
+    untoldAfter,
+    ...(earlier && { earlier }),
+    ...(reads && { reads }),
+  }),
   row: (wanted, observed) => ({ ...(wanted as typeof Desired.Type), ...(observed as Omit<SecretRow, "sealed">) }),
   // A restore leaves the data of volumes as it is, and lets nobody back in whose password was taken away. Whoever names only the secret
   // with `--only` wants the earlier value all the same.

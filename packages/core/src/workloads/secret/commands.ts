@@ -1,21 +1,28 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
+import { Index } from "../../kernel/fields.ts";
 import { Sealed, SecretPath, resealedFields } from "./events.ts";
 
 const byPeople = { roles: ["operator"], tenants: "own", id: SecretPath } as const;
 
 /** The member that got the value has sealed it: no command holds plaintext. */
 export const SetSecret = defineCommand({ ...byPeople, type: "SetSecret", fields: { sealed: Sealed } });
-/** Feature level 7. Sets the value unless somebody has set another by hand. Answer: `{outcome}`. */
+/**
+ * Feature level 7. Sets the value unless somebody has set another by hand. With `forRelease`, of level 9, a changed value is only proposed.
+ * Answer: `OfferAnswer`.
+ */
 export const OfferSecret = defineCommand({
   ...byPeople,
   type: "OfferSecret",
-  fields: { sealed: Sealed, dryRun: Schema.Boolean },
+  fields: { sealed: Sealed, dryRun: Schema.Boolean, forRelease: Schema.optionalKey(Schema.Boolean) },
 });
 /** A value that somebody is about to offer, as the offer's dry run has answered it. */
 export const Offer = Schema.Struct({ path: SecretPath, sealed: Sealed });
 export type Offer = typeof Offer.Type;
 
+
+/** Feature level 9. It only records the reading: the member that has submitted it gives the value out. */
+export const ReadSecret = defineCommand({ ...byPeople, type: "ReadSecret", fields: { revision: Index } });
 export const RemoveSecret = defineCommand({ ...byPeople, type: "RemoveSecret", fields: { force: Schema.Boolean } });
 
 /**
@@ -28,5 +35,5 @@ export const ResealSecret = defineCommand({
   id: SecretPath,
   fields: resealedFields,
 });
-/** Does what is due: tells workloads of a change, or forgets a removed secret. */
+/** Does what is due: tells workloads of a change, removes a value that its project no longer needs, or forgets a removed secret. */
 export const ReconcileSecret = defineCommand({ type: "ReconcileSecret", roles: ["member"], id: SecretPath, fields: {} });

@@ -2,7 +2,7 @@
 import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
-import { dueIds, type Controller } from "../../kernel/controller.ts";
+import { dueIds, reviewEach, type Controller } from "../../kernel/controller.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
@@ -11,10 +11,11 @@ import { tenants } from "../tenant/state.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { listHolders, listHoldingVolumes } from "./holders.ts";
 import { announce } from "./restart-on-change.ts";
-import { OfferSecret, ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
+import { OfferSecret, ReadSecret, ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
 import {
   SecretAnnounced,
   SecretForgotten,
+  SecretRead,
   SecretRemoved,
   SecretResealed,
   SecretSet,
@@ -22,13 +23,14 @@ import {
   SecretValueKept,
 } from "./events.ts";
 import { usersOf } from "./grants.ts";
-import { owningTenant } from "./names.ts";
+import { owningTenant, purposeOf, purposes } from "./names.ts";
+import { isLeftOver } from "./leftovers.ts";
 import { decideOffer } from "./offer.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
 import { tpmKeyRefusal } from "./tpm-key.ts";
 
-export const secretsMax = { cluster: 5_000, tenant: 500 };
+export const secretsMax = { cluster: 25_000, tenant: 2_500 };
 const namedMax = 5;
 
 export const noSecret = (path: string): Rejection =>
@@ -42,6 +44,13 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     (world, command, context) =>
       callerRefusal(world, command.id, context) ?? decideOffer(world, command, decideSetSecret, context.actor),
   ),
+  ReadSecret.decidedBy((world, { id, revision }, context) => {
+    const refusal = callerRefusal(world, id, context) ?? readRefusal(world, id);
+    if (refusal !== null) return refusal;
+    if (world.get(secrets, id)?.row.changes[0].revision !== revision)
+      return reject("stale", `secret ${id} has just changed`, "read it again");
+    return { events: [SecretRead.of(id, { revision })] };
+  }),
   RemoveSecret.decidedBy((world, { id, force }, context) => {
     const refusal = callerRefusal(world, id, context);
     if (refusal !== null) return refusal;
@@ -59,6 +68,7 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     return { events: [SecretResealed.of(id, { sealed, ...(earlier && { earlier }) })] };
   }),
   ReconcileSecret.decidedBy((world, { id }, { at }) => {
+    if (isLeftOver(grants, world, id)) return { events: [SecretRemoved.of(id, {})] };
     const secret = world.get(secrets, id);
     if (secret === undefined || at < (dueOf(secret.row) ?? Infinity)) return { events: [] };
     const { sealed, changes, untoldAfter } = secret.row;
@@ -67,6 +77,19 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     return { events: announce(world, id, { at: changes[0].at, untoldAfter }, told) };
   }),
 ];
+
+/** An operator can read any other secret through a workload that names it. So a reading gives nobody more than that. */
+function readRefusal(world: World, id: string): Rejection | null {
+  if (!supports(world, "secretReads")) return refuseFeature("secretReads");
+  const purpose = purposeOf(id);
+  if (purpose !== undefined)
+    return reject(
+      "forbidden",
+      `secret ${id} is kept for ${purposes[purpose].receiver}, and members give it to nobody else`,
+      `to replace it: aether secret set ${id} -`,
+    );
+  return sealedAt(world, id) === undefined ? noSecret(id) : null;
+}
 
 function needRefusal(grants: readonly SecretGrant[], world: World, id: string, { actor }: DecideContext): Rejection | null {
   const users = usersOf(grants, world, id);
@@ -81,11 +104,7 @@ function needRefusal(grants: readonly SecretGrant[], world: World, id: string, {
       "with --force it is removed anyway, and their next start fails",
     );
   if (holding.length === 0) return null;
-  return reject(
-    "conflict",
-    `${ofData} the secret ${id}, whose value no command shows`,
-    "remove that data first, or add --force to remove the secret anyway",
-  );
+  return reject("conflict", `${ofData} the secret ${id}`, "remove that data first, or add --force to remove the secret anyway");
 }
 
 const formatSome = (names: readonly string[]): string =>
@@ -126,10 +145,13 @@ const tooManySecrets = (tenant: string | undefined): Rejection =>
     "remove some first",
   );
 
-export const secretController: Controller = {
+export const secretController = (grants: readonly SecretGrant[]): Controller => ({
   name: "secrets",
-  reconcile: (_world, wakeup) => dueIds(wakeup, secrets.name).map((id) => ReconcileSecret.of(id, {})),
-};
+  reconcile(world, wakeup) {
+    const leftovers = reviewEach(world, wakeup, [secrets], (id) => (isLeftOver(grants, world, id) ? [id] : []));
+    return [...new Set([...dueIds(wakeup, secrets.name), ...leftovers])].map((id) => ReconcileSecret.of(id, {}));
+  },
+});
 
 const callerRefusal = (world: World, path: string, context: DecideContext): Rejection | null =>
   sees(context.actor, owningTenant(path)) ? actorRefusal(world, context) : noSecret(path);

@@ -66,6 +66,16 @@ export const SecretCameWithData = defineEvent({
   fields: {},
 });
 
+const ofProject = { v: 1, level: levelFor("projectValues") } as const;
+
+/** The secret keeps its value, and takes this one with the deployment that lists it as changed. */
+export const SecretProposed = defineEvent({ ...ofProject, type: "SecretProposed", fields: { sealed: Sealed } });
+/** The value is one of this application's project. That ends with the first change which belongs to no release. */
+export const SecretAdopted = defineEvent({ ...ofProject, type: "SecretAdopted", fields: { application: Name } });
+
+/** The actor is given the value of this revision, once the event is committed. */
+export const SecretRead = defineEvent({ type: "SecretRead", v: 1, level: levelFor("secretReads"), fields: { revision: Index } });
+
 export const secretEvents = [
   SecretSet,
   SecretResealed,
@@ -78,5 +88,8 @@ export const secretEvents = [
   SecretOffered,
   SecretValueKept,
   SecretCameWithData,
+  SecretProposed,
+  SecretAdopted,
+  SecretRead,
 ];
 export type SecretEvent = EventOf<(typeof secretEvents)[number]>;

@@ -22,14 +22,15 @@ import { storeFor } from "../secret-store/state.ts";
 import { repositorySecretsOf } from "../spec/backup.ts";
 import { listUsedServices } from "../spec/bindings.ts";
 import { defaultPolicyOf } from "../spec/default-backup.ts";
+import { isPasswordName } from "../spec/passwords.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
 import { isReader, entryFor } from "../spec/storage.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { owningTenant } from "./names.ts";
 import { hasFirstPassword, isDatabaseLogin, isIssuedElsewhere, listPlaces, takesAsFirstPassword } from "./places.ts";
-import { sealedAt } from "./state.ts";
 import { isSealedSecret } from "../spec/sealed-values.ts";
+import { sealedAt, secrets } from "./state.ts";
 
 type Workload = Stored<WorkloadRow>;
 
@@ -54,7 +55,7 @@ export function listHolders(world: World, path: string): readonly Workload[] {
 
 /**
  * The paths of the secrets that the volume holds, also of those that are missing. A backup has room for only so many, so those come first
- * whose values the data needs for certain.
+ * whose values the data needs for certain. Of a project's values, most are mere settings, so they come last, unless named like a password.
  */
 export function listHeldSecrets(world: World, volume: string): readonly string[] {
   const mounting = workloadsOfVolume(world, volume).flatMap((id) => world.get(workloads, id) ?? []);
@@ -66,9 +67,10 @@ export function listHeldSecrets(world: World, volume: string): readonly string[]
     listHolders(world, path).some(({ id, row }) => entryFor(id, row.spec.template.volumes, volume) !== undefined);
   const isCertain = (path: string): boolean =>
     isGenerated(world, path) || mounting.some(({ row }) => takesAsFirstPassword(row.spec, path));
-  return [...named]
-    .filter((path) => isOfCluster(path) && isHeld(path))
-    .toSorted((a, b) => Number(isCertain(b)) - Number(isCertain(a)));
+  const isSetting = (path: string): boolean => world.get(secrets, path)?.row.project !== undefined && !isPasswordName(path);
+  const held = [...named].filter((path) => isOfCluster(path) && isHeld(path));
+  const { certain = [], others = [] } = Object.groupBy(held, (path) => (isCertain(path) ? "certain" : "others"));
+  return [...certain, ...others.toSorted((a, b) => Number(isSetting(a)) - Number(isSetting(b)))];
 }
 
 const isUsedByCluster = (world: World, path: string): boolean =>

@@ -44,3 +44,13 @@ export function otherOwnersOf(path: string): readonly string[] {
   const words = owner === undefined ? [] : path.toLowerCase().split(/[/.-]/).slice(1, -1);
   return words.map((_word, at) => words.slice(0, at + 1).join("-")).filter((name) => name !== owner);
 }
+
+/** Where the secrets of an application's project lie. Members use some folders themselves, such as `vault/`, and give no workload those. */
+export const projectFolder = (application: string): string =>
+  `${application}${purposeOf(`${application}/`) === undefined ? "" : "-app"}/`;
+
+/** In a project's folder: the lines of its `.env` that no other secret holds as they are, such as an image's tag. No workload names it. */
+export const otherVariablesName = ".env";
+
+/** The most secrets that one request offers, reads, or lists as a project's. */
+export const projectSecretsMax = 2_000;

@@ -54,10 +54,14 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
     ...(hasMetricsPort(template) || template.scrapesMetrics === true ? [featureNeed("workloadMetrics", "metrics")] : []),
     ...networks.map((network) => `network:${network.interface ?? ""}:${network.vlan ?? ""}`),
   ];
-  return [
-    ...new Set(needs.map((need) => (need.startsWith("secret:") && isGiven(need.slice("secret:".length)) ? fetchNeed : need))),
-  ];
+  const asked = new Set(needs.map((need) => (isSecretNeed(need) && isGiven(need.slice("secret:".length)) ? fetchNeed : need)));
+  const unasked = new Set([...asked].filter(isSecretNeed).slice(fileNeedsMax));
+  return [...asked].filter((need) => !unasked.has(need));
 }
+
+/** A bid names the needs that its node lacks, and must fit into one frame. The start finds a further file that is missing. */
+const fileNeedsMax = 200;
+const isSecretNeed = (need: string): boolean => need.startsWith("secret:");
 
 const lacksImage = (world: World, { template }: WorkloadSpec): boolean =>
   template.kind === "vm" &&

@@ -3,8 +3,8 @@
  * these names. A name that says nothing counts as one that data may need.
  */
 import { listCommandsWithSecrets } from "../spec/commands.ts";
-import { referencesIn } from "../spec/secrets.ts";
-import type { WorkloadSpec } from "../spec/spec.ts";
+import { inTenant, referencesIn } from "../spec/secrets.ts";
+import type { Template, WorkloadSpec } from "../spec/spec.ts";
 
 /** A variable, a file or an option. `position` counts the secrets in its text. */
 export interface Place {
@@ -22,16 +22,29 @@ const ofApi = /API[_.-]?(?:KEY|TOKEN|SECRET)|(?:ACCESS|AUTH|BOT)[_.-]?(?:KEY|TOK
 const ofCertificate = /(?<![a-z])(?:TLS|SSL|CERT|CRT)/i;
 const ofStoredData = /CRYPT|SALT|INIT/i;
 
+/** A template never changes, and may name hundreds of secrets, each of which is asked for. */
+const placesByTemplate = new WeakMap<Template, ReadonlyMap<string, readonly Place[]>>();
+
 export function listPlaces({ template, tenant }: WorkloadSpec, path: string): readonly Place[] {
+  const places = placesByTemplate.get(template) ?? findPlaces(template);
+  placesByTemplate.set(template, places);
+  const folder = inTenant("", tenant);
+  return path.startsWith(folder) ? (places.get(path.slice(folder.length)) ?? []) : [];
+}
+
+/** By the paths as the template writes them. */
+function findPlaces(template: Template): ReadonlyMap<string, readonly Place[]> {
   const files = template.files.map((file) => [file.path, file.content] as const);
   // In a command, the option before the secret or in its word says what it is for.
   const commands = listCommandsWithSecrets(template).flatMap(({ words }) =>
     words.map((word, at) => [`${words[at - 1] ?? ""} ${word.split("${")[0]}`.trim(), word] as const),
   );
-  return [...Object.entries(template.environment), ...files, ...commands].flatMap(([name, text]) => {
-    const position = referencesIn([text], tenant).findIndex((reference) => reference.path === path);
-    return position === -1 ? [] : { name, position };
-  });
+  const places = new Map<string, readonly Place[]>();
+  for (const [name, text] of [...Object.entries(template.environment), ...files, ...commands]) {
+    const paths = referencesIn([text], null).map(({ path }) => path);
+    for (const path of new Set(paths)) places.set(path, [...(places.get(path) ?? []), { name, position: paths.indexOf(path) }]);
+  }
+  return places;
 }
 
 export const isFirstPasswordVariable = (name: string): boolean => firstPassword.test(name);

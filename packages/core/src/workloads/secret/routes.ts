@@ -1,13 +1,13 @@
-/** No route gives a value out. Those without `command` have handlers in the daemon, which has the keys. */
+/** Only `read` gives a value out. The routes without `command` have handlers in the daemon, which has the keys. */
 import * as Schema from "effect/Schema";
-import { matching, text } from "../../kernel/fields.ts";
+import { listOf, matching, text } from "../../kernel/fields.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { consistency, Count, named, TrueOrFalse, writeHeaders, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { RemoveSecret } from "./commands.ts";
-import { owningTenant } from "./names.ts";
+import { owningTenant, projectSecretsMax } from "./names.ts";
 
 const Change = Schema.Struct({ revision: Count, action: Schema.Literals(["set", "removed"]), by: Schema.String, at: Count });
 
@@ -19,6 +19,8 @@ const listed = {
   changedBy: Schema.String,
   changedAt: Count,
   usedBy: Schema.Array(Schema.String),
+  /** The application whose deployments have given it its value, from the files of a project. From 0.9.0 on. */
+  project: Schema.optionalKey(Schema.String),
   /** Those of `usedBy` whose id is not their name, each with the full name in its place. From 0.7.0 on. */
   userNames: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
 };
@@ -35,6 +37,8 @@ const SecretShown = named(
     heldBy: Schema.optionalKey(Schema.Array(Schema.String)),
     /** Newest first. */
     history: Schema.Array(Change),
+    /** Who was given the value, newest first. Absent if nobody was. From 0.9.0 on. */
+    reads: Schema.optionalKey(Schema.Array(Schema.Struct({ revision: Count, by: Schema.String, at: Count }))),
   }),
 );
 export type SecretShown = typeof SecretShown.Type;
@@ -49,6 +53,15 @@ export type Resealed = typeof Resealed.Type;
 const OfferOutcome = Schema.Literals(["created", "changed", "unchanged", "kept"]);
 export type OfferOutcome = typeof OfferOutcome.Type;
 
+const offerAnswer = {
+  outcome: OfferOutcome,
+  cameWithData: Schema.optionalKey(Schema.Literal(true)),
+  /** The offer is unchanged, and the secret has another value. From 0.9.0 on. */
+  isOverridden: Schema.optionalKey(Schema.Literal(true)),
+};
+const Offered = Schema.Struct({ name: Schema.String, ...offerAnswer });
+export type OfferAnswer = Omit<typeof Offered.Type, "name">;
+
 const base64 = matching(/^[A-Za-z0-9+/]*={0,2}$/, "Base64");
 
 /** A tenant's people name their secrets with or without `tenants/NAME/`. */
@@ -57,7 +70,7 @@ export const pathFor = (caller: Identity, name: string): string =>
 
 const one = { path: "/v1/secrets/{name...}", params: { name: Schema.String }, tenants: "own" } as const;
 
-export const secretRoutes = routeGroup("secrets", "Encrypted values for workloads. They can be written, and not read.", {
+export const secretRoutes = routeGroup("secrets", "Encrypted values for workloads. Each reading of one is recorded.", {
   list: route({
     method: "GET",
     path: "/v1/secrets",
@@ -93,7 +106,33 @@ export const secretRoutes = routeGroup("secrets", "Encrypted values for workload
     headers: writeHeaders,
     payload: Schema.Struct({ base64, dryRun: Schema.optionalKey(Schema.Boolean) }),
     bodyBytesMax: 128 * 1024,
-    success: writtenWith({ outcome: OfferOutcome, cameWithData: Schema.optionalKey(Schema.Literal(true)) }),
+    success: writtenWith(offerAnswer),
+  }),
+  offerMany: route({
+    method: "POST",
+    path: "/v1/secret-offers",
+    roles: ["operator"],
+    tenants: "own",
+    summary: "Offer several secrets their values",
+    description: "With `forRelease` a changed value waits for the deployment that has the secret among its `changedSecrets`.",
+    payload: Schema.Struct({
+      secrets: listOf(
+        Schema.Struct({ name: Schema.String, base64, forRelease: Schema.optionalKey(Schema.Boolean) }),
+        projectSecretsMax,
+      ),
+      dryRun: Schema.optionalKey(Schema.Boolean),
+    }),
+    bodyBytesMax: 4 * 2 ** 20,
+    success: named("SecretsOffered", Schema.Struct({ secrets: Schema.Array(Offered) })),
+  }),
+  read: route({
+    method: "POST",
+    path: "/v1/secret-reads",
+    roles: ["operator"],
+    tenants: "own",
+    summary: "Record that the caller reads these secrets, and then give their values",
+    payload: Schema.Struct({ names: listOf(Schema.String, projectSecretsMax) }),
+    success: named("SecretValues", Schema.Struct({ secrets: Schema.Array(Schema.Struct({ name: Schema.String, base64 })) })),
   }),
   remove: route({
     ...one,

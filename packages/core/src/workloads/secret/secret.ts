@@ -14,7 +14,7 @@ export const secretNoun = (grants: readonly SecretGrant[]): Noun =>
     events: secretEvents,
     commands: secretRules(grants),
     evolve: evolveSecret,
-    controller: secretController,
+    controller: secretController(grants),
     routes: [secretRoutes],
     backup: { ...secretBackup, explainNeeded: (...asked) => explainKeptUser(grants, ...asked) },
   });

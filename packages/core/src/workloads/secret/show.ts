@@ -37,10 +37,14 @@ export function showSecret(reader: Reader, secret: Stored<SecretRow>): SecretSho
     .filter(({ row }) => sees(caller, row.spec.tenant) && !isRemoved(row.wanted));
   const onChange = Object.fromEntries(users.map((workload) => [workload.id, chooseReaction(world, workload, secret.id)]));
   const heldBy = listHoldingVolumes(world, secret.id).filter((id) => sees(caller, world.get(volumes, id)?.row.tenant));
-  return { ...listed(reader, secret), onChange, ...(heldBy.length > 0 && { heldBy }), history: secret.row.changes };
+  const { changes: history, reads } = secret.row;
+  return { ...listed(reader, secret), onChange, ...(heldBy.length > 0 && { heldBy }), history, ...(reads && { reads }) };
 }
 
-function listed({ world, caller, grants, keyIds }: Reader, { id, row: { sealed, changes } }: Stored<SecretRow>): SecretListed {
+function listed(
+  { world, caller, grants, keyIds }: Reader,
+  { id, row: { sealed, changes, project } }: Stored<SecretRow>,
+): SecretListed {
   const [{ revision, by, at }] = changes;
   const isVisible = (user: string): boolean =>
     sees(caller, world.get(workloads, user.replace(/^workload /, ""))?.row.spec.tenant);
@@ -56,6 +60,7 @@ function listed({ world, caller, grants, keyIds }: Reader, { id, row: { sealed, 
     changedBy: by,
     changedAt: at,
     usedBy,
+    ...(project && { project: project.application }),
     ...(userNames.length > 0 && { userNames: Object.fromEntries(userNames) }),
   };
 }

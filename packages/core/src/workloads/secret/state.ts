@@ -26,8 +26,14 @@ export interface SecretRow {
   readonly offered?: string;
   /** The present value has come back with restored data. Level 9. */
   readonly cameWithData?: true;
-  /** Of a secret that data holds, newest first. Level 8. */
+  /** Of a secret that data holds, or that releases have changed. Newest first. Level 8. */
   readonly earlier?: readonly EarlierValue[];
+  /** A value that waits for its deployment. Level 9. */
+  readonly proposed?: Sealed;
+  /** Since this time only the application's releases have changed the value. Level 9. */
+  readonly project?: { readonly application: string; readonly since: number };
+  /** Who was given the value, newest first. Apart from `changes`, so that readings push no change out. Level 9. */
+  readonly reads?: readonly Omit<SecretChange, "action">[];
 }
 
 const changesMax = 50;
@@ -43,7 +49,7 @@ export const dueOf = ({ sealed, changes: [{ at }], untoldAfter }: SecretRow): nu
   return untoldAfter === null ? null : at + settleMs;
 };
 
-export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | "reverted"> = {
+export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | "reverted" | "project"> = {
   name: "secret",
   indexes: {
     key: ({ sealed, earlier = [] }) =>
@@ -52,6 +58,7 @@ export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | 
     removed: ({ sealed }, id) => (sealed === null ? [ownerKey(owningTenant(id))] : []),
     staged: ({ staged }) => staged?.services ?? [],
     reverted: ({ revertedWith = [] }) => revertedWith,
+    project: ({ project }) => (project === undefined ? [] : [project.application]),
   },
   due: dueOf,
 };
@@ -76,24 +83,28 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
     ...(row?.changes.slice(0, changesMax - 1) ?? []),
   ];
   const offer = row?.offered === undefined ? {} : { offered: row.offered };
-  const history = row?.earlier === undefined ? {} : { earlier: row.earlier };
+  const reads = row?.reads === undefined ? {} : { reads: row.reads };
+  const history = { ...(row?.earlier && { earlier: row.earlier }), ...reads };
+  const project = row?.project === undefined ? {} : { project: row.project };
   if (event.type === "SecretSet") {
     const changes = changed("set");
     if (row?.staged?.revision !== changes[0].revision)
       return { sealed: event.sealed, changes, untoldAfter: "", ...offer, ...history };
-    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged, ...offer, ...history };
+    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged, ...offer, ...history, ...project };
   }
-  if (event.type === "SecretRemoved") return { sealed: null, changes: changed("removed"), untoldAfter: null };
+  if (event.type === "SecretRemoved") return { sealed: null, changes: changed("removed"), untoldAfter: null, ...reads };
   if (row === undefined) throw new Error(`${event.type} of secret ${event.id}, which does not exist`);
   switch (event.type) {
     case "SecretResealed": {
       // Another key gives the same value another fingerprint.
       const followsOffers = row.sealed !== null && row.offered === fingerprintOf(row.sealed);
       const values = { sealed: event.sealed, ...(event.earlier && { earlier: event.earlier }) };
-      if (followsOffers) return { ...row, ...values, offered: fingerprintOf(event.sealed) };
+      // A proposed value is under the former key.
+      const { proposed: _proposed, ...kept } = row;
+      if (followsOffers) return { ...kept, ...values, offered: fingerprintOf(event.sealed) };
       // The project's unchanged value would look like a new one, and replace the value of the restored data.
-      const { offered: _offered, ...withoutOffer } = row;
-      return { ...(row.cameWithData === true ? withoutOffer : row), ...values };
+      const { offered: _offered, ...withoutOffer } = kept;
+      return { ...(row.cameWithData === true ? withoutOffer : kept), ...values };
     }
     case "SecretCameWithData":
       return { ...row, cameWithData: true };
@@ -102,6 +113,12 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
       const value = { sealed: row.sealed, since: row.changes[0].at, until: at };
       return { ...row, earlier: [value, ...(row.earlier ?? [])].slice(0, earlierValuesMax) };
     }
+    case "SecretProposed":
+      return { ...row, proposed: event.sealed };
+    case "SecretAdopted":
+      return { ...row, project: { application: event.application, since: at } };
+    case "SecretRead":
+      return { ...row, reads: [{ revision: event.revision, by: actor.name, at }, ...(row.reads ?? [])].slice(0, changesMax) };
     case "SecretOffered":
       return { ...row, offered: event.fingerprint };
     case "SecretAnnounced":
@@ -124,6 +141,7 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
         untoldAfter: null,
         revertedWith: row.staged.services,
         ...history,
+        ...project,
       };
     case "SecretForgotten":
       return undefined;

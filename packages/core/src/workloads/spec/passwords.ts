@@ -5,6 +5,8 @@ const passwordName = /(?:PASSW(?:OR)?D|PASSPHRASE|SECRET|TOKEN|APIKEY|(?:^|_)PAS
 const noPassword = /^(?:|yes|no|true|false|on|off|[01]|\/run\/secrets\/.*|\/[\w./-]+\.\w+)$|\$\{secrets:/i;
 const inUrl = /(?<=:\/\/[^\s/:@]{0,256}:)[^\s/]+(?=@)/;
 
+export const isPasswordName = (name: string): boolean => passwordName.test(name);
+
 /** The whole value, or the password of a URL in it. */
 export function findPassword(name: string, value: string): { readonly text: string; readonly at: number } | undefined {
   const found = findCandidate(name, value);

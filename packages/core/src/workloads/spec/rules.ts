@@ -32,6 +32,8 @@ type Faults = Iterable<SpecFault>;
 
 /** A need is a capability that a node must have. A bid names those that its node lacks, of a whole batch, and must fit into one frame. */
 const needsMax = 200;
+/** All secrets that members can give are one need. */
+const secretsMax = 1_000;
 const needBytesMax = 1_100;
 
 /** The paths of their faults start at the template. */
@@ -321,10 +323,11 @@ function* timeFaults({ restart }: Template): Faults {
 /** Each distinct program, secret, fixed port, mount, device and volume driver is one need, and so are the kind and each newer key. */
 function* needFaults(template: Template): Faults {
   const needs = requiredCapabilities(template, undefined);
-  if (needs.length > needsMax) {
-    const message = `there are too many secrets, ports and mounts: at most ${needsMax} together`;
-    yield fault([], message, "put several values into one secret");
-  }
+  const secretCount = needs.filter((need) => need.startsWith("secret:")).length;
+  if (needs.length - secretCount > needsMax)
+    yield fault([], `there are too many ports, mounts and devices: at most ${needsMax} together`, "split the workload");
+  if (secretCount > secretsMax)
+    yield fault([], `there are too many secrets: at most ${secretsMax}`, "put several values into one secret");
   if (needs.some((need) => jsonBytes(need) > needBytesMax))
     yield fault([], "the path of a program, secret or mount is too long", "keep it within 1 KiB");
 }

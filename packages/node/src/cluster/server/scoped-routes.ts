@@ -38,7 +38,7 @@ const scopedRouteKeys: Readonly<Record<string, readonly string[]>> = {
   rotation: ["certificate"],
   routings: ["list", "beginMaintenance", "endMaintenance"],
   scaling: ["get", "model"],
-  secrets: ["list", "get", "set", "offer"],
+  secrets: ["list", "get", "set", "offer", "offerMany", "read"],
   services: ["list", "get"],
   siteProfile: ["gates"],
   stakes: ["preview"],

@@ -2,13 +2,14 @@
 import { dirname } from "node:path";
 import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
-import { convertProject, type Converted } from "./convert/blueprint.ts";
-import type { ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
+import { isName } from "@aether/core/internal/workloads/spec/keys/values";
+import { applicationName, convertProject, type Converted } from "./convert/blueprint.ts";
+import type { ApplicationNames, ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
 import { readProxies } from "./convert/labels/proxies.ts";
 import type { Destination } from "./convert/stored-volumes.ts";
 import type { Computer } from "./read/computer.ts";
 import type { Project } from "./read/project.ts";
-import { child, ComposeFault } from "./read/tree.ts";
+import { child, ComposeFault, textAt } from "./read/tree.ts";
 import { restateFault } from "./convert/blueprint-faults.ts";
 
 export interface ComposeInput {
@@ -25,6 +26,7 @@ export interface Imported extends Converted {
   readonly path: string;
   readonly blueprint: Blueprint;
   readonly variables: Project["variables"];
+  readonly fileVariables: Project["fileVariables"];
 }
 
 export type Finding = Omit<Note, "kind">;
@@ -55,14 +57,32 @@ export function toBlueprint(
   const { computer, path, around, choices } = input;
   const project = readProxies(input.project, computer);
   const convert = (target: Destination): Imported | readonly Finding[] => {
-    const converted = convertProject(project, computer, dirname(path), choices.name, target, network, images);
+    const converted = convertProject(
+      project,
+      computer,
+      dirname(path),
+      nameApplication(project, choices),
+      target,
+      network,
+      images,
+    );
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) return refusals;
     const parsed = parseBlueprint(converted.text, around, choices);
-    if ("ok" in parsed) return { ...converted, path, blueprint: parsed.ok, variables: project.variables };
+    if ("ok" in parsed)
+      return { ...converted, path, blueprint: parsed.ok, variables: project.variables, fileVariables: project.fileVariables };
     return parsed.errors.map((error) => restateFault(error, converted.originOf(error.line), project));
   };
   return convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
+}
+
+function nameApplication(project: Project, { name: chosen, stage }: Choices): ApplicationNames {
+  const asWritten = chosen ?? applicationName(project);
+  const own = child(project.root, "x-aether");
+  const staged = child(child(own, "stages"), stage ?? textAt(own, "stage") ?? "");
+  const name = chosen ?? textAt(staged, "name") ?? textAt(own, "name");
+  // The blueprint's reader reports a name that is wrong.
+  return { asWritten, name: name !== undefined && isName(name) ? name : asWritten };
 }
 
 /** Among many files, a stage is for those that have stages. */
@@ -70,8 +90,7 @@ export const withKnownStage = (choices: Choices, { root }: Project): Choices =>
   child(child(root, "x-aether"), "stages") === undefined ? { ...choices, stage: undefined } : choices;
 
 /** The notes of which a deployment warns. */
-export const listWarnedNotes = ({ notes }: Imported): readonly Note[] =>
-  notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
+export const listWarnedNotes = ({ notes }: Imported): readonly Note[] => notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
 
 /**
  * 0.6.0 made read-only copies of filled binds, so it took files that are refused with volumes there, such as one with a canary. These get

@@ -23,6 +23,7 @@ import type { FileEnvironment } from "@aether/core/internal/workloads/file/reade
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../../base/process/input-fault.ts";
+import type { ClearSecret } from "./compose/questions.ts";
 import type { ProjectPorts } from "./commit-projects.ts";
 import { composeNames } from "../../delivery/compose/read/file-names.ts";
 import { isComposeFile, isSopsFile, looksEncrypted, noEnvironment, noteUndecrypted } from "./commit-rules.ts";
@@ -32,7 +33,7 @@ export interface CommitFiles {
   readonly objects: readonly FileObject[];
   readonly sopsFiles: readonly TreeEntry[];
   /** What Compose projects have in clear, by the paths of the secrets that it becomes. */
-  readonly clearSecrets: ReadonlyMap<string, Uint8Array>;
+  readonly clearSecrets: ReadonlyMap<string, ClearSecret>;
   readonly projects: readonly ComposeProject[];
   readonly foreign: readonly ForeignFile[];
   readonly faults: readonly PlacedFault[];
@@ -91,7 +92,7 @@ export class FileReader {
       entries.filter(({ path }) => isComposeFile(path)),
       sopsFiles,
     );
-    const clearSecrets = new Map<string, Uint8Array>();
+    const clearSecrets = new Map<string, ClearSecret>();
     for (const { file, blueprint, secrets, notes: warnings } of converted.projects) {
       parts.push({ ...declareComposeProject(file, blueprint), warnings });
       for (const [name, value] of secrets) clearSecrets.set(inTenant(name, this.#spec.tenant ?? blueprint.tenant), value);

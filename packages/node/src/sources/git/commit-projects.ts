@@ -9,6 +9,7 @@ import type { Source } from "@aether/core/internal/workloads/file/parse";
 import { ownerKey, secrets } from "@aether/core/internal/workloads/secret/state";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import { standsIn } from "../../delivery/compose/secret-variables.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import { readClusterState } from "./compose/cluster-state.ts";
@@ -47,7 +48,9 @@ export async function readProjects(
       const prefix = inTenant("", tenant);
       const toNames = (paths: readonly string[]) =>
         paths.flatMap((path) => (path.startsWith(prefix) ? path.slice(prefix.length) : []));
-      const stored = world.by(secrets, "owner", ownerKey(tenant)).flatMap(({ id, row }) => (row.sealed === null ? [] : id));
+      const stored = world
+        .by(secrets, "owner", ownerKey(tenant))
+        .flatMap(({ id, row }) => (row.sealed !== null && standsIn(id, row.project !== undefined) ? id : []));
       return { ofSops: toNames(sopsPaths), ofCluster: toNames(stored) };
     },
     cluster: (application) => readClusterState(world, { ...application, tenant: spec.tenant ?? application.tenant }),

@@ -27,17 +27,25 @@ export async function compareWithBase(
   const { spec, base, next } = commits;
   const files = await unlessUnreadable(new FileReader(base.tree, spec, base.pinner.projectPorts).readAll());
   if (files === undefined) return [];
+  const compared = next.reading.secrets.filter(({ path }) => ids.has(secretId(path)));
+  const ofHeld = next.reading.secrets.filter(({ project }) => project !== undefined && ids.has(`application/${project}`));
+  const needsEarlier = compared.length + ofHeld.length > 0;
+  const earlier = needsEarlier ? await unlessUnreadable(readSecrets(base.tree, files, spec, ports)) : undefined;
+  const earlierValues = new Map(earlier?.secrets.map(({ path, sealed }) => [path, sealed]));
+  // A commit that corrects a value of `.env` changes neither the Compose file nor the spec.
+  const hasNewValue = (name: string): boolean =>
+    earlier !== undefined &&
+    ofHeld.some(({ path, sealed, project }) => project === name && !isSameJson(earlierValues.get(path), sealed));
   const comparisons: Comparison[] = [];
   for (const object of files.objects.filter((each) => ids.has(idOf(each)))) {
-    const isChanged = await unlessUnreadable(isObjectChanged(object, commits));
+    const isChanged =
+      (object.kind === "application" && hasNewValue(object.name)) || (await unlessUnreadable(isObjectChanged(object, commits)));
     if (isChanged !== undefined) comparisons.push({ id: idOf(object), isChanged });
   }
-  const compared = next.reading.secrets.filter(({ path }) => ids.has(secretId(path)));
-  const earlier = compared.length === 0 ? undefined : await unlessUnreadable(readSecrets(base.tree, files, spec, ports));
   for (const { path, sealed } of compared) {
     // Equal values are sealed to equal bytes, whereas SOPS gives another ciphertext each time.
-    const before = earlier?.secrets.find((secret) => secret.path === path);
-    if (before !== undefined) comparisons.push({ id: secretId(path), isChanged: !isSameJson(before.sealed, sealed) });
+    const before = earlierValues.get(path);
+    if (before !== undefined) comparisons.push({ id: secretId(path), isChanged: !isSameJson(before, sealed) });
   }
   return comparisons;
 }

@@ -7,6 +7,7 @@ import { placeAt, type FileObject } from "@aether/core/internal/sources/file/rea
 import type { Faults } from "@aether/core/internal/sources/git-source/events";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { idOf, objectText, type DeclaredObject } from "@aether/core/internal/sources/object/object";
+import type { CommitSecret } from "@aether/core/internal/sources/git-source/commands";
 import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
@@ -27,7 +28,7 @@ export interface Reading extends Pick<CommitFiles, "projects"> {
   readonly objects: readonly DeclaredObject[];
   /** By KIND/NAME. */
   readonly places: ReadonlyMap<string, FileObject>;
-  readonly secrets: readonly { readonly path: string; readonly sealed: Sealed }[];
+  readonly secrets: readonly CommitSecret[];
   readonly notes: readonly string[];
   readonly foreign: readonly ForeignFile[];
 }
@@ -78,7 +79,7 @@ export async function readSecrets(
   { ageKey, tenant }: SourceSpec,
   ports: SecretPorts,
 ) {
-  const secrets = new Map<string, Sealed>();
+  const secrets = new Map<string, CommitSecret>();
   const notes: string[] = [];
   for (const entry of sopsFiles) {
     try {
@@ -97,18 +98,18 @@ export async function readSecrets(
         const fault = findSecretFault(path, secrets) ?? (fits ? undefined : "is empty, or larger than 64 KiB");
         if (isSopsCiphertext(value)) throw new InputFault(`the secret ${name} is encrypted twice`, "sops edit FILE shows it");
         if (fault !== undefined) throw new InputFault(`the secret ${name} ${fault}`, "see docs/handbook/git.md");
-        secrets.set(path, await ports.seal(path, value));
+        secrets.set(path, { path, sealed: await ports.seal(path, value) });
       }
     } catch (error) {
       if (error instanceof InputFault) error.message = `${entry.path}: ${error.message}`;
       throw error;
     }
   }
-  for (const [path, value] of clearSecrets) {
+  for (const [path, { value, project }] of clearSecrets) {
     if (secrets.has(path)) continue;
     const fault = findSecretFault(path, secrets);
     if (fault !== undefined) throw new InputFault(`the secret ${path} ${fault}`, "see docs/guides/sources/git-compose.md");
-    secrets.set(path, await ports.seal(path, value));
+    secrets.set(path, { path, sealed: await ports.seal(path, value), ...(project !== undefined && { project }) });
   }
-  return { secrets: Array.from(secrets, ([path, sealed]) => ({ path, sealed })), notes };
+  return { secrets: [...secrets.values()], notes };
 }

@@ -6,11 +6,11 @@ import { noStore } from "@aether/core/internal/workloads/secret-store/decide";
 import { secretStoreRoutes } from "@aether/core/internal/workloads/secret-store/routes";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { ciphertextRefusal } from "@aether/core/internal/workloads/secret/ciphertext";
-import { OfferSecret, SetSecret } from "@aether/core/internal/workloads/secret/commands";
+import { OfferSecret, ReadSecret, SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import { noSecret } from "@aether/core/internal/workloads/secret/decide";
 import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
-import { pathFor, secretRoutes, type OfferOutcome, type Resealed } from "@aether/core/internal/workloads/secret/routes";
+import { pathFor, secretRoutes, type OfferAnswer, type Resealed } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { secretGrants } from "@aether/core/internal/registry";
@@ -19,7 +19,7 @@ import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import type { Keys } from "./keyring.ts";
 import { resealing } from "./reseal.ts";
 import { routePasswordsRefusal } from "./route-passwords.ts";
-import { seal, deriveSealingKey } from "./seal.ts";
+import { seal, deriveSealingKey, unseal } from "./seal.ts";
 import type { MemberSecrets } from "./service.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
@@ -47,13 +47,20 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     const sealed = await sealValue(d, path, request.payload.base64);
     return "rejected" in sealed ? sealed : submitCommand(d, request, SetSecret.unparsed(path, { sealed }));
   }),
-  handle(routes.offer, async (d, request) => {
-    const { base64, dryRun = false } = request.payload;
-    const path = pathFor(request.caller, request.params.name);
-    const sealed = await sealValue(d, path, base64);
-    if ("rejected" in sealed) return sealed;
-    const written = await submitCommand(d, request, OfferSecret.unparsed(path, { sealed, dryRun }));
-    return "rejected" in written ? written : { ...written, answer: written.answer as { readonly outcome: OfferOutcome } };
+  handle(routes.offer, (d, request) => offer(d, request, { name: request.params.name, ...request.payload })),
+  handle(routes.offerMany, async (d, { caller, payload: { secrets: offers, dryRun = false } }) => {
+    // An offer that is repeated changes nothing, so none needs the request's key.
+    const asked = { caller, requestKey: null, ifMatch: null };
+    const answers = await inBatches(offers, async (each) => {
+      const written = await offer(d, asked, { ...each, dryRun });
+      return "rejected" in written ? naming(each.name, written) : { name: each.name, ...written.answer };
+    });
+    return "rejected" in answers ? answers : { secrets: answers };
+  }),
+  handle(routes.read, async (d, { caller, payload: { names } }) => {
+    const reader = await openReader(d, caller);
+    const values = "rejected" in reader ? reader : await inBatches(names, (name) => read(d, reader, name));
+    return "rejected" in values ? values : { secrets: values };
   }),
   handle(routes.reseal, (d, request) => reseal(d, request, request.payload.clusterSecret, request.payload.clusterName)),
   handle(secretStoreRoutes.routes.check, async (d, { params: { name }, payload }) => {
@@ -68,6 +75,63 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     return { checkedBy: d.node, fault: await checked.then(() => null).catch((error: Error) => error.message) };
   }),
 ];
+
+interface Offer {
+  readonly name: string;
+  readonly base64: string;
+  readonly dryRun?: boolean;
+  readonly forRelease?: boolean;
+}
+
+async function offer(d: Deps, asked: Asked, { name, base64, dryRun = false, forRelease }: Offer) {
+  const path = pathFor(asked.caller, name);
+  const sealed = await sealValue(d, path, base64);
+  if ("rejected" in sealed) return sealed;
+  const written = await submitCommand(
+    d,
+    asked,
+    OfferSecret.unparsed(path, { sealed, dryRun, ...(forRelease && { forRelease }) }),
+  );
+  return "rejected" in written ? written : { ...written, answer: written.answer as OfferAnswer };
+}
+
+/** The reading is committed before the value leaves. It has no request key, because a replayed answer would record nothing. */
+async function read(d: Deps, { world, caller }: Reader, name: string) {
+  const path = pathFor(caller, name);
+  const row = world.get(secrets, path)?.row;
+  if (row?.sealed == null) return noSecret(name);
+  const { sealed, changes } = row;
+  const keys = await loadKeys(d);
+  if ("rejected" in keys) return keys;
+  const key = keys.find(({ id }) => id === sealed.keyId);
+  const value = key === undefined ? null : unseal(key, path, sealed);
+  if (value === null)
+    return reject("conflict", `secret ${name} is sealed under another cluster secret`, "aether secret reseal --help");
+  const command = ReadSecret.unparsed(path, { revision: changes[0].revision });
+  const written = await submitCommand(d, { caller, requestKey: null, ifMatch: null }, command);
+  return "rejected" in written ? written : { name, base64: value.toString("base64") };
+}
+
+/** The commands of one batch share their writes to the log. */
+const batchSize = 50;
+
+/** Stops at the first refusal. */
+async function inBatches<Item, Answer extends object>(
+  items: readonly Item[],
+  ask: (item: Item) => Promise<Answer | Rejection>,
+): Promise<readonly Answer[] | Rejection> {
+  const answers: Answer[] = [];
+  for (let at = 0; at < items.length; at += batchSize) {
+    for (const answer of await Promise.all(items.slice(at, at + batchSize).map(ask))) {
+      if ("rejected" in answer) return answer;
+      answers.push(answer);
+    }
+  }
+  return answers;
+}
+
+const naming = (name: string, refusal: Rejection): Rejection =>
+  refusal.message.includes(name) ? refusal : { ...refusal, message: `secret ${name}: ${refusal.message}` };
 
 async function sealValue(d: Deps, path: string, base64: string): Promise<Sealed | Rejection> {
   const value = Buffer.from(base64, "base64");

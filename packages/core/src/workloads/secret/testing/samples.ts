@@ -1,8 +1,11 @@
 import {
+  SecretAdopted,
   SecretAnnounced,
   SecretCameWithData,
   SecretForgotten,
   SecretOffered,
+  SecretProposed,
+  SecretRead,
   SecretReleased,
   SecretRemoved,
   SecretResealed,
@@ -24,6 +27,9 @@ export const samples = [
   SecretOffered.of("db/password", { fingerprint: "A".repeat(16) }),
   SecretValueKept.of("db/password", {}),
   SecretCameWithData.of("db/password", {}),
+  SecretProposed.of("db/password", { sealed: sealedSample("C") }),
+  SecretAdopted.of("db/password", { application: "db" }),
+  SecretRead.of("db/password", { revision: 1 }),
   SecretRemoved.of("db/password", {}),
   SecretForgotten.of("db/password", {}),
 ];

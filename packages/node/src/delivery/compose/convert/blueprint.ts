@@ -11,6 +11,7 @@ import {
   Conversion,
   overridesOf,
   unlessEmpty,
+  type ApplicationNames,
   type ClusterNetwork,
   type EmptiedFolder,
   type Note,
@@ -32,7 +33,7 @@ import { addLabelledRoutes } from "./labels/routes.ts";
 import { mentionedPorts, readMentions } from "./mentions.ts";
 import { checkNetworks, convertNetworks } from "./networks.ts";
 import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
-import { listSecrets, noteClearPasswords } from "./passwords.ts";
+import { hideInOverrides } from "./hidden-values.ts";
 import { convertPorts } from "./ports.ts";
 import { convertStop } from "./stop.ts";
 import type { Destination } from "./stored-volumes.ts";
@@ -51,7 +52,8 @@ export interface Converted {
   readonly text: string;
   readonly notes: readonly Note[];
   readonly secrets: readonly WantedSecret[];
-  readonly passwords: ReadonlyMap<string, string>;
+  /** By the names of their secrets. */
+  readonly values: ReadonlyMap<string, string>;
   readonly emptied: readonly EmptiedFolder[];
   readonly hostNameDoubts: ReadonlySet<string>;
   readonly routeChanges: readonly RouteChange[];
@@ -62,17 +64,18 @@ export interface Converted {
 /** The name of the application, unless `--name` gives another. */
 export const applicationName = (project: Pick<Project, "name">): string => toName(project.name, "app");
 
-/** `target`: the folder of the blueprint. `name` is also the folder of its secrets. Throws a ComposeFault for a value of the wrong form. */
+/** `target`: the folder of the blueprint. Throws a ComposeFault for a value of the wrong form. */
 export function convertProject(
   project: RoutedProject,
   computer: Computer,
   target: string,
-  name = applicationName(project),
+  application: ApplicationNames,
   destination: Destination = { volumes: [] },
   network?: ClusterNetwork,
   images?: ServiceImages,
 ): Converted {
-  const c = new Conversion(project, computer, target);
+  const name = application.asWritten;
+  const c = new Conversion(project, computer, target, application);
   c.network = network;
   c.images = images;
   const nameOf = (key: string): string => serviceName(project, key);
@@ -98,11 +101,11 @@ export function convertProject(
       name: nameOf(key),
       ...image,
       ...convertProcessors(c, take, service, "build" in image),
-      ...convertCommand(c, take),
+      ...convertCommand(c, take, nameOf(key)),
       ...convertHostName(c, service, nameOf(key), destination),
       ...convertResources(c, take, service),
       ...convertHostAccess(c, take, service),
-      ...convertEnvironment(c, take, name, nameOf(key)),
+      ...convertEnvironment(c, take, nameOf(key)),
       ...convertPrivileges(c, take),
       ...convertCdiDevices(c, take),
       ...convertProcessSettings(c, take, service, destination),
@@ -116,7 +119,8 @@ export function convertProject(
   const reachable = listReachable(c, tables, dependencies.jobs);
   for (const [key, table] of tables) {
     const links = convertLinks(project, key, dependencies.linksOf(key, reachable), mentions.get(key) ?? "");
-    tables.set(key, laid({ ...table, ...links }, overridesOf(project.services.get(key))) as Table);
+    const service = project.services.get(key);
+    tables.set(key, laid({ ...table, ...links }, overridesOf(service && hideInOverrides(c, nameOf(key), service))) as Table);
   }
   const volumes = storage.finish([...tables.values()]);
   for (const table of tables.values()) dropEmptyMounts(table);
@@ -125,14 +129,18 @@ export function convertProject(
   notePauses(c, tables);
   noteDifferences(c, tables, destination.isTenant === true);
   c.reportLeftovers();
-  const top = { name: applicationName(project), ...(volumes.length > 0 && { volumes }) };
-  const rendered = render(project, top, tables, dependencies.jobs);
-  noteClearPasswords(c, rendered.text, rendered.originOf);
+  const rendered = render(project, convertTop(c, volumes), tables, dependencies.jobs);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
-  const { passwords, hostNameDoubts, routeChanges } = c;
+  const { values, hostNameDoubts, routeChanges } = c;
   const emptied = [...c.emptied.values()];
-  return { name, notes, secrets: listSecrets(c), passwords, hostNameDoubts, routeChanges, emptied, ...rendered };
+  return { name, notes, secrets: [...c.secrets.values()], values, hostNameDoubts, routeChanges, emptied, ...rendered };
 }
+
+const convertTop = (c: Conversion, volumes: readonly Table[]): Table => ({
+  name: applicationName(c.project),
+  ...(volumes.length > 0 && { volumes }),
+  ...overridesOf(hideInOverrides(c, "x-aether", c.project.root)),
+});
 
 function convertLinks(project: Project, key: string, links: ReturnType<Dependencies["linksOf"]>, mentions: string): Table {
   const { uses, waitFor } = links;
@@ -304,7 +312,7 @@ function render({ root, services }: Project, top: Table, tables: ReadonlyMap<str
     origin: services.get(key) ?? root,
   });
   const parts = [
-    { text: stringify({ ...top, ...overridesOf(root) }), origin: child(root, "x-aether") ?? root },
+    { text: stringify(top), origin: child(root, "x-aether") ?? root },
     ...[...tables.keys()].flatMap((key) => (jobs.includes(key) ? [] : entry("services", key))),
     ...jobs.map((key) => entry("jobs", key)),
   ].map(({ text, origin }) => ({ lines: [...text.trim().split("\n"), ""], place: origin.place }));

@@ -1,7 +1,8 @@
 /** What a service runs, and how: image, command, privileges and restarts. */
 import { isCdiName, isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
-import { literal, unlessEmpty, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
+import { literal, unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
+import { hideInCommand } from "./hidden-values.ts";
 
 const literalOf = (node: Node | undefined): string | undefined => node && literal(scalarText(node) ?? "");
 
@@ -35,6 +36,14 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
     `a git source refuses ${build.place.key}`,
     "for one, build the image in CI and write its name as image",
   );
+  for (const [name, { place, uses = [] }] of entriesOf(field("args")))
+    if (uses.length > 0)
+      c.note(
+        "local",
+        place,
+        `the blueprint has the value of the build argument ${name}`,
+        `to keep it out, write "\${env:${name}}" there`,
+      );
   const dockerfile = literalOf(field("dockerfile"));
   const target = literalOf(field("target"));
   // An unset variable leaves it empty, which Compose takes for none.
@@ -43,10 +52,10 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
 }
 
 /** As in Docker, an entrypoint also drops the image's CMD, and a command alone keeps the image's entrypoint. */
-export function convertCommand(c: Conversion, take: Take): Table {
+export function convertCommand(c: Conversion, take: Take, service: string): Table {
   const entrypoint = take("entrypoint");
   const command = take("command");
-  const words = [...textsOf(entrypoint), ...textsOf(command)].map(withSecrets);
+  const words = [...itemsOf(entrypoint), ...itemsOf(command)].map((word) => hideInCommand(c, service, word));
   const emptied = words.length === 0 ? (entrypoint ?? command) : undefined;
   if (emptied !== undefined)
     c.note(

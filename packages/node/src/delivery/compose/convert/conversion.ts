@@ -3,7 +3,7 @@ import { isAbsolute, relative, sep } from "node:path";
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import type { Feature } from "@aether/core/internal/kernel/features";
 import { nearest } from "@aether/core/internal/kernel/nearest";
-import { purposeOf } from "@aether/core/internal/workloads/secret/names";
+import { projectFolder } from "@aether/core/internal/workloads/secret/names";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import type { Computer } from "../read/computer.ts";
 import { child, ComposeFault, entriesOf, scalarText, toPlain, type Node, type Place } from "../read/tree.ts";
@@ -17,7 +17,7 @@ export interface Note {
   /**
    * assumed: Compose has no such setting. changed: it will run otherwise than under Compose. refused: there is no blueprint.
    * local: it works from this folder, but may not from a checkout or a git source.
-   * secret: a password is kept out of the blueprint. The container sees no difference, so a deployment does not repeat that.
+   * secret: a bound file is kept out of the blueprint. The container sees no difference, so a deployment does not repeat that.
    */
   readonly kind: "assumed" | "changed" | "refused" | "local" | "secret";
   readonly file: string;
@@ -26,13 +26,11 @@ export interface Note {
   readonly remedy: string;
 }
 
-/** A secret of the cluster that the blueprint refers to, and where its value is. With neither, it is external, or among the passwords. */
+/** A secret of the cluster that the blueprint refers to, and where its value is. With neither, it is external, or among the values. */
 export interface WantedSecret {
   readonly name: string;
   readonly file?: string | undefined;
   readonly variable?: string | undefined;
-  /** For a password: which value to give, in words. */
-  readonly about?: string;
 }
 
 /** An external volume, or a bound file or folder with content, whose volume would be new and empty. */
@@ -72,6 +70,14 @@ export interface ServiceImage {
 /** By the names that the blueprint gives the services. */
 export type ServiceImages = ReadonlyMap<string, ServiceImage>;
 
+/** They are also the folders of its secrets. */
+export interface ApplicationNames {
+  /** The project's name, or that of `--as`. Stages share the passwords and files in this folder. */
+  readonly asWritten: string;
+  /** After `x-aether` and the stage. Each application has the other values to itself. */
+  readonly name: string;
+}
+
 export class Conversion {
   /** Undefined in the first conversion, which finds out what the images are. */
   images: ServiceImages | undefined;
@@ -80,8 +86,9 @@ export class Conversion {
   readonly computer: Computer;
   readonly notes: Note[] = [];
   readonly secrets = new Map<string, WantedSecret>();
-  /** The values of those secrets that were written in variables. Apart from them, since `secrets` is printed. */
-  readonly passwords = new Map<string, string>();
+  readonly application: ApplicationNames;
+  /** The values of those secrets that stand in variables, commands and configs. Apart from them, since `secrets` is printed. */
+  readonly values = new Map<string, string>();
   /** By their paths. */
   readonly emptied = new Map<string, EmptiedFolder>();
   /** The services whose kept data has an unknown host name. */
@@ -92,7 +99,8 @@ export class Conversion {
   /** The mappings that were looked into, with the keys that were taken and the prefix that the others have in `leftovers.ts`. */
   readonly #opened = new Map<Node, { readonly prefix: string; readonly taken: Set<string> }>();
 
-  constructor(project: RoutedProject, computer: Computer, target: string) {
+  constructor(project: RoutedProject, computer: Computer, target: string, application: ApplicationNames) {
+    this.application = application;
     this.project = project;
     this.computer = computer;
     this.#target = target;
@@ -140,9 +148,8 @@ function suggestDeployKey(prefix: string, key: string): string | undefined {
 
 export type Take = (key: string) => Node | undefined;
 
-/** Members use the secrets of some folders themselves, such as `vault/`, and give them to no workload. */
 export const secretName = (application: string, name: string): string =>
-  `${application}${purposeOf(`${application}/`) === undefined ? "" : "-app"}/${name.replaceAll(/[^\w.-]/g, "-")}`;
+  projectFolder(application) + name.replaceAll(/[^\w.-]/g, "-");
 
 /** Escapes what a blueprint would take for a reference. */
 export const literal = (text: string): string => text.replaceAll(/(?<=\$)\$\{|\$\{(?=[a-z]+:(?![-=+?]))/g, () => "$${");

@@ -5,7 +5,7 @@ import { sopsFault } from "@aether/core/internal/kernel/text/sops-text";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, type Node } from "../read/tree.ts";
 import { secretName, withSecrets, type Conversion, type Table, type Take, type WantedSecret } from "./conversion.ts";
-import { hideInConfig } from "./passwords.ts";
+import { hideInConfig } from "./hidden-values.ts";
 
 /** The lists of a service that show something in its container. */
 export type Shown = Record<"files" | "assets" | "volumes" | "volume_mounts" | "mounts" | "tmpfs", Table[]>;
@@ -77,9 +77,10 @@ export function convertGrants(c: Conversion, take: Take, shown: Shown, applicati
         const text = content ?? c.project.variables[variable ?? ""];
         if (text === undefined)
           c.note("refused", declared.place, `the config ${name} has no content`, "set its variable, or name a file");
-        const written = source("content");
-        const hidden = written && hideInConfig(c, application, name, written);
-        shown.files.push({ path, content: hidden ?? withSecrets(text ?? ""), mode: mode ?? (hidden && "444") });
+        const ofVariable = { ...declared, value: text ?? "", uses: [{ variable: variable ?? "", text: text ?? "", at: 0 }] };
+        const written = hideInConfig(c, name, source("content") ?? ofVariable);
+        const hasSecret = written !== withSecrets(text ?? "");
+        shown.files.push({ path, content: written, mode: mode ?? (hasSecret ? "444" : undefined) });
       }
     }
 }

@@ -1,8 +1,10 @@
 /** When a service is ready. Compose never restarts an unhealthy container, so its check becomes `readiness`. */
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
-import { child, isTrue, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
-import { literal, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
+import { child, isTrue, itemsOf, scalarText, textAt, type Node } from "../read/tree.ts";
+import { literal, type Conversion, type Table, type Take } from "./conversion.ts";
 import { imageOf, keyOf, runsOwnProgram } from "./image-settings.ts";
+import { hideInCommand } from "./hidden-values.ts";
+import { serviceName } from "./names.ts";
 
 /** "unsure": its ports are only those of its image, and it may listen on none of them. */
 export type TcpPorts = "none" | "sure" | "unsure";
@@ -13,10 +15,10 @@ const dayMs = 86_400_000;
 export function convertCheck(c: Conversion, take: Take, service: Node, ports: TcpPorts): Table {
   const check = take("healthcheck");
   const field = c.open(check, "healthcheck");
-  const written = textsOf(field("test"));
+  const written = itemsOf(field("test"));
   const isDisabled = isTrue(field("disable"));
   const inherited = findInherited(c, service);
-  const [kind, ...words] = written.length > 0 ? written.map(withSecrets) : (inherited?.test ?? []).map(literal);
+  const [kind, ...words] = written.length > 0 ? convertTest(c, service, written) : (inherited?.test ?? []).map(literal);
   const times = {
     interval: unlessZero(field("interval")) ?? durationText(inherited?.intervalMs),
     timeout: unlessZero(field("timeout")) ?? durationText(inherited?.timeoutMs) ?? "30s",
@@ -29,6 +31,12 @@ export function convertCheck(c: Conversion, take: Take, service: Node, ports: Tc
   if (check !== undefined && kind !== "CMD" && kind !== "CMD-SHELL")
     c.note("refused", check.place, `${check.place.key}.test does not say how it runs`, "begin the list with CMD or CMD-SHELL");
   return { readiness: { command: kind === "CMD" ? words : words.join(" "), ...times } };
+}
+
+/** The first word says how the others run, so it is never a secret. */
+function convertTest(c: Conversion, service: Node, [kind, ...words]: readonly Node[]): readonly string[] {
+  const name = serviceName(c.project, keyOf(c, service));
+  return [scalarText(kind) ?? "", ...words.map((word) => hideInCommand(c, name, word))];
 }
 
 /** Both keys keep the blueprint from adding a `health` check of the first TCP port. */

@@ -1,6 +1,7 @@
 /** Turns the short forms of a service into the long ones, and its paths into absolute ones, so that files can be merged. */
 import { join, posix, resolve } from "node:path";
 import { child, ComposeFault, entriesOf, isTable, itemsOf, scalarText, tableAt, textAt, withFields, type Node } from "./tree.ts";
+import { carryUses } from "./variable-uses.ts";
 
 export interface Origin {
   /** What relative paths begin at. */
@@ -21,6 +22,8 @@ const eachItem =
   (form: (item: Node, origin: Origin) => Node | readonly Node[]): Form =>
   (node, origin) => ({ ...node, value: itemsOf(node).flatMap((item) => form(item, origin)) });
 
+const countFrom = (first: number, length: number): readonly number[] => Array.from({ length }, (_, at) => first + at);
+
 /** A list of `NAME=VALUE`, or of names, as a mapping. */
 const pairs = (node: Node): Node =>
   isTable(node)
@@ -29,7 +32,8 @@ const pairs = (node: Node): Node =>
         node,
         itemsOf(node).map((item) => {
           const [, name = "", value = null] = /^([^=]*)(?:=(.*))?$/s.exec(scalarText(item) ?? "") ?? [];
-          return [name, { place: { ...item.place, key: `${item.place.key}.${name}` }, value }];
+          const uses = carryUses(item.uses ?? [], value ?? "", countFrom(name.length + 1, value?.length ?? 0));
+          return [name, { place: { ...item.place, key: `${item.place.key}.${name}` }, value, uses }];
         }),
       );
 
@@ -106,13 +110,11 @@ function words(node: Node, { warn }: Origin): Node {
   const { place } = node;
   const found: Node[] = [];
   const word = /\s*((?:[^\s'"\\;&|<>]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+)/sy;
-  const unescaped = (part: string): string => part.replaceAll(/\\(.)/gs, "$1");
   let end = 0;
   for (let match = word.exec(text); match !== null; match = word.exec(text)) {
-    const value = (match[1] ?? "").replaceAll(/\\.|'[^']*'|"(?:[^"\\]|\\.)*"/gs, (part) =>
-      part.startsWith("'") ? part.slice(1, -1) : unescaped(part.startsWith('"') ? part.slice(1, -1) : part),
-    );
-    found.push({ place, value });
+    const offsets = listKeptOffsets(text, word.lastIndex - (match[1]?.length ?? 0), word.lastIndex);
+    const value = offsets.map((offset) => text[offset]).join("");
+    found.push({ place, value, uses: carryUses(node.uses ?? [], value, offsets) });
     end = word.lastIndex;
   }
   const [next] = text.slice(end).trim();
@@ -121,6 +123,20 @@ function words(node: Node, { warn }: Origin): Node {
   if (next !== undefined)
     warn(new ComposeFault(place, `${place.key} ends at its ${next}, as in Compose, which runs no shell`, 'write sh -c "…"'));
   return { ...node, value: found };
+}
+
+/** The places of a word's characters, without its quotes and the backslashes that escape. */
+function listKeptOffsets(text: string, start: number, end: number): readonly number[] {
+  const offsets: number[] = [];
+  let quote: string | undefined;
+  for (let at = start; at < end; at++) {
+    const char = text[at];
+    if (char === "\\" && quote !== "'") offsets.push(++at);
+    else if (char === quote) quote = undefined;
+    else if (quote === undefined && (char === "'" || char === '"')) quote = char;
+    else offsets.push(at);
+  }
+  return offsets;
 }
 
 const portsMax = 65_535;

@@ -19,8 +19,8 @@ import {
   textsOf,
   withFields,
 } from "./tree.ts";
-import type { Entries, Node, Place } from "./tree.ts";
-import { VariableUses } from "./variable-uses.ts";
+import type { Entries, Expand, Node, Place } from "./tree.ts";
+import { findUses } from "./variable-uses.ts";
 
 /** All paths are absolute. */
 export interface Request {
@@ -43,7 +43,8 @@ export interface Project {
   /** Those of the shell, over those of `.env`. */
   readonly variables: Computer["env"];
   readonly secretVariables: Computer["env"];
-  readonly uses: VariableUses;
+  /** Those of `.env` that the project names, with the values that it gets. */
+  readonly fileVariables: Computer["env"];
   /** All that were read. */
   readonly envFiles: ReadonlySet<string>;
   readonly warnings: readonly ComposeFault[];
@@ -85,7 +86,7 @@ export function readProject(request: Request, computer: Computer): Project {
     services: new Map(services),
     variables,
     secretVariables,
-    uses: reader.uses,
+    fileVariables: Object.fromEntries(Object.entries(given).filter(([variable]) => reader.isUsedFromFile(variable))),
     envFiles: reader.envFiles,
     warnings: [...unset, ...reader.warnings],
     unset,
@@ -128,7 +129,9 @@ function toEnvFile(entry: Node): EnvFile {
 class Reader {
   readonly warnings: ComposeFault[] = [];
   readonly envFiles = new Set<string>();
-  readonly uses = new VariableUses();
+  /** The names in the project's own env files, and the words of all other files. */
+  readonly #ownNames = new Set<string>();
+  readonly #words = new Set<string>();
   readonly #computer: Computer;
   readonly #secrets: readonly string[];
   readonly #unset: { readonly owner: string; readonly name: string | null; readonly place: Place }[] = [];
@@ -142,9 +145,9 @@ class Reader {
   readHeading({ files, envFiles, secretVariables }: Request) {
     const [main = ""] = files;
     const variables = this.readVariables(envFiles, dirname(main), { ...this.#computer.env, ...secretVariables });
-    const documents = files.flatMap((file) => this.parse(file, undefined, (text) => text));
+    const documents = files.flatMap((file) => this.parse(file, undefined, (value) => ({ value })));
     const readLast = (find: (document: Node) => string | undefined): string =>
-      this.expand(documents.map(find).findLast(Boolean) ?? "", wholeOf(main), variables);
+      this.expand(documents.map(find).findLast(Boolean) ?? "", wholeOf(main), variables).value;
     const name = variables["COMPOSE_PROJECT_NAME"] || readLast((document) => textAt(document, "name")) || basename(dirname(main));
     const tenant = readLast((document) => textAt(child(document, "x-aether"), "tenant")) || undefined;
     return { name, tenant, variables };
@@ -166,7 +169,13 @@ class Reader {
   readVariables(files: readonly string[], folder: string, inherited: Computer["env"], namedAt?: Place): Computer["env"] {
     const usual = [join(folder, ".env")].filter((path) => this.#computer.inspect(path)?.isFolder === false);
     const named = (files.length > 0 ? files : usual).map((path) => ({ path, isRaw: false }));
-    return { ...this.#readEnvFiles(named, inherited, namedAt), ...inherited };
+    const own = this.#readEnvFiles(named, inherited, namedAt);
+    if (namedAt === undefined) for (const name of Object.keys(own)) this.#ownNames.add(name);
+    return { ...own, ...inherited };
+  }
+
+  isUsedFromFile(name: string): boolean {
+    return this.#ownNames.has(name) && (this.#words.has(name) || name.startsWith("COMPOSE_"));
   }
 
   /** Adds the variables of its env files, and gives each name without a value that of the shell. */
@@ -179,11 +188,16 @@ class Reader {
     // An env file may use the service's own variables too, after those of the project.
     const own = [...entriesOf(child(service, "environment"))].map(([name, node]) => [name, scalarText(node)] as const);
     const known = { ...Object.fromEntries(own), ...variables };
-    const fromFiles = files && tableAt(files, Object.entries(this.#readEnvFiles(present.map(toEnvFile), known, files.place)));
+    const lines = files === undefined ? {} : this.#readEnvFiles(present.map(toEnvFile), known, files.place);
+    const fromFiles = mapEntries(files && tableAt(files, Object.entries(lines)), (node, variable) => ({
+      ...node,
+      uses: [{ variable, text: scalarText(node) ?? "", at: 0, isOfEnvFile: true }],
+    }));
     const inherit = (table: Node | undefined) =>
-      mapEntries(table, (node, name) =>
-        node.value === null && Object.hasOwn(variables, name) ? { ...node, value: variables[name] ?? null } : node,
-      );
+      mapEntries(table, (node, variable) => {
+        const text = node.value === null && Object.hasOwn(variables, variable) ? variables[variable] : undefined;
+        return text === undefined ? node : { ...node, value: text, uses: [{ variable, text, at: 0 }] };
+      });
     return withFields(service, {
       env_file: files && { ...files, value: present },
       environment: merge(fromFiles, inherit(child(service, "environment")), "environment"),
@@ -191,16 +205,17 @@ class Reader {
     });
   }
 
-  parse(file: string, namedAt: Place | undefined, expand: (text: string, place: Place) => string): readonly Node[] {
+  parse(file: string, namedAt: Place | undefined, expand: Expand): readonly Node[] {
     if (--this.#room < 0)
       throw new ComposeFault(namedAt ?? wholeOf(file), "include or extends leads in a circle, or to too many files", "end it");
     const text = this.#readText(file, namedAt);
     refuseTooManyWritten(text, file);
+    this.#noteWords(text);
     return parseDocuments(text, file, expand, (fault) => void this.warnings.push(fault));
   }
 
-  expand(text: string, place: Place, variables: Computer["env"]): string {
-    if (!text.includes("$")) return text;
+  expand(text: string, place: Place, variables: Computer["env"]): ReturnType<Expand> {
+    if (!text.includes("$")) return { value: text };
     const expander = new EnvFiles(variables);
     const expanded = expander.expand(text, place.key);
     if (typeof expanded !== "string")
@@ -213,8 +228,7 @@ class Reader {
         "if it is no secret, set it in .env",
       );
     this.#recordUnset(expander, place);
-    this.uses.record(place, text, expanded, variables);
-    return expanded;
+    return { value: expanded, uses: findUses(text, expanded, variables) };
   }
 
   /** A variable that can be named is listed once, at its first use. Services that do not run need none. */
@@ -273,6 +287,7 @@ class Reader {
     for (const { path: file, isRaw } of files) {
       this.envFiles.add(file);
       const text = this.#readText(file, namedAt);
+      if (namedAt !== undefined) this.#noteWords(text);
       const fault = isRaw ? reader.readRaw(text) : reader.read(text);
       if (fault !== undefined) throw new ComposeFault({ file, line: fault.line, key: "" }, fault.message, fault.hint);
       this.#recordUnset(reader, wholeOf(file));
@@ -303,6 +318,10 @@ class Reader {
     if (typeof text === "string") return text;
     const hint = text.hint ?? `${this.#computer.commit === undefined ? "name" : "commit"} a text file in UTF-8 or UTF-16`;
     throw new ComposeFault(namedAt ?? wholeOf(file), `cannot read ${file}: ${text.cause}`, hint);
+  }
+
+  #noteWords(text: string): void {
+    for (const [word] of text.matchAll(/\w+/g)) this.#words.add(word);
   }
 
   #originAt(folder: string): Origin {

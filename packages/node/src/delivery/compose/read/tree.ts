@@ -11,6 +11,7 @@ import {
   type Node as YamlNode,
 } from "yaml";
 import { explainScalar, explainSyntaxError } from "./pasted.ts";
+import type { VariableUse } from "./variable-uses.ts";
 
 export interface Place {
   readonly file: string;
@@ -27,6 +28,8 @@ export interface Node {
   readonly value: Scalar | Node[] | Map<string, Node>;
   /** "!reset" and "!override" steer a merge. */
   readonly tag?: string | undefined;
+  /** The parts of a text that come from `.env`, an env file or the shell. */
+  readonly uses?: readonly VariableUse[];
 }
 
 /** The file cannot be read any further. No message quotes a value, which may be a password. */
@@ -44,7 +47,7 @@ export class ComposeFault extends Error {
 /** Aliases multiply, and may name what holds them. */
 const limits = { values: 100_000, depth: 32 };
 
-type Expand = (text: string, place: Place) => string;
+export type Expand = (text: string, place: Place) => { readonly value: string } & Pick<Node, "uses">;
 
 interface Source {
   readonly placeAt: (offset: number, key: string) => Place;
@@ -116,7 +119,7 @@ function convertDocument(document: Document.Parsed, { placeAt, expand, warn }: S
     const written = typeof node.value === "string" ? node.value : "";
     if (node.type === "PLAIN") checkPasted(written, placeAt(offsetOf(node), place.key), place.key);
     const value = node.type === "PLAIN" && tag !== "tag:yaml.org,2002:str" ? resolvePlain(written) : written;
-    return { place, tag, value: typeof value === "string" ? expand(value, place) : value };
+    return { place, tag, ...(typeof value === "string" ? expand(value, place) : { value }) };
   };
   return convert(document.contents, placeAt(document.range[0], ""), 0);
 }

@@ -2,6 +2,7 @@
 import { dirname, join, relative } from "node:path";
 import { serialize } from "node:v8";
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
@@ -16,10 +17,11 @@ import { absolutePath } from "../../../delivery/compose/read/long-form.ts";
 import { readHeading, readProject, type Project } from "../../../delivery/compose/read/project.ts";
 import { findProjectFiles } from "../../../delivery/compose/read/project-files.ts";
 import { child, ComposeFault } from "../../../delivery/compose/read/tree.ts";
+import { listProjectSecrets } from "../../../delivery/compose/project-secrets.ts";
 import { findSecretVariables } from "../../../delivery/compose/secret-variables.ts";
 import { listFindings, listWarnedNotes, withKnownStage, type Imported } from "../../../delivery/compose/to-blueprint.ts";
 import { noEnvironment } from "../commit-rules.ts";
-import type { Ask, CommitProject, Order, Outcome } from "./questions.ts";
+import type { Ask, ClearSecret, CommitProject, Order, Outcome } from "./questions.ts";
 
 interface Commit {
   /** The folder at which the converter finds the repository. It does not exist on the member. */
@@ -73,7 +75,7 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
   return {
     file,
     blueprint: imported.blueprint,
-    secrets: readSecretValues(imported, commit),
+    secrets: readSecretValues(imported, commit, levelSupports(cluster.featureLevel, "projectValues")),
     // A source's status has room for few lines.
     notes: [
       ...routeChanges,
@@ -135,14 +137,16 @@ function readImages({ services, jobs = [] }: Blueprint, project: Project, file: 
   return images;
 }
 
-function readSecretValues({ secrets, passwords, variables, originOf }: Imported, { system }: Commit): CommitProject["secrets"] {
-  const values = new Map<string, Uint8Array>();
-  for (const { name, file, variable = "" } of secrets) {
-    const text = passwords.get(name) ?? variables[variable] ?? "";
+function readSecretValues(imported: Imported, { system }: Commit, hasProjectValues: boolean): CommitProject["secrets"] {
+  const values = new Map<string, ClearSecret>();
+  for (const { name, source, goesWithRelease } of listProjectSecrets(imported)) {
     // The size comes first, so that the leader reads no large file.
-    const bytes = file === undefined ? Buffer.byteLength(text) : system.stat(file).bytes;
-    if (bytes > secretBytesMax) throw new ComposeFault(originOf(1), `the secret ${name} is larger than 64 KiB`, "shorten it");
-    if (bytes > 0) values.set(name, file === undefined ? Buffer.from(text) : system.read(file));
+    const bytes = source.kind === "text" ? Buffer.byteLength(source.text) : system.stat(source.path).bytes;
+    if (bytes > secretBytesMax)
+      throw new ComposeFault(imported.originOf(1), `the secret ${name} is larger than 64 KiB`, "shorten it");
+    if (bytes === 0) continue;
+    const value = source.kind === "text" ? Buffer.from(source.text) : system.read(source.path);
+    values.set(name, { value, ...(goesWithRelease && hasProjectValues && { project: imported.blueprint.name }) });
   }
   return values;
 }

@@ -32,11 +32,17 @@ export type Ask = <Name extends keyof Questions>(
   ...values: Parameters<Questions[Name]>
 ) => Awaited<ReturnType<Questions[Name]>>;
 
+export interface ClearSecret {
+  readonly value: Uint8Array;
+  /** The application with whose releases it changes. */
+  readonly project?: string;
+}
+
 export interface CommitProject extends Omit<ComposeProject, "application"> {
   readonly file: string;
   readonly blueprint: Blueprint;
-  /** The passwords and secret files that the commit has in clear, by the names of their secrets. */
-  readonly secrets: ReadonlyMap<string, Uint8Array>;
+  /** The values and secret files that the commit has in clear, by the names of their secrets. */
+  readonly secrets: ReadonlyMap<string, ClearSecret>;
   readonly notes: readonly string[];
 }
 

@@ -1,6 +1,7 @@
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { secretController } from "@aether/core/internal/workloads/secret/decide";
 import { secretVersion } from "@aether/core/internal/workloads/secret-version/secret-version";
+import { secretGrants } from "@aether/core/internal/registry";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { Market } from "../../scheduler/testing/market.ts";
 import { deriveCaKey } from "../../../base/pki/cluster-ca.ts";
@@ -23,7 +24,7 @@ export class SecretMarket extends Market {
   async settle(ms = 1_000): Promise<void> {
     await this.pass(ms);
     for (let rounds = 0; rounds < 10; rounds++) {
-      for (const controller of [secretController, secretVersion.controller!]) {
+      for (const controller of [secretController(secretGrants), secretVersion.controller!]) {
         const due = this.world.due(this.clock.now());
         for (const command of controller.reconcile(this.world, { changed: new Set(), due, sweep: false }, this.clock.now()))
           this.try(command, memberOf("n1"));

@@ -23,12 +23,9 @@ const isShellName = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name);
 /** `plain`: NAME=VALUE of all other variables, also the image's. dash drops those whose names it cannot use, so `env` sets them again. */
 export function renderSecrets(task: Task, { environment }: Inputs, plain: readonly string[], hasLentShell = false): string {
   const secrets = Object.entries(environment).filter(([name]) => isSecret(task, name));
-  const exports = secrets.map(([name, value]) => {
-    if (!isShellName(name))
-      throw new Error(`under Docker a variable with a secret cannot be named ${name}; use letters, digits and _`);
-    return `export ${name}=${quoted(value)}\n`;
-  });
-  const dropped = plain.filter((variable) => !isShellName(variable.split("=")[0] ?? ""));
+  const exports = secrets.flatMap(([name, value]) => (isShellName(name) ? `export ${name}=${quoted(value)}\n` : []));
+  const all = [...plain, ...secrets.map(([name, value]) => `${name}=${value}`)];
+  const dropped = all.filter((variable) => !isShellName(variable.split("=")[0] ?? ""));
   const env = hasLentShell ? lentCommand("env").join(" ") : "env";
   return exports.join("") + (dropped.length === 0 ? "" : `set -- ${env} ${dropped.map(quoted).join(" ")} "$@"\n`);
 }

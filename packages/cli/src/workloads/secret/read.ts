@@ -1,0 +1,72 @@
+/** `aether secret get|env`. */
+import { isUtf8 } from "node:buffer";
+import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
+import { formatVariable } from "@aether/core/internal/workloads/file/env-lines";
+import { otherVariablesName, projectFolder } from "@aether/core/internal/workloads/secret/names";
+import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import { clientOf, type Api } from "../../base/context/api.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { withSecrets } from "./connection.ts";
+import { parseSecretPath } from "./show.ts";
+
+export const get: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const name = parseSecretPath(call);
+    const [secret] = await readSecrets(api, [name]);
+    const value = secret?.value ?? Buffer.alloc(0);
+    const text = isUtf8(value) ? value.toString() : undefined;
+    if (call.output === "json") printResult(call, shell, { name, text, base64: value.toString("base64") }, "");
+    else if (!shell.outIsTerminal) process.stdout.write(value);
+    else if (text === undefined)
+      throw usage(`the secret ${name} is no text`, `write it to a file: aether secret get ${name} > FILE`);
+    else shell.out(`${text.replace(/\n$/, "").split("\n").map(printable).join("\n")}\n`);
+    return exit.done;
+  });
+
+export const env: Run = (call, shell) =>
+  withSecrets(call, shell, async (api) => {
+    const application = call.arg("application");
+    const service = call.text("service");
+    const tenant = call.text("tenant");
+    const prefix = projectFolder(application) + (service === undefined ? "" : `${service}.`);
+    // A tenant's people get the names without their prefix.
+    const variableOf = (name: string) =>
+      [prefix, inTenant(prefix, tenant)].flatMap((each) => (name.startsWith(each) ? name.slice(each.length) : []))[0];
+    const { secrets } = await clientOf(api).secrets.list({ query: { tenant } });
+    // A value that nothing uses is only kept for a rollback.
+    const own = secrets.filter(({ name, usedBy }) => {
+      const variable = variableOf(name);
+      return variable === otherVariablesName || (variable !== undefined && usedBy.length > 0 && isVariable(variable, service));
+    });
+    if (own.length === 0)
+      throw new Failure(exit.notFound, printable(`${service ?? application} has no stored variable`), "see: aether secret list");
+    const variables: Record<string, string> = {};
+    const others = new EnvFiles({}, "compose");
+    for (const { name, value } of await readSecrets(
+      api,
+      own.map((secret) => secret.name),
+    )) {
+      const variable = variableOf(name) ?? "";
+      if (variable === otherVariablesName) others.read(value.toString());
+      // A workload gets the text without its last line break too.
+      else if (isUtf8(value)) variables[variable] = value.toString().replace(/\r?\n$/, "");
+    }
+    Object.assign(variables, others.plainVariables);
+    const lines = Object.entries(variables).map(([name, value]) => formatVariable(name, value));
+    printResult(call, shell, { variables }, lines.toSorted().join("").trimEnd());
+    return exit.done;
+  });
+
+/** In a project's folder, a name with a dot is a service's. Behind a service's name, these endings mark only a part of a value. */
+const isVariable = (name: string, service: string | undefined): boolean =>
+  service === undefined ? /^[A-Za-z_]\w*$/.test(name) : !/\.(?:password|part|\d+)$/.test(name);
+
+async function readSecrets(api: Api, names: readonly string[]) {
+  await requireFeature(api, "secretReads", "reading a secret");
+  const { secrets } = await clientOf(api).secrets.read({ body: { names }, timeoutMs: 60_000 });
+  return secrets.map(({ name, base64 }) => ({ name, value: Buffer.from(base64, "base64") }));
+}
