@@ -20,8 +20,8 @@ export function describeSpec({
 }: {
   readonly template: object;
 }): readonly (readonly [string, readonly Item[]])[] {
-  // These two say how texts are stored, and are no settings.
-  return present({ ...template, ...spec, references: null, commandSecrets: null }).map(([key, value]) => [
+  // These are marks of the cluster, and no settings.
+  return present({ ...template, ...spec, references: null, commandSecrets: null, valuesOfRelease: null }).map(([key, value]) => [
     sentenceCase(wordsOf(key)),
     itemsOf(key, value),
   ]);

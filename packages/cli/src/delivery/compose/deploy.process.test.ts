@@ -90,7 +90,7 @@ it(
     expect(await aether(0, "deploy", file, "--detach")).toContain("shop/token, which keeps its own");
     await expectRevision(3);
 
-    expect(await aether(0, "import", "compose", folder)).toContain("aether secret set shop/token");
+    expect(await aether(0, "import", "compose", folder)).toContain("aether secret import");
     const text = readFileSync(blueprint, "utf8");
     expect(await aether(4, "import", "compose", folder)).toContain("exists already");
     expect(readFileSync(blueprint, "utf8")).toBe(text);

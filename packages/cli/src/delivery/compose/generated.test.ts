@@ -14,10 +14,10 @@ import { generatedProjects, projectFiles } from "./testing/generated-projects.ts
 
 const readFromRoot = (path: string): string => readFileSync(new URL(`../../../../../${path}`, import.meta.url), "utf8");
 
-function convert(folder: string, text: string) {
+function convert(folder: string, text: string, network = usualNetwork) {
   writeFileSync(join(folder, "compose.yaml"), text);
   const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
-  return importProject(call, {}, {}, undefined, undefined, usualNetwork).blueprint;
+  return importProject(call, {}, {}, undefined, undefined, network).blueprint;
 }
 
 it("a generated project gives a valid blueprint, or a refusal that the manual explains", { timeout: 120_000 }, () => {
@@ -47,7 +47,11 @@ it("projects get the templates that 0.7.0 gave them", { timeout: 120_000 }, () =
       /"traefik\.http\.routers\.a(\.rule=Host\(`(\w+))/g,
       '"traefik.enable=true","traefik.http.routers.$2$1',
     );
-    const { services, jobs = [] } = convert(folder, served);
+    // From level 9 on the values of env files are secrets, which the cluster takes for another wording.
+    const { services, jobs = [] } = convert(folder, served, {
+      ...usualNetwork,
+      supports: (feature) => feature !== "projectValues",
+    });
     const templates = [...services, ...jobs].map(({ workload }) => toSpec(workload.file, {}).template);
     expect(`${hash("sha256", canonicalJson(templates))} ${text}`).toBe(line);
   }

@@ -1,5 +1,3 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -32,7 +30,7 @@ function importing(compose: string, variables: string, files: Readonly<Record<st
 
 describe("a password in a variable", () => {
   it("is one secret for all services, however they get it", async () => {
-    const { templates, passwords, text, printed } = importing(
+    const { templates, values, text, printed } = importing(
       `services:
   api:
     image: api
@@ -45,16 +43,16 @@ configs: { login: { content: "pass $DB_PASS" } }`,
       "DB_USER=ann\nDB_PASS=hu/sh\nAPI_TOKEN=quiet",
     );
     const secret = "${secrets:shop/DB_PASS}";
-    expect(Object.fromEntries(passwords)).toEqual({ "shop/DB_PASS": "hu/sh", "shop/API_TOKEN": "quiet" });
+    expect(Object.fromEntries(values)).toEqual({ "shop/DB_USER": "ann", "shop/DB_PASS": "hu/sh", "shop/API_TOKEN": "quiet" });
     expect(templates["api"]?.environment).toMatchObject({
       DB_PASS: secret,
-      URL: `postgres://ann:${secret}@db/shop`,
-      DSN: `user=ann password=${secret} token=\${secrets:shop/API_TOKEN}`,
+      URL: `postgres://\${secrets:shop/DB_USER}:${secret}@db/shop`,
+      DSN: `user=\${secrets:shop/DB_USER} password=${secret} token=\${secrets:shop/API_TOKEN}`,
     });
     expect(templates["db"]?.environment).toEqual({ POSTGRES_PASSWORD: secret, DB_PASS: secret });
     expect(templates["db"]?.files).toMatchObject([{ content: `pass ${secret}`, mode: 0o444 }]);
     const output = await printed();
-    expect(output).toContain("  aether secret set shop/DB_PASS -\n    give it the value of the variable DB_PASS\n");
+    expect(output).toMatch(/next:\n  aether secret import \S+\n  aether deploy/);
     expect(text + output).not.toMatch(/hu\/sh|quiet|in clear/);
   });
 
@@ -71,72 +69,26 @@ configs: { login: { content: "pass $DB_PASS" } }`,
   });
 
   it("is not mixed up with a secret of the project, or with the variable of an included one", () => {
-    const { passwords, secrets } = importing(
+    const { values, secrets } = importing(
       `include: [other.yaml]
 services: { api: { image: api, secrets: [PASS], environment: { A: $PASS, A_KEY: "x$PASS" } } }
 secrets: { PASS: { file: pass } }`,
       "PASS=first",
       { pass: "third", "other.yaml": "services: { db: { image: db, env_file: db.env } }", "db.env": "PASS=second" },
     );
-    expect(Object.fromEntries(passwords)).toEqual({
+    expect(Object.fromEntries(values)).toEqual({
       "shop/PASS.variable": "first",
       "shop/api.A_KEY": "xfirst",
       "shop/db.PASS": "second",
     });
     expect(secrets).toContainEqual({ name: "shop/PASS", file: expect.stringMatching(/pass$/) });
   });
-
-  it("is named with each line at which a blueprint takes no secret", () => {
-    const { notes } = importing(
-      `services:
-  cache:
-    build: { context: ., args: [A=$DB_PASS] }
-    environment: [DB_PASS]
-    command: redis-server --requirepass \${DB_PASS}
-    healthcheck: { test: "redis-cli -a $DB_PASS ping" }`,
-      "DB_PASS=hush\nAPI_TOKEN=unused",
-    );
-    const shell = expect.stringContaining('"$$DB_PASS"');
-    expect(notes.filter(({ message }) => message.includes("in clear"))).toMatchObject([
-      { line: 3, remedy: expect.stringContaining("a build takes no secret") },
-      { line: 5, message: expect.stringContaining("services.cache.command has the value of DB_PASS"), remedy: shell },
-      { line: 6, remedy: shell },
-    ]);
-  });
-
-  it("is named with its service if it gets into the blueprint in another way", () => {
-    const { notes } = importing("services:\n  api: { image: api, environment: [A=$DSN] }", "PASS=hush\nDSN=password=$PASS");
-    expect(notes).toContainEqual(expect.objectContaining({ line: 2, message: expect.stringContaining("PASS in clear") }));
-  });
-
-  it("stays out of a command that is written as the guide says", () => {
-    const page = readFileSync(join(import.meta.dirname, "../../../../../docs/handbook/compose.md"), "utf8");
-    const { text, templates } = importing(/## Passwords.*?```yaml\n(.*?)```/s.exec(page)?.[1] ?? "", "DB_PASS=hush");
-    expect(text).not.toContain("hush");
-    expect(templates["cache"]).toMatchObject({
-      environment: { DB_PASS: "${secrets:shop/DB_PASS}" },
-      container: { args: ["sh", "-c", expect.stringContaining('"$DB_PASS"')] },
-    });
-  });
-});
-
-it("the step for a password that is written out says which value to give, and which secret has the same", async () => {
-  const { printed } = importing(
-    'services:\n  db: { image: db, environment: [PASSWORD=hush] }\n  api: { image: api, environment: ["URL=pg://a:hush@db"] }',
-    "",
-  );
-  expect(await printed()).toContain(`
-  aether secret set shop/db.PASSWORD -
-    give it the value of PASSWORD in db
-  aether secret set shop/api.URL.password -
-    give it only the password in URL of api, not the whole URL; in the project it equals shop/db.PASSWORD
-`);
 });
 
 it("an import names what a checkout or a git source lacks, and a deployment does not", async () => {
-  const { printed, call } = importing("services:\n  api:\n    build: .\n    env_file: .env", "A=1");
+  const { printed, call } = importing("services:\n  api:\n    build: { context: ., args: [A] }", "A=1");
   expect(await printed()).toMatch(
-    /before you commit the blueprint:\n.*:3: a git source refuses services.api.build\n.*\n.*:4: each deployment reads \.\/\.env,/,
+    /before you commit the blueprint:\n.*:3: a git source refuses services.api.build\n.*\n.*:3: the blueprint has the value of the build argument A/,
   );
-  expect(readComposeBlueprint(call, { env: {} } as Shell, {}).warnings.join()).not.toMatch(/git source|each deployment reads/);
+  expect(readComposeBlueprint(call, { env: {} } as Shell, {}).warnings.join()).not.toMatch(/git source|build argument/);
 });

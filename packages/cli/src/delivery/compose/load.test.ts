@@ -117,7 +117,7 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
     const { text, templates, secrets, told } = importing(`${web(keys)}secrets: { token: { file: token } }`, files);
     expect(text + told.join()).not.toContain("hush");
     expect(templates["web"]).toMatchObject({
-      environment: { PASSWORD: "${secrets:shop/web.PASSWORD}", URL: "h" },
+      environment: { PASSWORD: "${secrets:shop/web.PASSWORD}", URL: "${secrets:shop/web.URL}" },
       files: [
         { path: "/run/secrets/token", content: "${secrets:shop/token}", mode: 0o444 },
         { path: "/tls.pem", content: expect.stringMatching(/^\$\{secrets:shop\/tls.pem-\w{8}\}$/) },
@@ -127,17 +127,17 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
       "shop/token",
       expect.stringContaining("shop/tls.pem-"),
       "shop/web.PASSWORD",
+      "shop/web.URL",
     ]);
-    expect(told).toContain("4: the password in PASSWORD becomes the secret shop/web.PASSWORD");
   });
 
   it("makes a secret of the password in a URL, and of no setting that only has such a name", () => {
     const settings = { ALLOW_EMPTY_PASSWORD: "yes", PASSWORD_MIN_LENGTH: "12", TLS_KEY: "/etc/tls.key", PWD: "/app" };
-    const { templates, passwords } = importing(
+    const { templates, values } = importing(
       web(`environment: ${JSON.stringify({ ...settings, DB: "pg://shop:hu:sh@db/shop" })}`),
     );
     expect(templates["web"]?.environment).toEqual({ ...settings, DB: "pg://shop:${secrets:shop/web.DB.password}@db/shop" });
-    expect([...passwords]).toEqual([["shop/web.DB.password", "hu:sh"]]);
+    expect([...values]).toEqual([["shop/web.DB.password", "hu:sh"]]);
   });
 
   it("pulls an image that it could also build from a URL, and takes an empty platform for none", () => {
@@ -301,7 +301,7 @@ describe("a bind", () => {
     });
     const computer = { ...thisComputer({}), home };
     const project = readProject({ files: [join(home, "app/compose.yaml")], envFiles: [], profiles: [] }, computer);
-    expect(convertProject(readProxies(project, computer), computer, home).notes).toContainEqual(
+    expect(convertProject(readProxies(project, computer), computer, home, { asWritten: "app", name: "app" }).notes).toContainEqual(
       expect.objectContaining({ kind: "refused", line: 4 }),
     );
   });

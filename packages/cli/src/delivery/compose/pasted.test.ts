@@ -8,9 +8,17 @@ import { projectWith } from "./testing/folder.ts";
 
 function importing(compose: string, files: Readonly<Record<string, string>> = {}) {
   const call = { args: { file: projectWith({ "compose.yaml": compose, ...files }) }, texts: () => [] } as unknown as Invocation;
-  const { blueprint, notes, text } = importProject(call, {});
+  const { blueprint, notes, text, values } = importProject(call, {});
   const spec = toSpec(blueprint.services[0]!.workload.file, {});
-  return { spec, text, template: spec.template, told: notes.map(({ line, message }) => `${line}: ${message}`).join("\n") };
+  const fill = (value: string) => value.replaceAll(/\$\{secrets:(.+?)\}/g, (_, name: string) => values.get(name) ?? "");
+  const variables = Object.fromEntries(Object.entries(spec.template.environment).map(([name, value]) => [name, fill(value)]));
+  return {
+    spec,
+    text,
+    variables,
+    template: spec.template,
+    told: notes.map(({ line, message }) => `${line}: ${message}`).join("\n"),
+  };
 }
 /** The keys begin on line 4. */
 const web = (keys: string): string => `services:\n  web:\n    image: web\n${keys.replaceAll(/^/gm, "    ")}\n`;
@@ -34,10 +42,10 @@ describe("a pasted file", () => {
   });
 
   it("keeps typographic quotes in a variable, as Compose does, and says so", () => {
-    const { template, told } = importing(web("environment:\n  A: “b”\n  TITLE: Ann’s “shop”\nenv_file: .env"), {
+    const { variables, told } = importing(web("environment:\n  A: “b”\n  TITLE: Ann’s “shop”\nenv_file: .env"), {
       ".env": "C=“d”",
     });
-    expect(template.environment).toEqual({ A: "“b”", TITLE: "Ann’s “shop”", C: "“d”" });
+    expect(variables).toEqual({ A: "“b”", TITLE: "Ann’s “shop”", C: "“d”" });
     expect(told.match(/.*typographic/g)).toEqual(["1: C has typographic", "5: this line has typographic"]);
   });
 
@@ -51,19 +59,19 @@ describe("an env file", () => {
     importing(web(`env_file: [${entry}]`), { "web.env": text, ".env": "A=1" });
 
   it("has names with dots and hyphens", () => {
-    const { template, text } = withFile("discovery.type=single-node\nmy-name=x");
-    expect(template.environment).toEqual({ "discovery.type": "single-node", "my-name": "x" });
+    const { variables, text } = withFile("discovery.type=single-node\nmy-name=x");
+    expect(variables).toEqual({ "discovery.type": "single-node", "my-name": "x" });
     expect(text).not.toContain("single-node");
   });
 
   it("in the raw format keeps quotes and $, and its passwords stay out of the blueprint", () => {
-    const { template, text } = withFile('B="$A" # c\nTOKEN=hu$h', "{ path: web.env, format: raw }");
-    expect(template.environment).toEqual({ B: '"$A" # c', TOKEN: "${secrets:shop/web.TOKEN}" });
+    const { variables, text } = withFile('B="$A" # c\nTOKEN=hu$h', "{ path: web.env, format: raw }");
+    expect(variables).toEqual({ B: '"$A" # c', TOKEN: "hu$h" });
     expect(text).not.toContain("hu$h");
   });
 
   it("may require a variable of .env", () => {
-    expect(withFile("B=${A:?}").template.environment).toEqual({ B: "1" });
+    expect(withFile("B=${A:?}").variables).toEqual({ B: "1" });
   });
 
   it("may name the Compose files", () => {

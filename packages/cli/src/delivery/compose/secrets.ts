@@ -115,7 +115,10 @@ async function offerEach(
 const exists = async (api: Api, name: string): Promise<boolean> => (await clientOf(api).secrets.get(name).catch(orNew)) !== null;
 
 /** A checkout need not have the file of a secret that the cluster has. */
-async function readValue({ source }: ProjectSecret, isStored: () => Promise<boolean>): Promise<string | Uint8Array | null | undefined> {
+async function readValue(
+  { source }: ProjectSecret,
+  isStored: () => Promise<boolean>,
+): Promise<string | Uint8Array | null | undefined> {
   if (source.kind === "text") return source.text;
   return readBytes(source.path, { what: "the secret", bytesMax: secretBytesMax }).catch(async (error: unknown) => {
     if (await isStored()) return undefined;

@@ -54,7 +54,7 @@ import { networkWarnings } from "./network-advice.ts";
 import { passedDataWarnings } from "./passed-data.ts";
 import { chooseRollout, floorWarnings } from "./choose-rollout.ts";
 import { numbered } from "./plan.ts";
-import { listChangedValues, takeProjectValues } from "./project-values.ts";
+import { listChangedValues, takeProjectValues, withValuesOf } from "./project-values.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { guardWarnings, handoverHint, tlsWarnings } from "./route-advice.ts";
@@ -93,6 +93,9 @@ interface Change {
   readonly rollout: Rollout;
 }
 
+/** Why a service gets a release although its spec may be the same. */
+type ReleaseCause = "values" | "force";
+
 /** What the blueprint means for all its services. */
 interface Comparison {
   readonly changes: readonly Change[];
@@ -106,7 +109,10 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   const admitted = admitBlueprint(world, context, given);
   if ("rejected" in admitted) return admitted;
   const wording = new BlueprintWording({ world, unseal: context.unseal, offered: given.offered });
-  const command = { ...admitted, services: admitted.services.map((each) => inWording(world, wording, each, mustRelease(admitted, each))) };
+  const command = {
+    ...admitted,
+    services: admitted.services.map((each) => inWording(world, wording, each, findReleaseCause(admitted, each) !== undefined)),
+  };
   const jobs = admitJobs(world, context.actor, command, wording);
   if ("rejected" in jobs) return jobs;
 
@@ -166,9 +172,10 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   return { events: [...values, ...events, ...wording.events([...values, ...events], context)], answer };
 });
 
-/** Whether the service gets a release although its spec may be the same. */
-const mustRelease = (command: Deploy, { content }: BoundService): boolean =>
-  command.force === true || listChangedValues(command, content.spec).length > 0;
+function findReleaseCause(command: Deploy, { content }: BoundService): ReleaseCause | undefined {
+  if (listChangedValues(command, content.spec).length > 0) return "values";
+  return command.force === true ? "force" : undefined;
+}
 
 /** The service in the wording of the release that it heads for, if that is all that would give it new instances. */
 function inWording(world: World, wording: BlueprintWording, declared: BoundService, force: boolean): BoundService {
@@ -193,7 +200,7 @@ function compareBlueprint(
   // A deployment is under way while it still heads for its candidate. One that drains or rolls back only has to finish, and a new one is
   // queued behind it. The deployments of all the application's services count, also of those that the blueprint lacks.
   const underWay = existing.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
-  const changes = command.services.map((declared) => planChange(world, declared, mustRelease(command, declared), underWay));
+  const changes = command.services.map((declared) => planChange(world, declared, findReleaseCause(command, declared), underWay));
   const [first] = underWay;
   if (first === undefined) return { changes, replaced: [], isRepetition: false };
 
@@ -210,16 +217,20 @@ function compareBlueprint(
   // That would also take back the values that are staged for them, unless a new release takes those over.
   const hasStagedValue = ({ name }: BoundService): boolean => world.countBy(secrets, "staged", name) > 0;
   const changesAfterRollback = command.services.map((declared) =>
-    planChange(world, declared, mustRelease(command, declared) || hasStagedValue(declared), []),
+    planChange(world, declared, hasStagedValue(declared) ? "values" : findReleaseCause(command, declared), []),
   );
   return { changes: changesAfterRollback, replaced: underWay, isRepetition: false };
 }
 
-/** With `force`, the service gets a new release even if nothing has changed. */
-function planChange(world: World, declared: BoundService, force: boolean, underWay: readonly Deployment[]): Change {
+function planChange(
+  world: World,
+  declared: BoundService,
+  cause: ReleaseCause | undefined,
+  underWay: readonly Deployment[],
+): Change {
   const { name, content, settings } = declared;
   const row = world.get(services, name)?.row;
-  if (force) return planRelease(world, declared, row);
+  if (cause !== undefined) return planRelease(world, declared, row, cause);
 
   const deployment = underWay.find(({ id, row: { release } }) => id === deploymentId(name, release.number))?.row;
   if (deployment !== undefined && isSameContent(deployment.release, comparableTo(deployment.release, content)))
@@ -237,14 +248,15 @@ function planChange(world: World, declared: BoundService, force: boolean, underW
 
 /** The leader adds a `checkRoute` to each release. That route is copied into the blueprint's content, so that it never counts as a difference. */
 function comparableTo({ spec }: ServiceRelease, content: Content): Content {
-  const routed = withCheckRoute(content, spec.template.checkRoute);
+  const routed = withValuesOf(withCheckRoute(content, spec.template.checkRoute), spec.template.valuesOfRelease);
   return { ...routed, spec: unlessOnlyTagIsMissing(unlessOnlyVolumesAreRequired(routed.spec, [spec.template]), spec) };
 }
 
-function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined): Change {
+function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined, cause?: ReleaseCause): Change {
   const { name, content } = declared;
   const checkRoute = supports(world, "routeChecks") ? chooseCheckRoute(content) : undefined;
-  const release = numbered(world, name, withCheckRoute(content, checkRoute));
+  const next = numbered(world, name, withCheckRoute(content, checkRoute));
+  const release = withValuesOf(next, cause === "values" ? next.number : row?.stable?.spec.template.valuesOfRelease);
   return { declared, row, action: "release", release, rollout: chooseRollout(world, declared, row) };
 }
 
@@ -427,6 +439,11 @@ function changedFields(from: ServiceRelease, to: ServiceRelease): readonly strin
 function flattenRelease(release: ServiceRelease): Readonly<Record<string, unknown>> {
   const { number: _number, spec, ...releaseFields } = release;
   const { template, ...specFields } = spec;
-  const { hasOwnLiterals: _hasOwnLiterals, commandSecrets: _commandSecrets, ...templateFields } = template;
+  const {
+    hasOwnLiterals: _hasOwnLiterals,
+    commandSecrets: _commandSecrets,
+    valuesOfRelease: _valuesOfRelease,
+    ...templateFields
+  } = template;
   return { ...templateFields, ...specFields, ...releaseFields };
 }

@@ -25,7 +25,7 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { deploymentsOf } from "../deployment/state.ts";
-import type { ServiceRelease } from "../release/release.ts";
+import type { Content, ServiceRelease } from "../release/release.ts";
 import type { BoundBlueprint } from "./bind-blueprint.ts";
 import { keepFollowingOffers, stageSecret } from "./staged-secrets.ts";
 import type { Service } from "./state.ts";
@@ -52,6 +52,18 @@ export function listChangedValues(command: BoundBlueprint, { template }: Workloa
   const named = changedSecrets.length === 0 ? [] : secretPathsOf(template, tenant);
   const folder = folderOf(command);
   return changedSecrets.flatMap((path) => (path.startsWith(folder) && named.includes(path) ? path.slice(folder.length) : []));
+}
+
+/**
+ * A release in place replaces an instance only for another template. So the template names the release that brought its values. No
+ * comparison with a blueprint sees that.
+ */
+export function withValuesOf<Kept extends Content>(content: Kept, valuesOfRelease: number | undefined): Kept {
+  const { valuesOfRelease: _given, ...template } = content.spec.template;
+  return {
+    ...content,
+    spec: { ...content.spec, template: { ...template, ...(valuesOfRelease !== undefined && { valuesOfRelease }) } },
+  };
 }
 
 /** `others`: the other events of the deployment. */

@@ -17,7 +17,7 @@ import { isOwn } from "./deployment-retention.ts";
 import { revertJobs } from "./job-changes.ts";
 import { numbered, planService } from "./plan.ts";
 import { withPresentGuards } from "./present-guards.ts";
-import { revertProjectValues } from "./project-values.ts";
+import { revertProjectValues, withValuesOf } from "./project-values.ts";
 import { hasSize, resizeForRollback } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
@@ -67,7 +67,8 @@ export const serviceRules = [
       if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable) && values.events.length === 0)
         return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
       const guarded = withPresentGuards(withPresentSharing(earlier, row.stable), row.stable);
-      const release = numbered(world, id, narrowGrant(guarded, row.stable?.spec.sharedWith));
+      const next = numbered(world, id, narrowGrant(guarded, row.stable?.spec.sharedWith));
+      const release = values.events.length === 0 ? next : withValuesOf(next, next.number);
       if (release.routes.length > routesMax)
         return reject(
           "too_many",

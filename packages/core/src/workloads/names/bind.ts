@@ -65,7 +65,7 @@ export function bindSpec(world: World, scope: Scope, subject: string, spec: Work
 
 /** The spec as its file wrote it. */
 export function specAsWritten(spec: WorkloadSpec): WorkloadSpec {
-  const { hasOwnLiterals: _hasOwnLiterals, ...template } = spec.template;
+  const { hasOwnLiterals: _hasOwnLiterals, valuesOfRelease: _valuesOfRelease, ...template } = spec.template;
   return { ...spec, template: template.bindings === undefined ? template : asWritten(template) };
 }
 

@@ -20,7 +20,6 @@ export const OfferSecret = defineCommand({
 export const Offer = Schema.Struct({ path: SecretPath, sealed: Sealed });
 export type Offer = typeof Offer.Type;
 
-
 /** Feature level 9. It only records the reading: the member that has submitted it gives the value out. */
 export const ReadSecret = defineCommand({ ...byPeople, type: "ReadSecret", fields: { revision: Index } });
 export const RemoveSecret = defineCommand({ ...byPeople, type: "RemoveSecret", fields: { force: Schema.Boolean } });

@@ -50,6 +50,7 @@ function* usesOfTemplate(template: Template): Iterable<FeatureUse> {
     yield use("variableNames", "a variable with . or - in its name");
   // The cluster sets this field by itself, so an older agent may still run the release. That agent checks as before.
   if (checkRoute !== undefined) yield use("routeChecks", "checkRoute");
+  if (template.valuesOfRelease !== undefined) yield use("projectValues", "valuesOfRelease");
   if (template.hasOwnLiterals !== undefined) yield use("ownLiterals", "hasOwnLiterals");
   for (const name of listScopedNames(template)) yield use("scopedNames", name);
   for (const name of listPeerReferences(template)) yield use("peers", name);

@@ -70,6 +70,8 @@ export const Template = Schema.Struct(
     commandSecrets: optional(Schema.Literal(true)),
     /** Set by the cluster: its file has chosen what stands in clear, so nothing is sealed (sealed-values.ts). Feature level 9. */
     hasOwnLiterals: optional(Schema.Literal(true)),
+    /** Set by the cluster: the release that last brought other values of a project (application/project-values.ts). Feature level 9. */
+    valuesOfRelease: optional(Schema.Int),
     /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
     checkRoute: optional(
       Schema.Struct({

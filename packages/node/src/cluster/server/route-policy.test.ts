@@ -70,7 +70,7 @@ describe("role × route", () => {
         "volumes volume createVolume growVolume attachVolume detachVolume promoteVolume deleteVolume; " +
         "vmBackups: get create drill restore restoreAs; volumeBackups: list get request jobs job cancel; " +
         "applicationBackups: list create restore accept snapshots snapshot revert jobs; " +
-        "services: list get; secrets: list get set offer remove; logins: logout; " +
+        "services: list get; secrets: list get set offer offerMany read remove; logins: logout; " +
         "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
         "applications: deploy expire list get scale revert remove; scaling: get model; " +
         "stops: stopApplication startApplication restartApplication stopService startService restartService " +

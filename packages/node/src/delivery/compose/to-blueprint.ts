@@ -90,7 +90,8 @@ export const withKnownStage = (choices: Choices, { root }: Project): Choices =>
   child(child(root, "x-aether"), "stages") === undefined ? { ...choices, stage: undefined } : choices;
 
 /** The notes of which a deployment warns. */
-export const listWarnedNotes = ({ notes }: Imported): readonly Note[] => notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
+export const listWarnedNotes = ({ notes }: Imported): readonly Note[] =>
+  notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
 
 /**
  * 0.6.0 made read-only copies of filled binds, so it took files that are refused with volumes there, such as one with a canary. These get

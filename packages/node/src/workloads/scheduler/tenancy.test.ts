@@ -140,6 +140,7 @@ describe("a tenant's people", () => {
       CloneVm: { workload: "copy" },
       SetSecret: { sealed },
       OfferSecret: { sealed, dryRun: false },
+      ReadSecret: { revision: 1 },
       SuspendGitSource: { reason: "a test" },
       ApproveGitCommit: { digest: "0".repeat(16) },
       ApplyGitCommit: {
