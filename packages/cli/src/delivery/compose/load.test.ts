@@ -301,9 +301,9 @@ describe("a bind", () => {
     });
     const computer = { ...thisComputer({}), home };
     const project = readProject({ files: [join(home, "app/compose.yaml")], envFiles: [], profiles: [] }, computer);
-    expect(convertProject(readProxies(project, computer), computer, home, { asWritten: "app", name: "app" }).notes).toContainEqual(
-      expect.objectContaining({ kind: "refused", line: 4 }),
-    );
+    expect(
+      convertProject(readProxies(project, computer), computer, home, { asWritten: "app", name: "app" }).notes,
+    ).toContainEqual(expect.objectContaining({ kind: "refused", line: 4 }));
   });
 
   it("for live editing is left out", () => {

@@ -54,13 +54,7 @@ export const run: Run = async (call, shell) => {
   const isOffline = isDry && (await readContexts(shell.home)).contexts.length === 0;
   // What a Compose file becomes depends on the cluster, so its warnings come later.
   const earlyWarnings = "forCluster" in blueprint && !isOffline ? undefined : warn(shell, fileWarnings(blueprint));
-  if (isOffline) {
-    for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
-    const preview = buildPreview(blueprint);
-    const words = `${blueprintText(preview)}the blueprint of ${name} is valid; there is no cluster to compare it with`;
-    printResult(call, shell, { application: name, preview, warnings: earlyWarnings }, words);
-    return exit.done;
-  }
+  if (isOffline) return previewOffline(blueprint, call, shell, earlyWarnings);
   return withApplications(call, shell, async (connection) => {
     const fitted =
       "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
@@ -121,6 +115,19 @@ export const run: Run = async (call, shell) => {
     return code;
   });
 };
+
+async function previewOffline(
+  blueprint: Blueprint,
+  call: Invocation,
+  shell: Shell,
+  warnings: readonly string[] | undefined,
+): Promise<number> {
+  for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
+  const preview = buildPreview(blueprint);
+  const words = `${blueprintText(preview)}the blueprint of ${blueprint.name} is valid; there is no cluster to compare it with`;
+  printResult(call, shell, { application: blueprint.name, preview, warnings }, words);
+  return exit.done;
+}
 
 async function followPlan(following: Following, result: Pick<DeployPlan, "services">, lines: string): Promise<number> {
   const { call, shell } = following;
