@@ -102,6 +102,10 @@ describe("Traefik's labels", () => {
     expect(routes).toBeUndefined();
     expect(told).toContain(`shop.example.com/ would also take the requests of ${admin} of tool`);
     expect(importing(site, guarded("HostRegexp(`^.+\\.tools\\.example\\.com$`)")).routes).toEqual([secure]);
+    const { tool } = guarded("Host(`shop.example.com`) && PathPrefix(`/admin`)");
+    const withRoute = (route: object) => ({ tool: { ...tool, expose: [80], "x-aether": { routes: [route] } } });
+    expect(importing(site, withRoute({ host: secure.host, path: "/admin", tls: "acme" })).routes).toEqual([secure]);
+    expect(importing(site, withRoute({ host: "tool.example.com" })).routes).toBeUndefined();
   });
 });
 

@@ -116,6 +116,7 @@ describe("with the project's Traefik", () => {
     [traefik(["--providers.redis.endpoints=redis:6379"]), "providers.redis.endpoints"],
     [traefik([], { command: ["--entrypoints.web.address=:80"] }), "proxy does not read its labels"],
     [traefik([], { image: "example.org/own/traefik" }), "the image of proxy may hold settings"],
+    [traefik(["--providers.file.directory=$${secrets:shop/FOLDER}"]), "providers.file.directory of proxy uses a secret"],
     [traefik([], { entrypoint: "/start.sh" }), "services.proxy.entrypoint"],
     [traefik([], binding("/srv/nowhere/traefik.yml:/traefik.yml")), "/traefik.yml of proxy may hold settings"],
     [traefik([], binding("./t.yml:/traefik.yml")), "/traefik.yml of proxy is no valid YAML", { "t.yml": "a: [" }],

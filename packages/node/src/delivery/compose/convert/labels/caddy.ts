@@ -17,17 +17,13 @@ const dispensable = /^(?:encode|header|log)(?:\.|$)|^tls$|^tls\.dns$/;
 const upstreams = /^\{\{\s*upstreams(?:\s+(https?))?(?:\s+(\d+))?\s*\}\}$/;
 const addressForm = /^(?:(https?):\/\/)?([\w*.-]*)([:/].*)?$/;
 
-/** `proxy` is undefined if the project does not contain it. `ignored`: the services that have routes of their own. */
-export function readCaddyLabels(
-  services: ReadonlyMap<string, Labels>,
-  proxy: CaddyProxy | undefined,
-  ignored: ReadonlySet<string>,
-): ProxyReading {
+/** `proxy` is undefined if the project does not contain it. */
+export function readCaddyLabels(services: ReadonlyMap<string, Labels>, proxy: CaddyProxy | undefined): ProxyReading {
   const options = [...services.values()].flatMap(listBlocks).filter(({ addresses }) => addresses.length === 0);
   const unknownOption = options.flatMap(({ directives }) => directives).find(({ name }) => !isHarmlessOption(name));
   const claims: Claim[] = [];
   const obstacles = new Map<string, Obstacle>();
-  for (const [service, labels] of [...services].filter(([name]) => !ignored.has(name)))
+  for (const [service, labels] of services)
     for (const site of listBlocks(labels).filter(isSite)) {
       const target = unknownOption === undefined ? catchObstacle(() => readSite(site, proxy)) : unknownSetting(unknownOption.key);
       if (target instanceof Obstacle) obstacles.set(service, target);

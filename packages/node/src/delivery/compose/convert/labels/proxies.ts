@@ -9,9 +9,9 @@ import { child, ComposeFault, entriesOf, itemsOf, scalarText, textAt, textsOf, w
 import { findNetworkOwner } from "../shared-network.ts";
 import { readCaddyProxy } from "./caddy-proxy.ts";
 import { readCaddyLabels } from "./caddy.ts";
-import { catchObstacle, Obstacle, type Labels, type ProxyReading } from "./claim.ts";
+import { catchObstacle, Obstacle, type Claim, type Labels, type ProxyReading } from "./claim.ts";
 import { ProxyContainer } from "./proxy-container.ts";
-import { resolveClaims, routeId, type Outcome } from "./resolve-claims.ts";
+import { idOf, resolveClaims, routeId, type Outcome } from "./resolve-claims.ts";
 import { readTraefikProxy } from "./traefik-proxy.ts";
 import { readTraefikLabels, type LabelledService } from "./traefik.ts";
 
@@ -39,19 +39,16 @@ export function readProxies(project: Project, computer: Computer): RoutedProject
   const caddies = preferChosen(containers.filter(isCaddy), project);
   const ownRoutes = listOwnRoutes(project);
   const proxies = [...traefiks.filter(readsLabels), ...caddies].map(({ name }) => name);
-  const ignored = new Set(
-    [...project.services].flatMap(([name, service]) => (writtenRoutes(service) && !proxies.includes(name) ? name : [])),
-  );
   const readTraefik = (container: ProxyContainer | undefined): ProxyReading => {
     const proxy = container && catchObstacle(() => readTraefikProxy(container));
-    if (!(proxy instanceof Obstacle)) return readTraefikLabels(services, proxy, ignored);
-    return blockAll(readTraefikLabels(services, undefined, ignored), proxy);
+    if (!(proxy instanceof Obstacle)) return readTraefikLabels(services, proxy);
+    return blockAll(readTraefikLabels(services, undefined), proxy);
   };
   const readCaddy = (): ProxyReading => {
     const labels = new Map(services.map((service) => [service.name, allLabelsOf(service)]));
     const proxy = caddies.length === 0 ? undefined : catchObstacle(() => readCaddyProxy(caddies));
-    if (!(proxy instanceof Obstacle)) return readCaddyLabels(labels, proxy, ignored);
-    return blockAll(readCaddyLabels(labels, undefined, ignored), proxy);
+    if (!(proxy instanceof Obstacle)) return readCaddyLabels(labels, proxy);
+    return blockAll(readCaddyLabels(labels, undefined), proxy);
   };
   const readings = [
     ...(traefiks.length === 0 ? [undefined] : traefiks).map((each) => ({ reading: readTraefik(each), isProxyUnread: !each })),
@@ -62,7 +59,7 @@ export function readProxies(project: Project, computer: Computer): RoutedProject
   const labelOutcomes = new Map(asking.map(({ name }): [string, LabelOutcome] => [name, { routes: [], isProxyUnread: false }]));
   const unreadFile = findUnreadLabelFile(project, computer);
   for (const { reading, isProxyUnread } of readings) {
-    const checked = unreadFile === undefined ? withUnservable(reading, project, proxies) : blockAll(reading, unreadFile);
+    const checked = unreadFile === undefined ? withoutUnrouted(reading, project, proxies) : blockAll(reading, unreadFile);
     for (const [name, routes] of resolveClaims(checked, ownRoutes)) {
       // Of several proxies, the first that serves the service counts.
       const earlier = labelOutcomes.get(name)?.routes;
@@ -142,15 +139,22 @@ function blockAll({ claims, obstacles }: ProxyReading, obstacle: Obstacle): Prox
   return { claims: [], obstacles: new Map(services.map((service) => [service, obstacle])) };
 }
 
-/** A proxy that is left out has no routes, and neither has a service in the network of another. */
-function withUnservable({ claims, obstacles }: ProxyReading, project: Project, proxies: readonly string[]): ProxyReading {
-  const isUnservable = (name: string): boolean =>
-    proxies.includes(name) || findNetworkOwner(project, project.services.get(name)) !== undefined;
-  const unserved = (claim: (typeof claims)[number]) =>
-    claim.answer.kind === "serve" && isUnservable(claim.service ?? "")
-      ? { ...claim, answer: { kind: "unknown" as const } }
-      : claim;
-  return { claims: claims.map(unserved), obstacles };
+/** Some services get no routes from labels, whatever these say. Their claims stay where a wider route would open what they guard. */
+function withoutUnrouted({ claims, obstacles }: ProxyReading, project: Project, proxies: readonly string[]): ProxyReading {
+  const ownRoutes = listOwnRoutes(project);
+  const revise = (claim: Claim): readonly Claim[] => {
+    const { service: name = "", answer } = claim;
+    const service = project.services.get(name);
+    const unknown = { ...claim, answer: { kind: "unknown" } } as const;
+    if (service === undefined || answer.kind === "redirect") return [claim];
+    if (proxies.includes(name) || findNetworkOwner(project, service) !== undefined) return [unknown];
+    const written = writtenRoutes(service);
+    if (written === undefined) return [claim];
+    const isOpen = answer.kind === "serve" && answer.target.allow === undefined;
+    const isReplaced = itemsOf(written).length === 0 || ownRoutes.has(idOf(claim));
+    return isOpen || isReplaced ? [] : [unknown];
+  };
+  return { claims: claims.flatMap(revise), obstacles };
 }
 
 /** Labels in a file are not read, and those of one service may guard the host of another. */

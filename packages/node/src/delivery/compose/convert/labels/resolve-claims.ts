@@ -28,7 +28,7 @@ type Serving = Claim & { readonly service: string; readonly answer: { readonly k
 
 const isServing = (claim: Claim): claim is Serving => claim.service !== undefined && claim.answer.kind === "serve";
 export const routeId = ({ host = "*", path }: { host?: string | undefined; path: string }): string => `${host}${path}`;
-const idOf = ({ host, prefix }: Claim): string => routeId({ host, path: pathOf(prefix) });
+export const idOf = ({ host, prefix }: Claim): string => routeId({ host, path: pathOf(prefix) });
 
 /** `taken`: the service of each route that is written by hand, by `routeId`. */
 export function resolveClaims(

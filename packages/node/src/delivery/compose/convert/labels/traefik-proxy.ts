@@ -76,6 +76,11 @@ export function readTraefikProxy(container: ProxyContainer): TraefikProxy {
   container.requireStock(officialImage);
   const settings = readStaticSettings(container);
   requireKnown(settings, known);
+  // A variable that is a secret has only its reference here. In any other setting that reference closes the host by itself.
+  const secret = ["file.directory", "docker.constraints", "swarm.constraints"].find((path) =>
+    valueAt(settings, `providers.${path}`)?.includes("${secrets:"),
+  );
+  if (secret !== undefined) throw new Obstacle(`providers.${secret} of ${container.name} uses a secret`, "write its value out");
   const isVersion2 = /:v?2(?:[.@]|$)/.test(textAt(container.service, "image") ?? "");
   return {
     name: container.name,

@@ -80,18 +80,13 @@ const knownOfTlsOptions = knownPaths(
 const routersOf = (tree: Setting | undefined): readonly Setting[] => childrenAt(tree, "http.routers");
 const providerOf = ({ service }: Source): string => (service === undefined ? "file" : "docker");
 
-/** `ignored`: the services whose routers do not count, because they have routes of their own. */
-export function readTraefikLabels(
-  services: readonly LabelledService[],
-  proxy: TraefikProxy | undefined,
-  ignored: ReadonlySet<string>,
-): ProxyReading {
+export function readTraefikLabels(services: readonly LabelledService[], proxy: TraefikProxy | undefined): ProxyReading {
   const files = (proxy?.files ?? []).map((tree): Source => ({ service: undefined, tree }));
   const sources = [...services.flatMap((service) => listSources(service, proxy)), ...files];
   const traefik = { proxy, sources, middlewares: collectMiddlewares(sources) };
   const claims: Claim[] = [];
   const obstacles = new Map<string, Obstacle>();
-  for (const source of sources.filter(({ service = "" }) => !ignored.has(service))) {
+  for (const source of sources) {
     const readings = routersOf(source.tree).map((router) => readRouter(router, source, traefik));
     const own = readings.flatMap((reading) => reading.claims);
     if (source.obstacle !== unmetConstraints) claims.push(...own);
