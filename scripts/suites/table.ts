@@ -208,8 +208,8 @@ export const suites: readonly Suite[] = [
   },
   {
     name: "team",
-    about: "a pipeline breaks an application, an assistant proposes the fix, and a person approves it",
-    process: ["packages/cli/src/journey/team.process.test.ts"],
+    about: "a pipeline breaks an application, an assistant proposes the fix, and a person approves it; what viewers never see",
+    process: ["packages/cli/src/journey/team.process.test.ts", "packages/cli/src/journey/marked-values.process.test.ts"],
     covers: [
       ...["core", "node", "cli"].flatMap((name) => [`packages/${name}/src/sources`, `packages/${name}/src/identity`]),
       "packages/node/page/views/proposals.tsx",

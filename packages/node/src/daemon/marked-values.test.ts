@@ -102,6 +102,26 @@ describe(`marked values, seed ${seed}`, { timeout: 240_000 }, () => {
     expect(findLeaks(await readAllAnswers(other, member.address, few))).toEqual([]);
   });
 
+  it("are in no line of the feeds that a viewer follows, of the cluster or of a tenant", async () => {
+    await member.must("PUT", "/v1/objects", { objects: objectsOf({ "fleet.toml": "[tenants.acme]" }), revision: "new" });
+    const ofTenant = await addPerson({ name: "ann@acme", role: "viewer" });
+    const hasVariable = (lines: readonly unknown[]): boolean => JSON.stringify(lines).includes("TENANT_KEY");
+    let isDone = false;
+    const feeds = Promise.all(
+      [viewer, ofTenant].map((client) => client.lines(member.address, "/v1/events?follow=true", hasVariable)),
+    ).finally(() => (isDone = true));
+    let version = 0;
+    await eventually("both feeds have a line", 60_000, async () => {
+      await apply({ "own.toml": `tenant = "acme"\ncommand = ["serve"]\nenvironment.TENANT_KEY = "marked-tenant-${++version}"` });
+      return isDone || undefined;
+    });
+    expect((await feeds).map(hasVariable)).toEqual([true, true]);
+    expect(findMarks(JSON.stringify(await feeds))).toEqual([]);
+    const answers = await readAllAnswers(ofTenant, member.address, { ...subjects, ids: ["own"], moments: [] });
+    expect(answers.get("/v1/history/workload/own")).toContain("TENANT_KEY");
+    expect(findLeaks(answers)).toEqual([]);
+  });
+
   it("are in no row that a viewer reads from the stream", async () => {
     const gets = registry.nouns.flatMap(({ name }) => subjects.ids.map((id) => ({ type: "get", noun: name, id })));
     async function readRows({ tls }: TestClient): Promise<readonly string[]> {
