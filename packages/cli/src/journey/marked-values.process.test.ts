@@ -36,13 +36,18 @@ services:
     healthcheck:
       test: ping -a \${OF_CHECK} marked-check
 `;
-const dotEnv = ["OF_ENTRYPOINT", "OF_COMMAND", "OF_VARIABLE", "OF_CHECK", "PASSED_ON"].map((name) => `${name}=marked-outside-${name}\n`);
+const dotEnv = ["OF_ENTRYPOINT", "OF_COMMAND", "OF_VARIABLE", "OF_CHECK", "PASSED_ON"].map(
+  (name) => `${name}=marked-outside-${name}\n`,
+);
+
+const server = (status: number): string =>
+  `require('http').createServer((_, answer) => answer.writeHead(${status}).end()).listen(process.env.PORT)`;
 
 /** Its readiness check fails from the second version on, so that messages, alerts and causes are about marked values too. */
 const blueprint = (version: number): string => `name = "shop"
 [[services]]
 name = "web"
-command = ["node", "-e", "require('http').createServer((q, a) => a.writeHead(${version === 1 ? 200 : 503}).end()).listen(process.env.PORT)", "marked-word-${version}"]
+command = ["node", "-e", "${server(version === 1 ? 200 : 503)}", "marked-word-${version}"]
 cpu = 0.1
 memory = "128MiB"
 ports = [{ name = "http" }]
@@ -107,7 +112,9 @@ describe("marked values", { timeout: 240_000 }, () => {
   afterAll(() => operator.dispose(), 60_000);
 
   it("are in no answer of the API to a viewer", async () => {
-    await expect.poll(async () => (await runAsViewer("app deployment show web.2")).stdout, patiently).toContain("answered with 503");
+    await expect
+      .poll(async () => (await runAsViewer("app deployment show web.2")).stdout, patiently)
+      .toContain("answered with 503");
     const answers = await readAnswers(viewerHome);
     expect([...answers].flatMap(([path, text]) => findMarks(text).map((mark) => `${path}: ${mark}`))).toEqual([]);
     expect(answers.get("/v1/objects")).toMatch(/^200 .*SMTP_CREDENTIALS/);
@@ -115,7 +122,8 @@ describe("marked values", { timeout: 240_000 }, () => {
 
   it("are in nothing that a viewer's commands print, and a viewer's export cannot be applied", async () => {
     const lines = {
-      "workload show cache": "SMTP_CREDENTIALS",
+      "workload show web": "node",
+      "workload show cache -o json": "SMTP_CREDENTIALS",
       "app show shop/web": "shop/web",
       "events -o json": '"DSN":"(hidden)"',
       "diff --from 1h": "shop/web",
@@ -154,7 +162,11 @@ describe("marked values", { timeout: 240_000 }, () => {
   it("are not sent to a sink, whose copy is proven all the same", async () => {
     const verify = `cluster audit verify audit --ca ${join(operator.clusterFolder, "pki/ca.pem")} --from-index 1 --to-index ${earlierIndex}`;
     await expect.poll(async () => (await run(verify)).stdout, patiently).toContain("signed by members");
-    const lines = readdirSync(at("audit")).flatMap((name) => readFileSync(at(`audit/${name}`), "utf8").trimEnd().split("\n"));
+    const lines = readdirSync(at("audit")).flatMap((name) =>
+      readFileSync(at(`audit/${name}`), "utf8")
+        .trimEnd()
+        .split("\n"),
+    );
     const sent = lines.map((line) => atob((JSON.parse(line) as { data?: string }).data ?? "")).join("");
     expect(sent).toContain("SMTP_CREDENTIALS");
     expect(findMarks(sent + lines.join())).toEqual([]);
@@ -163,7 +175,9 @@ describe("marked values", { timeout: 240_000 }, () => {
   it("are in no byte of the log or of a backup, if they came from outside the Compose file", async () => {
     await aether("backup create");
     await aether("backup download backups");
-    const objects = execFileSync("git", ["-C", at("backups"), "cat-file", "--batch-all-objects", "--batch"], { maxBuffer: 2 ** 28 });
+    const objects = execFileSync("git", ["--git-dir", at("backups/backup.git"), "cat-file", "--batch-all-objects", "--batch"], {
+      maxBuffer: 2 ** 28,
+    });
     const log = (await readAnswers(operator.home)).get("/v1/audit") ?? "";
     for (const bytes of [objects.toString("latin1"), log]) {
       expect(findMarks(bytes).join()).toContain("marked-literal");

@@ -74,6 +74,7 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
     const access = `--ca ${at("ca")} --token @${at("token")} --signers ${at("signers")} --age-key @${at("age")} --webhook-secret @${at("hook")}`;
     const said = await aether(`git add ${server.url}ops/fleet --path live/ --prune --interval 1h --forge forgejo ${access}`);
     expect(said).toMatch(/git source fleet: healthy\n[^]*Begin \(Ada Ünïcode, signed by ada\)[^]*\+ secret web\/key/);
+    expect(await aether("git status fleet -o json"), "a status has no log lines unasked").not.toMatch(/"logs": ?true/);
     webhook = /https:\S+git-webhooks\S+/.exec(said)?.[0] ?? "";
     expect(await aether("exec web -- printenv KEY")).toBe("planted-value\n");
     await expect.poll(() => forge.statesOf(commit), patiently).toEqual(["pending", "success"]);

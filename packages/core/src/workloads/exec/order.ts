@@ -1,6 +1,7 @@
 /** What the agent is told for a request, and what the log says of it. Copies need only a POSIX shell, tar, mkdir, mv and rm in the workload. */
 import { embed } from "../../kernel/programs/embed.ts";
 import { fillScript } from "../../kernel/programs/fill-script.ts";
+import { programName } from "../../kernel/text/program-name.ts";
 import { fillingNames } from "../spec/storage.ts";
 import type { AccessOpened } from "./events.ts";
 import type { AccessRequest, BackupRequest, ConsoleRequest, ForwardRequest, StreamOrder } from "./routes.ts";
@@ -39,5 +40,5 @@ export function toAccessRecord(
   if (request.t === "forward") return { kind: request.t, target: request.port };
   if (request.t !== "exec") return { kind: request.t, target: request.path || "." };
   const [target = ""] = request.command;
-  return { kind: target === "" || request.terminal !== undefined ? "shell" : "exec", target };
+  return { kind: target === "" || request.terminal !== undefined ? "shell" : "exec", target: programName(target) };
 }

@@ -93,5 +93,7 @@ function requiredPrograms({ kind, command, init, artifact }: Template): readonly
   if (program === undefined) return /\.jar$/i.test(artifact?.name ?? "") ? ["java"] : [];
   // Only the node that runs the instance learns a secret.
   if (program.includes("${secrets:")) return [];
+  // Viewers read what a workload needs, and a word with a space may be a whole command line.
+  if (/\s/.test(program)) return [];
   return program.startsWith("/") || !program.includes("/") ? [program] : [];
 }

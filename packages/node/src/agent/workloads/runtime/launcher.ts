@@ -11,6 +11,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import { programName } from "@aether/core/internal/kernel/text/program-name";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { StopSignal } from "@aether/core/internal/workloads/spec/signals";
@@ -141,7 +142,7 @@ export class Launcher {
       // The shim gets the command only now that launch.json is written, so no program runs unrecorded.
       child.stdin.end(startScript({ ...program, environment }, folder, own.cgroups, gate));
       if ((await answer) === uncoveredLine) throw new Uncovered("it waits for the node's lease");
-      if ((await answer) !== "started") throw new Error(`cannot start ${program.command[0]}: ${await answer}`);
+      if ((await answer) !== "started") throw new Error(`cannot start ${programName(program.command[0] ?? "")}: ${await answer}`);
     } finally {
       child.stdin.destroy();
       child.stderr.destroy();

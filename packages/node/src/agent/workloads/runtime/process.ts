@@ -5,6 +5,7 @@
  */
 import { access, chmod, chown, constants, copyFile, mkdir, stat, symlink } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
+import { programName } from "@aether/core/internal/kernel/text/program-name";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
@@ -152,7 +153,7 @@ export async function lackOfProgram(program: string, path = searchPath, cwd = "/
     access(file, constants.X_OK).then(async () => (await stat(file)).isFile());
   const probes = (isPath ? [""] : path.split(":")).map((folder) => isProgram(resolve(cwd, folder, program)).catch(() => false));
   if ((await Promise.all(probes)).includes(true)) return null;
-  return isPath ? `${program} is missing or not executable` : `${program} is not installed`;
+  return `${programName(program)} is ${isPath ? "missing or not executable" : "not installed"}`;
 }
 
 /** Before the first start, so nothing else writes there. It begins again after a crash. */
