@@ -4,16 +4,15 @@
  */
 import { isRecord } from "../kernel/json.ts";
 
+const quotedKeys = String.raw`[\w.-]*(?:command|args|before|after|join|leave|drill_check)|(?:health|readiness|roles\.[\w-]+)\.path`;
+
 const quotes: readonly (readonly [RegExp, string])[] = [
   // A failed HTTP check had its path.
   [/GET \/.*? was answered with/gs, "the request was answered with"],
   // A host's failed probe had its arguments.
   [/(the probe \S+) (?!fails:).*? fails:/gs, "$1 fails:"],
   // The cause of an alert had the values of changed keys. They were cut short, so their end cannot be told.
-  [
-    /((?: set| changed|,) (?:[\w.-]*(?:command|args|before|after|join|leave|drill_check)|(?:health|readiness|roles\.[\w-]+)\.path)) (?:from|to) ["[…].*/s,
-    "$1",
-  ],
+  [new RegExp(`((?: set| changed|,) (?:${quotedKeys})) (?:from|to) ["[…].*`, "s"), "$1"],
 ];
 
 /** Any JSON. What has not changed keeps its identity. */

@@ -148,6 +148,8 @@ describe(`marked values, seed ${seed}`, { timeout: 240_000 }, () => {
     expect(await plan(9)).toBe(right);
     expect(right).toContain('"DSN":"(hidden, not compared)"');
     expect(findMarks(right)).toEqual([]);
+    const command = { type: "DeclareWorkload", id: "db", spec: objectsOf(filesOf(2)).find(({ name }) => name === "db")?.spec };
+    expect((await viewer.any("POST", "/v1/stakes", { command })).status).toBe(403);
     const changed = { key: "services.web.environment.DSN", before: '"(hidden)"', after: '"(hidden, changed)"' };
     expect(JSON.stringify((await viewer.any("GET", `/v1/proposals/${proposal}`)).body)).toContain(JSON.stringify(changed));
   });

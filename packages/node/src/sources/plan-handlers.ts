@@ -7,7 +7,7 @@ import { estimateDrain, estimateFit, listBidders, listDemands, listDrainDemands 
 import { planObjects, type Planned, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
-import { previewStakes } from "@aether/core/internal/sources/apply/preview-stakes";
+import { previewStakes, viewerPreviewRefusal } from "@aether/core/internal/sources/apply/preview-stakes";
 import { planForViewer } from "@aether/core/internal/sources/apply/viewer-plan";
 import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
 import { readPoint, type OperationDeps } from "../cluster/gateway/operations.ts";
@@ -45,6 +45,8 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
     return typeof at === "number" ? planDrain(d, name) : at;
   }),
   handle(stakesRoutes.routes.preview, async (d, { payload, caller }) => {
+    const refusal = mayReadValues(caller) ? null : viewerPreviewRefusal(payload.command);
+    if (refusal !== null) return refusal;
     const at = await readPoint(d, "linearizable");
     return typeof at === "number" ? previewStakes(registry, d.store.world, payload, await asComparing(d, caller)) : at;
   }),

@@ -123,5 +123,6 @@ function provedText(p: Proof, node: string, others: readonly Other[]): string {
   const withheld =
     p.withheld === undefined ? "" : `; ${p.withheld} entries have hidden values, and ${node} has signed the rest of them`;
   const agree = others.length === 0 ? "" : `; ${others.map((other) => other.node).join(", ")} recorded the same`;
-  return `entries ${p.from} to ${p.to} of ${node} are unbroken (${p.entries} entries, chain ${p.chain.slice(0, 16)}…); ${signed}${foreign}${withheld}${agree}`;
+  const unbroken = `entries ${p.from} to ${p.to} of ${node} are unbroken (${p.entries} entries, chain ${p.chain.slice(0, 16)}…)`;
+  return `${unbroken}; ${signed}${foreign}${withheld}${agree}`;
 }

@@ -16,6 +16,7 @@ import { DeleteVolume } from "../../storage/volume/commands.ts";
 import { DeclareWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
 import { Attempt } from "./attempt.ts";
 import { assumeUploaded } from "../object/assumed.ts";
+import { objectKinds } from "../object/kinds.ts";
 import { findStakesOfCommand } from "../data-guard/guard.ts";
 
 /** A viewer may ask too, and must not learn from the refusals of other commands what it cannot read. */
@@ -31,6 +32,12 @@ const previewed: readonly string[] = [
   StartWorkloadInstance,
   ConfigureCluster,
 ].map(({ type }) => type);
+
+/** The stakes of these would tell whether a value in their spec is the present one. */
+export const viewerPreviewRefusal = ({ type }: Command): Rejection | null =>
+  objectKinds.some(({ command }) => command === type)
+    ? reject("forbidden", `a viewer may not ask for the stakes of ${type}`, "a plan has them: POST /v1/objects/plan")
+    : null;
 
 /** `uploads`: digests that count as artifacts of the cluster. It answers with the command's refusal, if its rule has one. */
 export function previewStakes(
