@@ -5,7 +5,6 @@ const listing = meant("aether workload list");
 const showing = meant("aether workload show WORKLOAD");
 const removing = meant("aether workload remove WORKLOAD, or: aether app remove NAME");
 const terminal = "for a terminal: aether shell WORKLOAD";
-const noValue = "no command shows a value; which secrets there are: aether secret list";
 
 const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["ps, ls, list, get, pods, containers, alloc, allocs", listing],
@@ -56,7 +55,10 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["expose, port-forward, port", "a route in the blueprint leads to a service; see: aether ingress route list"],
   ["images, push, pull, build", "programs are uploaded as artifacts; see: aether artifact list"],
   ["namespace, namespaces", meant("aether tenant list")],
-  ["secret get, secret show, secret read, secret cat, secret describe, secret inspect", noValue],
+  [
+    "secret show, secret read, secret cat, secret describe, secret inspect",
+    meant("aether secret get NAME, or: aether secret history NAME"),
+  ],
   ["node cordon", meant("aether node drain NODE")],
   ["node uncordon", meant("aether node undrain NODE")],
   ["node remove, node rm, node delete", meant("aether node shutdown NODE")],

@@ -48,12 +48,6 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   showPlan(made, warnings, session);
   if (plan.changes.length > 0 && reviewed !== undefined)
     await requireReviewed(connection.api, made.asked, plan.revision, reviewed);
-  // A revision is no digest of any password, so nobody has reviewed these.
-  if (reviewed !== undefined && made.changedSecrets.length > 0)
-    throw usage(
-      `--revision does not cover the new value of ${made.changedSecrets.join(", ")}`,
-      "nothing was changed; leave --revision out, or set it first: aether secret set NAME -",
-    );
   if (!dryRun && reviewed === undefined && plan.changes.length > 0) requireAnswers(plan, call, shell);
   const consent = dryRun ? {} : await askForConsent(shell, plan.stakes, confirmedVolumes(call));
   if (!dryRun && warnings.length > 0)

@@ -1,11 +1,14 @@
 /** A variable that this computer lacks keeps the cluster's secret of its name, as on a new computer without the project's `.env`. */
+import { someOf } from "@aether/core/internal/monitoring/alert/names";
+import { applicationName } from "@aether/node/internal/delivery/compose/convert/blueprint";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import type { Computer } from "@aether/node/internal/delivery/compose/read/computer";
 import { readHeading, type Request } from "@aether/node/internal/delivery/compose/read/project";
-import { findSecretVariables, standsIn } from "@aether/node/internal/delivery/compose/secret-variables";
+import { findSecretVariables } from "@aether/node/internal/delivery/compose/secret-variables";
 import { clientOf } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
 import { orRefuse } from "./load.ts";
 
 interface SecretSources {
@@ -16,9 +19,12 @@ interface SecretSources {
   readonly application: string | undefined;
 }
 
+const namedMax = 5;
+
 export async function readSecretVariables(
   request: Request,
   computer: Computer,
+  shell: Pick<Shell, "err">,
   { connection, ofSops = [], application }: SecretSources,
 ): Promise<Computer["env"]> {
   const heading = orRefuse(() => readHeading(request, computer));
@@ -26,8 +32,18 @@ export async function readSecretVariables(
   const stored = connection === undefined ? [] : (await clientOf(connection.api).secrets.list({ query: { tenant } })).secrets;
   const withoutTenant = (path: string): string => path.replace(inTenant("", tenant), "");
   const kept = stored
-    .filter(({ name, state, project }) => state !== "removed" && standsIn(name, project !== undefined))
-    .map(({ name }) => withoutTenant(name));
+    .filter(({ state }) => state !== "removed")
+    .map(({ name, project, usedBy }) => ({
+      name: withoutTenant(name),
+      isOfProject: project !== undefined,
+      isUsed: usedBy.length > 0,
+    }));
   const names = { ofSops: ofSops.map(withoutTenant), ofCluster: kept };
-  return findSecretVariables(heading, names, application);
+  const { variables, ofMissingFile } = findSecretVariables(heading, names, application);
+  if (ofMissingFile.length > 0)
+    shell.err(
+      `note: there is no .env here, so the cluster's values hold for ${someOf(ofMissingFile, namedMax)}; ` +
+        `to get the file back: aether secret env ${application ?? applicationName(heading)}; to drop them, make an empty one\n`,
+    );
+  return variables;
 }

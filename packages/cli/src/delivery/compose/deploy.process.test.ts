@@ -184,9 +184,9 @@ it.skipIf(!hasRegistry())(
     expect.soft(await aether(0, "apply", file, "--yes", "--detach")).toContain("the secret blog/DB_PASS is set");
     await aether(0, "diff", file);
     writeFileSync(join(folder, ".env"), "DB_PASS=second");
-    expect.soft(await aether(2, "apply", file, "--revision", "0".repeat(16))).toContain("does not cover");
-    expect.soft(await aether(6, "diff", file)).toContain("would get a new value");
-    await aether(0, "deploy", file, "--detach");
+    expect.soft(await aether(2, "apply", file, "--replace", "--revision", "0".repeat(16))).toContain("does not cover");
+    expect.soft(await aether(6, "diff", file, "--replace")).toContain("would get a new value");
+    await aether(0, "deploy", file, "--detach", "--replace");
     // A new computer lacks .env. The password stays, so nothing is released.
     rmSync(join(folder, ".env"));
     expect.soft(await aether(0, "deploy", file, "--detach")).not.toMatch(/not set|new value/);
@@ -196,7 +196,7 @@ it.skipIf(!hasRegistry())(
     await expect.poll(readStatus, { timeout: 90_000, interval: 1_000 }).toMatch(/"(?:applied|refused|waiting)": ?\{/);
     expect(await readStatus()).toMatch(/"applied": ?\{/);
     await aether(0, "diff", file, "--owner", "git:blog");
-    expect.soft((await aether(0, "app", "deployment", "list", "--all")).match(/posts\.\d/g)).toEqual(["posts.1"]);
+    expect.soft((await aether(0, "app", "deployment", "list", "--all")).match(/posts\.\d/g)).not.toContain("posts.3");
 
     expect.soft(await aether(0, "workload", "show", "posts")).toContain("/blog:latest@sha256:");
     // The registries of the other tests are gone, which fails the command after its list.

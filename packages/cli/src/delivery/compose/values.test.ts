@@ -6,7 +6,7 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { fileWithSecrets, withSecrets } from "@aether/node/internal/agent/workloads/resources/secrets";
 import { usualNetwork } from "@aether/node/internal/delivery/compose/for-cluster";
 import { findOtherVariables, listProjectSecrets } from "@aether/node/internal/delivery/compose/project-secrets";
-import { standsIn } from "@aether/node/internal/delivery/compose/secret-variables";
+import { findSecretVariables } from "@aether/node/internal/delivery/compose/secret-variables";
 import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { importProject } from "./load.ts";
@@ -139,10 +139,16 @@ it("a cluster below level 9 gets only the passwords as secrets", () => {
   });
 });
 
-it("a setting that leaves .env ends, and a password or a value that was set by hand stands in", () => {
-  expect([standsIn("shop/LEVEL", true), standsIn("shop/LEVEL", false), standsIn("shop/DB_PASS", true)]).toEqual([
-    false,
-    true,
-    true,
-  ]);
+it("a setting that leaves .env ends, unless the whole file is elsewhere; a password and a value that was set by hand stay", () => {
+  const secret = (name: string, isOfProject = true, isUsed = true) => ({ name: `shop/${name}`, isOfProject, isUsed });
+  const ofCluster = [secret("LEVEL"), secret("DB_PASS"), secret("BY_HAND", false), secret("FORMER", true, false)];
+  const standingIn = (hasEnvFile: boolean, more: typeof ofCluster) => {
+    const heading = { name: "shop", tenant: undefined, variables: {}, hasEnvFile };
+    return Object.keys(findSecretVariables(heading, { ofSops: [], ofCluster: [...ofCluster, ...more] }).variables);
+  };
+  const file = [secret(".env", true, false)];
+  expect(standingIn(true, file)).toEqual(["DB_PASS", "BY_HAND"]);
+  expect(standingIn(false, file)).toEqual(["DB_PASS", "BY_HAND", "LEVEL"]);
+  // The project has never had a .env, so LEVEL was the shell's.
+  expect(standingIn(false, [])).toEqual(["DB_PASS", "BY_HAND"]);
 });

@@ -53,7 +53,7 @@ export const remove: Run = (call, shell) =>
 async function confirmLossForData(api: Api, shell: Shell, name: string, yes: boolean): Promise<boolean> {
   const secret = await orNull(clientOf(api).secrets.get(name));
   if (secret?.heldBy === undefined || secret.usedBy.length > 0 || !(shell.inIsTerminal || yes)) return false;
-  await confirm(shell, `the data in ${some(secret.heldBy)} may need the secret ${name}, whose value no command shows`, yes);
+  await confirm(shell, `the data in ${some(secret.heldBy)} may need the secret ${name}`, yes);
   return true;
 }
 

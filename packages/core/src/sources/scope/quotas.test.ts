@@ -17,8 +17,8 @@ const refusedFor = (text: string) => ({ reason: "forbidden", message: expect.str
 const isAccepted = { events: expect.any(Array) };
 
 it.for([
-  ["shop", 999, "allows 1000 secrets"],
-  ["bank", 4_499, "near its limit of 5000 secrets"],
+  ["shop", 2_499, "allows 2500 secrets"],
+  ["bank", 22_499, "near its limit of 25000 secrets"],
 ] as const)("beside the secrets of %s, a scope adds one to %i, and then only changes its own", ([folder, count, text]) => {
   const bench = new ScopeBench();
   bench.apply(times(count, (number) => SecretSet.of(`${folder}/${number}`, { sealed: sealedSample("A") })));

@@ -12,7 +12,7 @@ import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { shortNameOf } from "../../workloads/names/names.ts";
-import { hasUnrelatedUser, listHeldSecrets, listHolders, listHoldingVolumes } from "../../workloads/secret/holders.ts";
+import { hasUnrelatedUser, isSetting, listHeldSecrets, listHolders, listHoldingVolumes } from "../../workloads/secret/holders.ts";
 import { sealedAt, secrets, findValueBefore, fingerprintOf } from "../../workloads/secret/state.ts";
 import { listPlaces } from "../../workloads/secret/places.ts";
 import { setToValueOfData } from "../../workloads/secret/with-data.ts";
@@ -75,8 +75,9 @@ const bringsEarlierData = ({ task }: VolumeJobRow): boolean =>
 /** Undefined if the secret has the data's value already. */
 function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: Outcome): RestoredSecret | undefined {
   const secret = world.get(secrets, path)?.row;
-  // A secret that the cluster never had may be a file on the nodes.
-  const unknown: RestoredSecret | undefined = secret && { outcome: { path, state: "unknown" }, events: [] };
+  // A secret that the cluster never had may be a file on the nodes. A setting that has never changed is only newer than the data.
+  const mayDiffer = secret !== undefined && !(isSetting(path, secret) && secret.changes.length === 1);
+  const unknown: RestoredSecret | undefined = mayDiffer ? { outcome: { path, state: "unknown" }, events: [] } : undefined;
   const ofBackup = reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
   const time = findTimeOfData(world, job);
   const value = ofBackup ?? (secret === undefined || time === undefined ? undefined : findValueBefore(secret, time));

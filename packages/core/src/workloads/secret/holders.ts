@@ -30,7 +30,7 @@ import { isRemoved } from "../workload/transitions.ts";
 import { owningTenant } from "./names.ts";
 import { hasFirstPassword, isDatabaseLogin, isIssuedElsewhere, listPlaces, takesAsFirstPassword } from "./places.ts";
 import { isSealedSecret } from "../spec/sealed-values.ts";
-import { sealedAt, secrets } from "./state.ts";
+import { sealedAt, secrets, type SecretRow } from "./state.ts";
 
 type Workload = Stored<WorkloadRow>;
 
@@ -55,7 +55,7 @@ export function listHolders(world: World, path: string): readonly Workload[] {
 
 /**
  * The paths of the secrets that the volume holds, also of those that are missing. A backup has room for only so many, so those come first
- * whose values the data needs for certain. Of a project's values, most are mere settings, so they come last, unless named like a password.
+ * whose values the data needs for certain. Settings come last.
  */
 export function listHeldSecrets(world: World, volume: string): readonly string[] {
   const mounting = workloadsOfVolume(world, volume).flatMap((id) => world.get(workloads, id) ?? []);
@@ -67,11 +67,15 @@ export function listHeldSecrets(world: World, volume: string): readonly string[]
     listHolders(world, path).some(({ id, row }) => entryFor(id, row.spec.template.volumes, volume) !== undefined);
   const isCertain = (path: string): boolean =>
     isGenerated(world, path) || mounting.some(({ row }) => takesAsFirstPassword(row.spec, path));
-  const isSetting = (path: string): boolean => world.get(secrets, path)?.row.project !== undefined && !isPasswordName(path);
+  const rankOf = (path: string): number => Number(isSetting(path, world.get(secrets, path)?.row));
   const held = [...named].filter((path) => isOfCluster(path) && isHeld(path));
   const { certain = [], others = [] } = Object.groupBy(held, (path) => (isCertain(path) ? "certain" : "others"));
-  return [...certain, ...others.toSorted((a, b) => Number(isSetting(a)) - Number(isSetting(b)))];
+  return [...certain, ...others.toSorted((a, b) => rankOf(a) - rankOf(b))];
 }
+
+/** Most values of a project are mere settings. This guess only orders and words things: data may hold each of them. */
+export const isSetting = (path: string, row: SecretRow | undefined): boolean =>
+  row?.project !== undefined && !isPasswordName(path);
 
 const isUsedByCluster = (world: World, path: string): boolean =>
   /^(?:tenants\/[^/]+\/)?(?:entrances|registries)\//.test(path) ||

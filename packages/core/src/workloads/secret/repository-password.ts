@@ -1,5 +1,5 @@
 /**
- * A repository's password is part of the repository, and no command shows a secret's value. So another value, or none, would lock every
+ * A repository's password is part of the repository. So another value, or none, would lock every
  * backup in it, maybe for good (docs/guides/storage/volume-backups.md#change-the-password).
  */
 import { reject, type Rejection } from "../../kernel/command.ts";

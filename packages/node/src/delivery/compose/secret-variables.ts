@@ -2,34 +2,57 @@
  * The variable NAME may be the secret PROJECT/NAME. Its value is then the reference to that secret. So no conversion needs a
  * key, and none can copy a secret into a spec.
  */
+import { otherVariablesName } from "@aether/core/internal/workloads/secret/names";
 import { isPasswordName } from "@aether/core/internal/workloads/spec/passwords";
 import { applicationName } from "./convert/blueprint.ts";
 import { secretName } from "./convert/conversion.ts";
 import type { Computer } from "./read/computer.ts";
 import type { readHeading } from "./read/project.ts";
 
+export interface ClusterSecret {
+  readonly name: string;
+  /** A deployment has taken the value from the project. */
+  readonly isOfProject: boolean;
+  readonly isUsed: boolean;
+}
+
 /** Without a tenant's prefix. */
 export interface SecretNames {
   readonly ofSops: readonly string[];
-  /** Those that `standsIn`. */
-  readonly ofCluster: readonly string[];
+  readonly ofCluster: readonly ClusterSecret[];
+}
+
+export interface SecretVariables {
+  readonly variables: Computer["env"];
+  /** Those that stand in only because the project's `.env` is not here. */
+  readonly ofMissingFile: readonly string[];
 }
 
 /**
- * A value that deployments have taken from the project must end when the project drops it, as under Compose. A password stays all the same,
- * because a default in its place would lock the service out or open it, and people keep passwords off their computers.
+ * SOPS wins over `.env`, and `.env` over the cluster: a password in `.env` becomes that very secret, and could never change otherwise.
+ *
+ * A value that came from the project ends when the project drops it, as under Compose. It stays in two cases:
+ *
+ * - It is named like a password. A default in its place would lock a service out or open it, and people keep passwords off their computers.
+ * - The project was deployed with a `.env`, and here is none, as in a checkout or on a new computer.
  */
-export const standsIn = (name: string, isOfProject: boolean): boolean =>
-  !isOfProject || isPasswordName(name.slice(name.lastIndexOf("/") + 1));
-
-/** SOPS wins over `.env`, and `.env` over the cluster: a password in `.env` becomes that very secret, and could never change otherwise. */
 export function findSecretVariables(
   heading: ReturnType<typeof readHeading>,
   { ofSops, ofCluster }: SecretNames,
   application = applicationName(heading),
-): Computer["env"] {
+): SecretVariables {
   const folder = secretName(application, "");
-  const names = [...ofCluster.filter((name) => !heading.variables[name.slice(folder.length)]), ...ofSops];
-  const own = names.filter((name) => name.startsWith(folder) && !name.startsWith(`${folder}COMPOSE_`));
-  return Object.fromEntries(own.map((name) => [name.slice(folder.length), `\${secrets:${name}}`]));
+  const variableOf = (name: string): string => name.slice(folder.length);
+  const isVariable = (name: string): boolean => name.startsWith(folder) && !name.startsWith(`${folder}COMPOSE_`);
+  const unset = ofCluster.filter(({ name }) => isVariable(name) && !heading.variables[variableOf(name)]);
+  const { lasting = [], ofProject = [] } = Object.groupBy(unset, ({ name, isOfProject }) =>
+    isOfProject && !isPasswordName(variableOf(name)) ? "ofProject" : "lasting",
+  );
+  const lacksFile = !heading.hasEnvFile && ofCluster.some(({ name }) => name === folder + otherVariablesName);
+  const ofFile = ofProject.filter(({ name, isUsed }) => lacksFile && isUsed && !variableOf(name).includes("."));
+  const names = [...[...lasting, ...ofFile].map(({ name }) => name), ...ofSops.filter(isVariable)];
+  return {
+    variables: Object.fromEntries(names.map((name) => [variableOf(name), `\${secrets:${name}}`])),
+    ofMissingFile: ofFile.map(({ name }) => variableOf(name)),
+  };
 }

@@ -193,7 +193,7 @@ describe("the upgrade to level 9", () => {
     bench.must(SetTenant.of("acme", { tenant: { quota: {}, vlan: null } }));
     bench.run(project("haddock", { top: 'tenant = "acme"' }));
     for (let at = 0; at < secretsMax.tenant; at++) bench.set(`tenants/acme/s${at}`, "x");
-    expect(bench.finalize().finding).toContain("a tenant has at most 500 secrets");
+    expect(bench.finalize().finding).toContain("a tenant has at most 2500 secrets");
     for (const name of ["s0", "s1"]) bench.must(RemoveSecret.of(`tenants/acme/${name}`, { force: false }));
     expect([listUnsealed(bench.sealAll().world), bench.texts.includes("--key=haddock")]).toEqual([[], true]);
   });

@@ -6,10 +6,10 @@ import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import type { Source } from "@aether/core/internal/workloads/file/parse";
+import { workloadGrant } from "@aether/core/internal/workloads/secret/grants";
 import { ownerKey, secrets } from "@aether/core/internal/workloads/secret/state";
 import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-settings";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
-import { standsIn } from "../../delivery/compose/secret-variables.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import { readClusterState } from "./compose/cluster-state.ts";
@@ -48,10 +48,13 @@ export async function readProjects(
       const prefix = inTenant("", tenant);
       const toNames = (paths: readonly string[]) =>
         paths.flatMap((path) => (path.startsWith(prefix) ? path.slice(prefix.length) : []));
-      const stored = world
-        .by(secrets, "owner", ownerKey(tenant))
-        .flatMap(({ id, row }) => (row.sealed !== null && standsIn(id, row.project !== undefined) ? id : []));
-      return { ofSops: toNames(sopsPaths), ofCluster: toNames(stored) };
+      const stored = world.by(secrets, "owner", ownerKey(tenant)).filter(({ row }) => row.sealed !== null);
+      const ofCluster = stored.map(({ id, row }) => ({
+        name: id.slice(prefix.length),
+        isOfProject: row.project !== undefined,
+        isUsed: workloadGrant.usersOf(world, id).length > 0,
+      }));
+      return { ofSops: toNames(sopsPaths), ofCluster };
     },
     cluster: (application) => readClusterState(world, { ...application, tenant: spec.tenant ?? application.tenant }),
     async image(source, file) {

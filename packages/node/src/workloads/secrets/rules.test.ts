@@ -174,12 +174,12 @@ describe("tenants", () => {
     expect(paths).toEqual(["tenants/shop/db", "tenants/shop/db", "tenants/shop/tenants/bank/db"]);
   });
 
-  it("one has at most 500, and a removed secret makes room", () => {
+  it("one has at most 2,500, and a removed secret makes room", () => {
     const m = market();
     const set = (n: number) => m.try({ type: "SetSecret", id: `tenants/shop/${n}`, sealed: sealedSample("A") }, by).ok;
-    expect(Array.from({ length: 500 }, (_, n) => set(n)).indexOf(false)).toBe(499);
+    expect(Array.from({ length: 2_500 }, (_, n) => set(n)).indexOf(false)).toBe(2_499);
     m.must("RemoveSecret", "tenants/shop/db", { force: false });
-    expect([set(500), set(501)]).toEqual([true, false]);
+    expect([set(2_500), set(2_501)]).toEqual([true, false]);
   });
 });
 

@@ -70,10 +70,14 @@ export function listPlannedSecrets(plans: readonly (RestorePlan | undefined)[], 
   return [...new Set(paths)];
 }
 
+const secretLinesMax = 5;
+
 export function formatPlannedSecrets(plans: readonly (RestorePlan | undefined)[], dataAt?: number): string {
   const formatLine = (path: string): string =>
     dataAt === undefined
       ? `the secret ${path} goes with the data; if its value changes, its users restart\n`
       : `the secret ${path} was set later, and goes back to its value of that time; its users restart\n`;
-  return listPlannedSecrets(plans, dataAt).map(formatLine).join("");
+  const paths = listPlannedSecrets(plans, dataAt);
+  if (paths.length <= secretLinesMax) return paths.map(formatLine).join("");
+  return `these secrets go with the data, and the users of one that changes restart: ${paths.join(", ")}\n`;
 }

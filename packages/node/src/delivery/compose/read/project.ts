@@ -150,7 +150,7 @@ class Reader {
       this.expand(documents.map(find).findLast(Boolean) ?? "", wholeOf(main), variables).value;
     const name = variables["COMPOSE_PROJECT_NAME"] || readLast((document) => textAt(document, "name")) || basename(dirname(main));
     const tenant = readLast((document) => textAt(child(document, "x-aether"), "tenant")) || undefined;
-    return { name, tenant, variables };
+    return { name, tenant, variables, hasEnvFile: this.envFiles.size > 0 };
   }
 
   /** `namedAt`: where another file names the first of them. */

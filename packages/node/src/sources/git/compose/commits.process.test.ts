@@ -60,7 +60,7 @@ describe("a Compose file in git", { timeout: 300_000 }, () => {
     expect(await leader.push("new leader")).toContain("refused: compose.yaml:3:1: the registry answered 503");
   });
 
-  it("takes a variable from a secret, never from the member, and never into a command", async () => {
+  it("takes a variable from a secret, never from the member, and never into what stays readable", async () => {
     vi.stubEnv("PASS", "of the member");
     onTestFinished(() => void vi.unstubAllEnvs());
     const leader = startLeader({ paths });
@@ -77,7 +77,7 @@ describe("a Compose file in git", { timeout: 300_000 }, () => {
       DB: "pg://shop:${secrets:fleet/PASS}@db",
       A: "${secrets:fleet/PASS}",
     });
-    expect(await leader.push("leak", { "compose.yaml": web("command: --pass $PASS") })).toContain("a variable that is a secret");
+    expect(await leader.push("leak", { "compose.yaml": web("user: $PASS") })).toContain("a variable that is a secret");
   });
 
   describe("with an override file", () => {
@@ -164,6 +164,20 @@ ${web(`expose: [80]
       await leader.push(password, { "compose.yaml": web("environment: [DB_PASS]"), ".env": `DB_PASS=${password}` });
       expect(sealedAt(leader.world, "fleet/DB_PASS")).toEqual(sealPlainly(password));
     }
+  });
+
+  it("releases a service for a changed value of .env, and lets a default follow one that is removed", async () => {
+    const leader = startLeader({ paths });
+    leader.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
+    const changes = () => leader.shown.applied?.plan.changes.map(({ kind, name }) => `${kind} ${name}`);
+    await leader.push("first", { "compose.yaml": web('environment: ["LEVEL=${LEVEL:-info}"]'), ".env": "LEVEL=warn" });
+    expect(specOf(leader)?.template.environment).toEqual({ LEVEL: "${secrets:fleet/LEVEL}" });
+    expect(await leader.push("changed", { ".env": "LEVEL=debug" })).toBe("applied changed");
+    expect(changes()).toEqual(["secret fleet/LEVEL", "application fleet"]);
+    expect(await leader.push("unrelated")).toBe("applied unrelated");
+    expect(changes()).toEqual([]);
+    await leader.push("removed", { ".env": "OTHER=1" });
+    expect(specOf(leader)?.template.environment).toEqual({ LEVEL: "info" });
   });
 
   it.skipIf(!hasSops)("takes variables and the files of secrets from SOPS, before .env", async () => {

@@ -58,7 +58,7 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
   const main = join(top, file);
   const request = { files: findProjectFiles(main, [], computer), envFiles: [], profiles: [] };
   const heading = readHeading(request, computer);
-  const secretVariables = findSecretVariables(heading, ask("secrets", heading.tenant), choices.name);
+  const { variables: secretVariables } = findSecretVariables(heading, ask("secrets", heading.tenant), choices.name);
   const project = readProject({ ...request, secretVariables }, computer);
   const input = {
     project,

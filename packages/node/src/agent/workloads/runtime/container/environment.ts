@@ -9,6 +9,8 @@ import { containerName, podman } from "./podman.ts";
 
 /** podman reads lines of up to 64 KiB. */
 const lineBytesMax = 60_000;
+/** podman makes one secret in a call, and a service may have hundreds. */
+const creationsAtOnce = 4;
 
 const secretList = ({ folder }: Task): string => join(folder, "podman-secrets");
 
@@ -30,6 +32,7 @@ export async function environmentOptions(task: Task, { environment }: Inputs, fi
   await removeSecrets(task);
   const options = [`--env-file=${file}`];
   const lines: string[] = [];
+  const creations: (readonly string[])[] = [];
   for (const [name, value] of Object.entries(environment)) {
     checkVariable(name, value);
     // podman takes no empty secret.
@@ -43,8 +46,14 @@ export async function environmentOptions(task: Task, { environment }: Inputs, fi
     await appendFile(secretList(task), `${secret}\n`);
     await writeFile(source, value, { mode: 0o600 });
     const driver = [`lookup=cat ${source}`, "store=true", "delete=true", "list=true"].map((each) => `--driver-opts=${each}`);
-    await podman("secret", "create", "--driver=shell", ...driver, secret, source);
+    creations.push(["secret", "create", "--driver=shell", ...driver, secret, source]);
     options.push(`--secret=${secret},type=env,target=${name}`);
+  }
+  for (let at = 0; at < creations.length; at += creationsAtOnce) {
+    const batch = creations.slice(at, at + creationsAtOnce).map((words) => podman(...words));
+    // After a failure the caller removes the secrets, which must not meet one that is still being made.
+    await Promise.allSettled(batch);
+    await Promise.all(batch);
   }
   await writeFile(file, lines.join(""), { mode: 0o600 });
   return options;
