@@ -14,12 +14,16 @@ import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap, Steps } from "../provision/steps.ts";
 import { networkSectionIn } from "@aether/core/internal/config/network-settings";
 
+export function refuseOpenSsh(configuration: unknown): void {
+  const obstacle = findAdminSourcesObstacle(configuration, true);
+  if (obstacle !== null) throw new Failure(exit.rejected, obstacle.message, obstacle.hint);
+}
+
 /** Before the preflight. A run that follows a refusal may have other addresses, although no other key of a begun bootstrap can change. */
 export async function takeAdminSources(steps: Steps, { configuration }: ClusterPlan): Promise<void> {
   const { journal } = steps;
   if (journal.formed) return;
-  const obstacle = findAdminSourcesObstacle(configuration, true);
-  if (obstacle !== null) throw new Failure(exit.rejected, obstacle.message, obstacle.hint);
+  refuseOpenSsh(configuration);
   const wanted = networkSectionIn(configuration).admin_from;
   if (isSameJson(wanted, networkSectionIn(journal.configuration).admin_from)) return;
   await steps.write({ configuration: withAdminSources(journal.configuration, wanted) });

@@ -6,6 +6,7 @@ import { exit } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { planToBootstrap, refuseEvenSize, readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
+import { refuseOpenSsh } from "./admin-sources.ts";
 import { spotWarning } from "@aether/core/internal/config/pool-settings";
 
 export async function dryRun(call: Invocation, shell: Shell): Promise<number> {
@@ -25,6 +26,7 @@ interface Shown {
 
 async function wouldMake(plan: ClusterPlan, journal: Journal | null, shell: Shell): Promise<Shown> {
   refuseEvenSize(plan, journal);
+  refuseOpenSsh(planToBootstrap(plan, journal).configuration);
   const begun = (journal?.identity ?? null) === null ? "" : `${plan.name} was begun and not finished; a run goes on with it\n`;
   if (plan.cloud !== null) {
     const { planCloud, renderCloudPlan } = await import("../cloud/cloud-plan.ts");

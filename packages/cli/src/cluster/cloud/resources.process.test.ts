@@ -109,7 +109,7 @@ it("the leader makes firewall and load balancer follow the entrances, and only f
 });
 
 it("admin_from limits ssh and the API from the bootstrap on, and the leader follows a change", async () => {
-  await open(hetzner);
+  await open(aws);
   editFile("[raft]", '[network]\nadmin_from = ["203.0.113.7"]\n[raft]');
   const sourcesOf = (port: number) =>
     [...stage.vendor.fake.traffic().firewalls.values()]
