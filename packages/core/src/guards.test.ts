@@ -85,7 +85,9 @@ describe("the list is passed by", () => {
     const site = new Site();
     const asked = recordGuards();
     expect(site.declare(database("other"))).toMatchObject(refusedWith("db.0.data"));
-    expect(asked).toEqual({ DeclareWorkload: [...ofEachStep, "guardOwners", "guardUnkeptRootDisks", "guardData"] });
+    expect(asked).toEqual({
+      DeclareWorkload: [...ofEachStep, "guardOwners", "guardOperatorJobs", "guardUnkeptRootDisks", "guardData"],
+    });
   });
 
   it("an apply, step by step and then as a whole", () => {
@@ -93,7 +95,7 @@ describe("the list is passed by", () => {
     const asked = recordGuards();
     expect(site.tryFiles(database("other"))).toMatchObject(refusedWith("db.0.data"));
     expect(asked).toEqual({
-      DeclareWorkload: [...ofEachStep, "guardUnkeptRootDisks"],
+      DeclareWorkload: [...ofEachStep, "guardOperatorJobs", "guardUnkeptRootDisks"],
       ApplyObjects: ["guardScope", "guardData"],
     });
   });
@@ -103,7 +105,7 @@ describe("the list is passed by", () => {
     const asked = recordGuards();
     expect(site.commit(newFile)).toBe("GitCommitApplied");
     expect(asked).toEqual({
-      DeclareWorkload: [...ofEachStep, "guardUnkeptRootDisks"],
+      DeclareWorkload: [...ofEachStep, "guardOperatorJobs", "guardUnkeptRootDisks"],
       ApplyGitCommit: ["guardScope", "guardData"],
     });
   });
@@ -117,6 +119,7 @@ describe("the list is passed by", () => {
       "guardOwners",
       "guardRestoreFromGit",
       "guardHandovers",
+      "guardOperatorJobs",
       "guardUnkeptRootDisks",
       "guardData",
     ]);
@@ -133,6 +136,7 @@ describe("the list is passed by", () => {
       "guardDefaultBackups",
       ...ofEachStep.slice(1),
       "guardOwners",
+      "guardOperatorJobs",
       "guardUnkeptRootDisks",
       "guardData",
     ]);

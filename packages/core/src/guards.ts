@@ -5,6 +5,7 @@ import { ApplyRestore } from "./cluster/restoration/commands.ts";
 import { guardVisitorAddresses } from "./delivery/application/balancer-guard.ts";
 import { guardStages } from "./delivery/application/interruption-guard.ts";
 import { guardDefaultBackups } from "./storage/backup/default-policy-guard.ts";
+import { guardOperatorJobs } from "./storage/backup/repositories/operator-guard.ts";
 import { OpenEntrance } from "./delivery/ingress/commands.ts";
 import { SetRouting } from "./delivery/routing/commands.ts";
 import { guardAdminActs } from "./identity/admin/guard.ts";
@@ -67,6 +68,9 @@ export const guards: readonly Guard[] = [
 
   // Would a deployment blame its release for it? This too only adds events.
   { check: guardStages, covers: only(ReconcileWorkload, ReportVolumeMigration, ReviewVolumeMigration) },
+
+  // Which repositories may its jobs open? This only amends events.
+  { check: guardOperatorJobs, covers: peoplesCommands },
 
   // Is data lost? These are last, so that they see all events, and a person consents only to a command that nothing else refuses.
   { check: guardUnkeptRootDisks, covers: peoplesCommands },

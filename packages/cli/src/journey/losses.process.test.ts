@@ -1,11 +1,10 @@
 /** The default cluster on this computer goes through the production checklist, loses a node, and then everything. The tests build on each other. */
 import { execFileSync } from "node:child_process";
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
 import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
 import { exit } from "../base/terminal/failure.ts";
@@ -62,7 +61,7 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", at("backup.git")]);
     remote = await serveGit(operator.folder, { user: "git", token: "t0ken", tls: true });
     writeFileSync(at("ca.pem"), remote.ca);
-    makeQuickRepository(at("volumes"), repositoryPassword);
+    mkdirSync(at("volumes"));
     rmSync(operator.file);
     await aether(`cluster init ${operator.file} --name production`);
     await aether(`cluster bootstrap ${operator.file}`);
@@ -89,7 +88,7 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await followChecklist(operator, { backup, repository: at("volumes"), env })).toMatch(
       /ok: .* and 3 volumes .*; recorded/,
     );
-    expect(readdirSync(at("volumes/snapshots"))).toHaveLength(3);
+    expect(readdirSync(at("volumes")).toSorted()).toEqual(["app.notes", "workload.tally"]);
     expect(readdirSync(operator.folder).filter((name) => name.startsWith("aether-drill-"))).toEqual([]);
     expect(await aether("secret list")).toContain("alerts/ping");
   });
@@ -162,7 +161,7 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
 
   it("ignores the backups that the old cluster makes after the rebuild", async () => {
     const words = ["backup", "--no-cache", "--host", "tally.0.data", "--tag", `cluster=${oldClusterId}`, at("tally.toml")];
-    const env = { ...process.env, RESTIC_REPOSITORY: at("volumes"), RESTIC_PASSWORD: repositoryPassword };
+    const env = { ...process.env, RESTIC_REPOSITORY: at("volumes/workload.tally"), RESTIC_PASSWORD: repositoryPassword };
     const [, late = ""] = /snapshot (\w+) saved/.exec(execFileSync("restic", words, { env, encoding: "utf8" })) ?? [];
     expect(await aether("volume backup list tally.0.data --refresh")).not.toContain(late);
     await aether("setting remove backup/replaced-clusters");

@@ -1,6 +1,5 @@
-/** AWS Signature Version 4 by the vendor's own library, with node's SHA-256. */
-import { createHash, createHmac, createSecretKey, type Hash, type Hmac } from "node:crypto";
-import { SignatureV4 } from "@smithy/signature-v4";
+/** Signs the requests to AWS. */
+import type { SignatureV4 } from "@smithy/signature-v4";
 import { value as reveal } from "effect/Redacted";
 import type { Clock } from "../contract/clock.ts";
 import type { Signer } from "../http/signer.ts";
@@ -8,6 +7,7 @@ import type { HttpRequest } from "../http/transport.ts";
 import { CloudFailure, failedAs } from "../contract/failure.ts";
 import { confidentialOf, type AwsCredentials, type CredentialSource } from "./credentials.ts";
 import { refusalCode } from "./errors.ts";
+import { sigV4Library } from "./sigv4-library.ts";
 
 /** If a refusal's Date header differs from our corrected clock by this much, the cause is taken to be clock skew. */
 const skewMinMs = 60_000;
@@ -65,16 +65,6 @@ function asNothingSent(failure: unknown): never {
   throw failure;
 }
 
-interface PlainKeys {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string;
-}
-
-/** `applyChecksum: false` leaves out the header with the body's hash, which is part of the signature anyway. */
-export const sigV4Library = (credentials: PlainKeys, region: string, service: string): SignatureV4 =>
-  new SignatureV4({ credentials, region, service, sha256: Sha256, applyChecksum: false });
-
 const asLibraryRequest = ({ method, url, headers, body }: HttpRequest) => ({
   method,
   protocol: url.protocol,
@@ -85,27 +75,3 @@ const asLibraryRequest = ({ method, url, headers, body }: HttpRequest) => ({
   headers: { ...headers, host: url.host },
   ...(body === null ? {} : { body }),
 });
-
-/** What the library wants of a hash, keyed or not. */
-class Sha256 {
-  readonly #hash: Hash | Hmac;
-  constructor(secret?: string | ArrayBuffer | ArrayBufferView) {
-    if (secret === undefined) this.#hash = createHash("sha256");
-    // Node takes three times as long to accept raw bytes as a key object.
-    else this.#hash = createHmac("sha256", createSecretKey(toBytes(secret)));
-  }
-  update(data: string | ArrayBuffer | ArrayBufferView): void {
-    this.#hash.update(toBytes(data));
-  }
-  digest(): Promise<Uint8Array> {
-    return Promise.resolve(this.#hash.digest());
-  }
-  reset(): never {
-    throw new Error("a hash of a signature is used once");
-  }
-}
-
-function toBytes(data: string | ArrayBuffer | ArrayBufferView): Uint8Array {
-  if (typeof data === "string") return Buffer.from(data);
-  return ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength) : new Uint8Array(data);
-}

@@ -287,6 +287,8 @@ export const featureTable = {
 
   requiredVolumes: { level: 9, agents: true, title: "checks of an image's volumes before a container is replaced" },
 
+  ownRepositories: { level: 9, agents: true, title: "a backup repository and key for each application" },
+
   sharedMounts: { level: 9, title: "mounted folders that all nodes share" },
 
   commandSecrets: { level: 9, agents: true, title: "secrets in commands" },

@@ -13,6 +13,7 @@ import { isDeletedVolume } from "@aether/core/internal/storage/volume/restore";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import { backupRepositories } from "@aether/core/internal/storage/repository/state";
 import { backupKeys } from "@aether/core/internal/sources/backup-key/state";
 import { registry } from "@aether/core/internal/registry";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
@@ -264,7 +265,10 @@ export function compare(backedUp: ReadonlyMap<string, string>, again: ReadonlyMa
   // A further record of a backup key loses nothing, and a backup may have been taken just before the controller wrote it.
   const restored = [...again.keys()].filter((thing) => !thing.startsWith(`${backupKeys.name} `));
   const names = new Set([...backedUp.keys(), ...restored]);
-  const differing = [...names].filter((thing) => backedUp.get(thing) !== again.get(thing)).toSorted();
+  // The record of a repository follows the volumes, of which this cluster has no data.
+  const isSame = (thing: string): boolean =>
+    thing.startsWith(`${backupRepositories.name} `) ? again.has(thing) : backedUp.get(thing) === again.get(thing);
+  const differing = [...names].filter((thing) => !isSame(thing)).toSorted();
   const describe = (thing: string): string => {
     if (!again.has(thing)) return `${thing} is missing`;
     return backedUp.has(thing) ? `${thing} has changed` : `${thing} was added`;

@@ -29,6 +29,7 @@ import type { Steps } from "../provision/steps.ts";
 import type { Recovery } from "../recovery-file/format.ts";
 import { withoutLocalKeys } from "../recovery-file/local-keys.ts";
 import { buildSecuritySection, readBackedUpCluster, remoteOf } from "../recovery-file/read.ts";
+import { backupRepositories } from "@aether/core/internal/storage/repository/state";
 import { artifacts } from "@aether/core/internal/workloads/artifact/state";
 import { notCopiedText } from "../bootstrap/restore-artifacts.ts";
 import { keepRotatedSecret } from "../../base/pki/rotated-secret.ts";
@@ -43,6 +44,7 @@ interface Drilling {
 /** By noun. The things of all other nouns are left out. */
 const adapters: Readonly<Record<string, (wanted: never) => unknown>> = {
   [artifacts.name]: (wanted) => wanted,
+  [backupRepositories.name]: (wanted) => wanted,
   [secrets.name]: (wanted) => wanted,
   [secretStores.name]: (wanted) => wanted,
   [workloads.name]: ({ spec, state }: Desired) => ({ spec: disarm(spec), state: state === "removed" ? state : "stopped" }),

@@ -3,6 +3,7 @@
  * the cluster. If the members cannot list the volumes, any disk may hold the only copy of one, so only `--volumes` agrees.
  */
 import { noStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import { formatConfirmFlag } from "@aether/core/internal/storage/consent/text";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -89,16 +90,13 @@ async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, 
 const hasDataSetAside = ({ leftovers }: Pick<VolumeShown, "leftovers">): boolean =>
   leftovers.some(({ folders }) => folders === null || folders.length > 0);
 
-/** A backup without its dump, or from before the volume was made, does not have its data. Exported for its test. */
+/** Only a backup from which the volume would come back has its data. Exported for its test. */
 export function toStake(
   volume: Pick<VolumeShown, "id" | "fullName" | "node" | "sizeBytes" | "usedBytes" | "leftovers">,
   catalog: Pick<CatalogShown, "backups"> | undefined,
 ): VolumeAtStake {
   const { id, fullName, node, sizeBytes, usedBytes } = volume;
-  const last = catalog?.backups.findLast(
-    ({ isIncomplete, isOfDeletedVolume }) => isIncomplete !== true && isOfDeletedVolume !== true,
-  );
-  const lastBackupAt = last?.at ?? null;
+  const lastBackupAt = findRecoverable(catalog?.backups ?? [])?.at ?? null;
   const hasNode = node !== "";
   return {
     volume: id,

@@ -12,8 +12,11 @@ export async function verifyRepositories(target: Target): Promise<void> {
   if (sets.volumes.length === 0)
     throw new Failure(exit.rejected, `${name} has no volume with data and a repository`, "see: aether volume list");
   shell.err(leftOutText(sets, "backups lack"));
-  const volumeByRepository = new Map<string | null, string>();
-  for (const { volume } of sets.volumes) volumeByRepository.set((await readCatalog(api, volume)).repository, volume);
+  const volumeByRepository = new Map<string, string>();
+  for (const { volume } of sets.volumes) {
+    const { repository, backups } = await readCatalog(api, volume);
+    volumeByRepository.set([repository, ...new Set(backups.map((backup) => backup.repository))].join("\n"), volume);
+  }
 
   const tasks = Array.from(volumeByRepository.values(), (volume) => ({ volume, task: { kind: "verify" } as const }));
   const jobs = await runJobs(target, tasks);

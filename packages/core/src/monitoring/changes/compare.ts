@@ -83,7 +83,7 @@ const summaries = new Map<string, Summary>([
   ],
 ]);
 
-const leftOut = new Set(["backup-key", "generation", "kept-backups", "ownership"]);
+const leftOut = new Set(["backup-key", "backup-repository", "generation", "kept-backups", "ownership"]);
 /** Their summaries read other rows, so they may differ although the row itself has not changed. */
 const derived = new Set([workloads.name, services.name]);
 const keysMax = 20;

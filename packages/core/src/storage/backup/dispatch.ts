@@ -61,6 +61,10 @@ import { areInStep, listInStep, setLabelTerms, withHooksOnce } from "./sets/jobs
 import { listKeptSets } from "./sets/retention.ts";
 import { isRetentionPaused, ownerTerms, replacedClusterTerms } from "./owner.ts";
 import { timelineTerms } from "./timeline.ts";
+import { findSharedOnlyFault, findWitness, isInClusterStorage, storageTerms } from "./repositories/access.ts";
+import { locateRepository, repositoryOf, sharedRepository } from "../job/repository-names.ts";
+import { findRekeyingMember } from "./repositories/review.ts";
+import { findOwnRepository, findRecord, usesClusterStorage } from "../repository/state.ts";
 import { listJournalEndings } from "../job/journal-files.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
@@ -96,6 +100,8 @@ function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
     .flatMap((stem) => firstInLine(world, stem, job.row.task) ?? [])
     .find((other) => other.id !== job.id && !areInStep(other, job));
   if (first !== undefined) return { waits: `job ${first.id} comes first` };
+  const member = findRekeyingMember(world, volume, job.row.rekeys, job.row.requested.index);
+  if (member !== undefined) return { node: member };
   const own = dispatchFor(world, job, volume);
   if (vm === undefined || "waits" in own) return own;
   const other = vm.disks.map((disk) => dispatchFor(world, job, disk)).find((each) => "waits" in each);
@@ -129,7 +135,7 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
     return { among: sibling === undefined ? null : [sibling] };
   }
   if (isTooOld(world, home)) return { waits: `the agent of ${home} is older than 0.4.0; upgrade it` };
-  const other = task.kind === "backup" ? findInitialisingJob(world, volume) : undefined;
+  const other = task.kind === "backup" ? findInitialisingJob(world, volume, home) : undefined;
   return other === undefined ? { node: home } : { waits: `job ${other.id} may be making the repository` };
 }
 
@@ -187,16 +193,25 @@ function listSiblings(world: World, volume: string): readonly Volume[] {
   return siblings.filter(({ row }) => !isShared(row.driver));
 }
 
+/** Where the node puts the volume's backups. A repository that a workload names is at its address itself, as the shared one is. */
+function findTarget(world: World, volume: string, node: string): string {
+  const hasOwn = usesClusterStorage(world, specOfVolume(world, volume)) && agentSupports(world, node, "ownRepositories");
+  return (hasOwn ? findOwnRepository(world, volume) : undefined) ?? sharedRepository;
+}
+
 /** Whether a backup may create the repository: only if the volume's catalog knows no backup in it. */
-function mayInit(world: World, volume: string): boolean {
+function mayInit(world: World, volume: string, node: string): boolean {
   const { location, backups } = catalogOf(world, volume);
-  return backups.length === 0 || location !== resolveBackupPolicy(world, volume).repository?.location;
+  const target = findTarget(world, volume, node);
+  const hasBackup = backups.some((backup) => repositoryOf(backup) === target);
+  return !hasBackup || location !== resolveBackupPolicy(world, volume).repository?.location;
 }
 
 /** Two `restic init` at once can leave a repository with two master keys. */
-function findInitialisingJob(world: World, volume: string): VolumeJob | undefined {
-  const location = resolveBackupPolicy(world, volume).repository?.location;
-  if (location === undefined || !mayInit(world, volume)) return undefined;
+function findInitialisingJob(world: World, volume: string, node: string): VolumeJob | undefined {
+  const address = resolveBackupPolicy(world, volume).repository?.location;
+  if (address === undefined || !mayInit(world, volume, node)) return undefined;
+  const location = locateRepository(address, findTarget(world, volume, node));
   return world.by(volumeJobs, "initialises", location).find(({ row }) => isResponding(world, row.node ?? ""));
 }
 
@@ -204,7 +219,7 @@ function findInitialisingJob(world: World, volume: string): VolumeJob | undefine
 export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent {
   const { volume, task, dueAt, vm } = job.row;
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
-  const policy = withHooksOnce(world, job, policyFor(world, volume, task, node));
+  const policy = withHooksOnce(world, job, withSharedPassword(world, job.row, node, policyFor(world, volume, task, node)));
   const scheduled =
     task.kind === "snapshot" && dueAt !== null ? listSnapshots(world, volume).filter((each) => each.scheduled) : [];
   const { location, backups } = catalogOf(world, volume);
@@ -226,7 +241,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     machine: specOfVolume(world, volume)?.template.kind === "vm",
     policy,
     cluster: theCluster(world)?.row.clusterId ?? "",
-    mayInit: mayInit(world, volume),
+    mayInit: mayInit(world, volume, node),
     ...(root !== undefined && { root }),
     // The oldest scheduled snapshots, which make room for the one that this job takes.
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
@@ -244,7 +259,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(definition !== undefined && { definition }),
     ...(task.kind === "drill" && { room: computeDrillRoom(world, job.row) }),
   };
-  return VolumeJobOrdered.of(job.id, { terms });
+  return VolumeJobOrdered.of(job.id, { terms: { ...terms, ...storageTerms(world, job.row, terms) } });
 }
 
 /** The volume's policy, changed where an older agent would do harm with it. */
@@ -259,6 +274,15 @@ function policyFor(world: World, volume: string, task: JobTask, node: string): B
   return policy;
 }
 
+/** An agent of 0.8.0 needs the password of the shared repository, which may not have the policy's yet. */
+function withSharedPassword(world: World, job: VolumeJobRow, node: string, policy: BackupPolicy): BackupPolicy {
+  const usesShared = isInClusterStorage(world, job) && !agentSupports(world, node, "ownRepositories");
+  const password = usesShared ? findRecord(world, sharedRepository)?.password : undefined;
+  return password === undefined || policy.repository === undefined
+    ? policy
+    : { ...policy, repository: { ...policy.repository, password } };
+}
+
 /** What a bidder must have: restic, the repository, and for a restore all that the instance needs. For a clone, room. */
 export function buildBidRequest(world: World, { row }: VolumeJob): { reservation: Reservation; needs: string[] } {
   const { volume, task, vm } = row;
@@ -266,14 +290,13 @@ export function buildBidRequest(world: World, { row }: VolumeJob): { reservation
   if (vm?.clone !== undefined)
     return { reservation: roomOf(disks), needs: [...new Set(disks.map((disk) => `driver:${storageKey(disk)}`))] };
   const spec = specOfVolume(world, volume);
-  const { repository } = resolveBackupPolicy(world, volume, task);
   const drilled = task.kind === "drill" ? runningSpecOf(world, volume) : undefined;
   if (drilled !== undefined)
     return {
       reservation: plus(noReservation, computeDrillRoom(world, row)),
       needs: [
         "program:restic",
-        ...repositoryNeeds(repository),
+        ...repositoryNeeds(world, row),
         // A drill's copy stays out of its tenant's VLAN.
         ...needsIn(world, { ...drilled, template: drillTemplateOf(drilled.template) }).filter(
           (need) => !need.startsWith("vlan:"),
@@ -287,7 +310,7 @@ export function buildBidRequest(world: World, { row }: VolumeJob): { reservation
     reservation: declared === undefined ? noReservation : roomOf(vm === undefined ? [declared] : disks),
     needs: [
       "program:restic",
-      ...repositoryNeeds(repository),
+      ...repositoryNeeds(world, row),
       ...(declared && template ? needsIn(world, { ...spec, template }, workload) : []),
     ],
   };
@@ -297,11 +320,14 @@ const roomOf = (disks: readonly (Storage & { readonly sizeBytes: number })[]): R
   disks.reduce((sum, disk) => plus(sum, roomFor(disk, disk.sizeBytes)), noReservation);
 
 /** What a node must have, besides restic, to reach the repository. */
-function repositoryNeeds(repository: BackupPolicy["repository"]): readonly string[] {
+function repositoryNeeds(world: World, job: VolumeJobRow): readonly string[] {
+  const { repository } = resolveBackupPolicy(world, job.volume, job.task);
   if (repository === undefined) return [];
   const backend = backendOf(repository);
   if (backend === "sftp") return ["program:ssh"];
-  return backend === "folder" ? [`folder:${repository.location}/keys`] : [];
+  if (backend !== "folder") return [];
+  const name = isInClusterStorage(world, job) ? findWitness(world, job) : sharedRepository;
+  return [`folder:${name === undefined ? repository.location : `${locateRepository(repository.location, name)}/keys`}`];
 }
 
 /** The event that gives the job to the best bidder, or one that records why no node can take it. */
@@ -331,7 +357,10 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   const unmet = findMismatch(groupOfVolume(world, job.row.volume), candidate);
   if (unmet !== undefined) return `it cannot run ${unmet.member.id}, which shares the volume (${unmet.reason})`;
   if (isTooOld(world, node)) return "its agent is older than 0.4.0";
-  const agentFault = findAgentFault(world, job.row.volume, job.row.task, node) ?? findOldAgentFault(world, job.row, node);
+  const agentFault =
+    findAgentFault(world, job.row.volume, job.row.task, node) ??
+    findOldAgentFault(world, job.row, node) ??
+    findSharedOnlyFault(world, job.row, node);
   if (agentFault !== null) return agentFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;

@@ -28,6 +28,8 @@ export const VolumeBackupsListed = defineEvent({
     backups: listOf(Backup, backupsListedMax),
     /** Those of other applications under the same id. Without it they stay as they are. Feature level 8. */
     foreign: Schema.optionalKey(listOf(Backup, backupsListedMax)),
+    /** The list includes the shared repository at this location. Feature level 9. */
+    includesShared: Schema.optionalKey(Schema.Boolean),
   },
 });
 export const VolumeBackupsVerified = defineEvent({ ...first, type: "VolumeBackupsVerified", fields: { percent: Index } });

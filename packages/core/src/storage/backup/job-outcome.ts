@@ -15,9 +15,11 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { VolumeJobEnded } from "../job/events.ts";
-import { snapshotsMax } from "../job/limits.ts";
+import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
 import type { Outcome, Snapshot, SetLabel } from "../job/shapes.ts";
 import { isVmBackupJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import { sharedRepository } from "../job/repository-names.ts";
+import { recordRepositories, repositoryField, withUnopenedBackups } from "./repositories/outcome.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
@@ -47,6 +49,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
     ...dropReplicasAfterSwap(world, row),
     ...catalogEvents,
     ...(isVmJob(row) && isVmBackupJob(row) ? recordVmBackups(world, row, outcome, jobId(row.volume, bits)) : []),
+    ...recordRepositories(world, row, outcome),
     ...listKeptData(world, row, outcome, now),
     ...secretEvents,
   ];
@@ -54,7 +57,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
-  const known = withFailedDump(world, fromNode);
+  const known = withFailedDump(world, withUnopenedBackups(world, job, fromNode));
   const unmarked = supports(world, "volumeTimelines") ? known : withoutTimeline(known);
   const reported = supports(world, "backupTools") ? unmarked : withoutExcluded(unmarked);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
@@ -63,7 +66,8 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
   const outcome: Outcome = leaderFault === null ? reported : { fault: leaderFault, ...reported };
   if (reported.backups === undefined) return outcome;
   // All readers take the last backup of a list for the newest, and the dates in a repository can be wrong.
-  return { ...outcome, backups: inOrderOfAge(reported.backups, catalogOf(world, job.volume).backups, now) };
+  const backups = inOrderOfAge(reported.backups, catalogOf(world, job.volume).backups, now).slice(-backupsListedMax);
+  return { ...outcome, backups, ...(outcome.foreign && { foreign: outcome.foreign.slice(-backupsListedMax) }) };
 }
 
 /** An agent of 0.8.0 goes on after a failed dump, and only warns. Its job fails all the same. */
@@ -132,14 +136,15 @@ function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: 
 
   const events = [...noteWorkingPassword(world, job, outcome)];
   const listsOtherVolume = task.kind === "list" && task.from !== volume;
+  const searched = outcome.repositories?.includes(sharedRepository) === true && { includesShared: true };
   if (backups !== undefined && !listsOtherVolume)
-    events.push(VolumeBackupsListed.of(volume, { location, backups, ...(foreign && { foreign }) }));
+    events.push(VolumeBackupsListed.of(volume, { location, backups, ...(foreign && { foreign }), ...searched }));
   if (!listsOtherVolume) events.push(...recordMissedSets(world, volume, missedSets));
   if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
   if (backup === undefined) return events;
 
   const { addedBytes: _addedBytes, ...newBackup } = backup;
-  const label = job.set && { set: labelOfSet(job.set) };
+  const label = { ...(job.set && { set: labelOfSet(job.set) }), ...repositoryField(job) };
   const mark = "afterRestore" in task && { isAfterRestore: true as const };
   events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0, ...label, ...mark } }));
   // A restore removes no backup.

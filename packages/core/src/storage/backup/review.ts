@@ -2,6 +2,7 @@
  * Decides the next step for one volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md).
  * The leader asks again after each step, so a review gives only the first of these that has something to do:
  *
+ * 0. Record that the cluster has a shared repository, if the catalog has a backup there.
  * 1. Take a set of jobs to its next step (sets/advance.ts), or advance an open job, the oldest first:
  *    fail it, end its cancellation, order its swap, or order it on its node.
  * 2. Forget old jobs, and stale lines of the catalog.
@@ -76,6 +77,8 @@ import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
 import { absentField, explainLapse } from "./absent-node.ts";
 import { nameDeadHosts } from "./dead-hosts.ts";
 import { reviewCatalogOwner } from "../../workloads/names/kept-catalog.ts";
+import { findKeyFault, findSharedOnlyFault } from "./repositories/access.ts";
+import { recordSharedRepository } from "./repositories/review.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 
@@ -108,6 +111,7 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
   const review: Review = { world, volume, jobs: jobsOf(world, volume), now, newJobId: jobId(volume, bits) };
   const swaps = { findObstacle: swapObstacle, order: orderSwap };
   const steps = [
+    () => recordSharedRepository(world, volume),
     ...review.jobs.map((job) => () => advanceSet(world, job, swaps, setIdOf(bits))),
     ...review.jobs.map((job) => () => advanceJob(world, job)),
     () => [...forgetOldJobs(review), ...pruneCatalog(review)],
@@ -157,6 +161,7 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   const agentFault =
     findAgentFault(world, row.volume, row.task, dispatch.node) ??
     findSetAgentFault(world, job, dispatch.node) ??
+    findSharedOnlyFault(world, row, dispatch.node) ??
     findOldAgentFault(world, row, dispatch.node);
   if (agentFault !== null) return endJob(world, job, failure(id, agentFault));
 
@@ -207,6 +212,8 @@ function volumeFault(world: World, job: VolumeJobRow): string | null {
   // An order holds a copy of the policy, so only a queued job needs the workload's present repository.
   if (order === null && usesRepository(task) && resolveBackupPolicy(world, volume, task).repository === undefined)
     return "its workload has no repository any more";
+  const keyFault = order === null ? findKeyFault(world, job) : null;
+  if (keyFault !== null) return keyFault;
 
   if (writesData && !needsData(task)) return restoreFault(world, job);
   // A verification and a list need only the repository, so they go on when the volume is removed or has moved.

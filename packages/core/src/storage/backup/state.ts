@@ -26,6 +26,8 @@ export interface CatalogRow {
   readonly opened?: { readonly location: string; readonly secret: string | null; readonly index: number };
   /** The backups of other applications under this id, as a node last listed them. Level 8. */
   readonly foreign?: readonly Backup[];
+  /** The address whose shared repository a list has searched for this volume. Level 9. */
+  readonly searchedShared?: string;
   /** Of a volume of `per_node`: the newest sets that had a job for it, and have no part of it. Level 8. */
   readonly missedSets?: readonly string[];
   /** While the volume is deleted: its application, and the index of the entry that says so. Level 8. */
@@ -130,6 +132,7 @@ export function evolveCatalog(
         ...inRepository(row, event.location),
         backups: event.backups.map(sized),
         ...(event.foreign && { foreign: event.foreign }),
+        ...(event.includesShared === true && { searchedShared: event.location }),
       };
     }
     case "VolumeBackupsKeptFor": {

@@ -60,7 +60,7 @@ export function borrowsClusterSecrets(world: World, volume: string, task: JobTas
 }
 
 /** Another volume's backups are in that one's repository, if its workload is still there. Tenants never share them. */
-function findPolicySpec(world: World, volume: string, task: JobTask | undefined): WorkloadSpec | undefined {
+export function findPolicySpec(world: World, volume: string, task: JobTask | undefined): WorkloadSpec | undefined {
   const own = specOfVolume(world, volume);
   const source = task !== undefined && "from" in task ? specOfVolume(world, task.from) : undefined;
   const isUsable = backupPolicyOf(world, source)?.repository !== undefined && source?.tenant === own?.tenant;

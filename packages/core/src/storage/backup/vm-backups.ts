@@ -25,6 +25,7 @@ import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./ev
 import { catalogOf } from "./state.ts";
 import { declarationOf, isBeingDeletedOn } from "./target.ts";
 import type { VmJob } from "./vm-jobs.ts";
+import { isOpenedBy, repositoryField } from "./repositories/outcome.ts";
 import { noteWorkingPassword } from "./working-password.ts";
 
 type Events = readonly DomainEvent[];
@@ -161,12 +162,18 @@ export function recordVmBackups(world: World, job: VmJob, outcome: Outcome, newJ
   const location = job.order?.policy.repository?.location;
   if (location === undefined) return [];
   const events = [...noteWorkingPassword(world, job, outcome)];
-  const label = { machine: instance, ...("afterRestore" in job.task && { isAfterRestore: true as const }) };
+  const label = {
+    machine: instance,
+    ...repositoryField(job),
+    ...("afterRestore" in job.task && { isAfterRestore: true as const }),
+  };
   for (const disk of disks) {
     if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(disk, { percent: verifiedPercent }));
     const catalog = catalogOf(world, disk);
     if (backups !== undefined && catalog.location === location) {
-      const kept = catalog.backups.filter(({ id, machine }) => machine !== instance || backups.some((each) => each.id === id));
+      const kept = catalog.backups.filter(
+        (known) => known.machine !== instance || !isOpenedBy(job, known) || backups.some(({ id }) => id === known.id),
+      );
       events.push(VolumeBackupsListed.of(disk, { location, backups: kept }));
     }
     if (backup !== undefined) {

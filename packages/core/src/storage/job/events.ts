@@ -23,7 +23,9 @@ import {
   SetStep,
   SetTask,
   Fault,
+  JobStorage,
   JobTask,
+  RepositoryName,
   machineVolumesMax,
   Outcome,
   Progress,
@@ -53,6 +55,8 @@ export const Terms = Schema.Struct({
   policy: BackupPolicy,
   /** The repository's secrets are not those of the volume's tenant. Feature level 8. */
   usesClusterSecrets: Schema.optionalKey(Schema.Boolean),
+  /** With it, the policy's repository is only the address, and the node does not get the policy's password. Feature level 9. */
+  storage: Schema.optionalKey(JobStorage),
   cluster: text(64),
   /** See ../backup/replaced-clusters.ts. Feature level 8. */
   replacedClusters: Schema.optionalKey(listOf(Schema.Struct({ id: text(64), at: Index }), ownerListMax)),
@@ -103,6 +107,10 @@ export const VolumeJobRequested = defineEvent({
     set: Schema.optionalKey(SetTask),
     /** The volume's host, if it does not answer when its data is given up. Feature level 8. */
     absent: Schema.optionalKey(Schema.Struct({ node: NodeName, incarnation: Index })),
+    /** An operator of the whole cluster has asked for it. Feature level 9. */
+    isByOperator: Schema.optionalKey(Schema.Boolean),
+    /** In place of its task, the job gives this repository the policy's password. Feature level 9. */
+    rekeys: Schema.optionalKey(RepositoryName),
   },
 });
 /** No node that was asked can take it. */

@@ -1,23 +1,24 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
-import { referencesIn } from "../../workloads/spec/secrets.ts";
+import { referencesIn, referenceText } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
-import { repositoryTenantOf, usesRepository, volumeJobs } from "./state.ts";
+import { repositoryTenantOf, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
+import type { SecretReference } from "../../config/references.ts";
+import type { World } from "../../kernel/world.ts";
+import { repositoryKeyPath } from "./repository-names.ts";
 import { defaultPolicyOf } from "../../workloads/spec/default-backup.ts";
 
 /** A node may have the secrets of a repository and of its data only while it has a job there, and the key of a TPM only for a drill. */
 export const volumeJobGrant: SecretGrant = {
   pathsFor: (world, agent) =>
-    world.by(volumeJobs, "view", agent).flatMap(({ row }) => {
+    listRepositoryJobs(world, agent).flatMap((row) => {
       const { order, task, tenant } = row;
-      const opensRepository = usesRepository(task) || order?.timeline !== undefined;
-      const isOwn = opensRepository && order?.incarnation === world.get(agents, agent)?.row.incarnation;
-      if (!isOwn) return [];
       const tpmKey = task.kind === "drill" ? order?.definition?.template.vm?.tpmKey : undefined;
       const others = [...referencesIn([tpmKey ?? ""], tenant), ...(order?.secrets ?? [])];
-      return [...repositorySecretsOf(order?.policy, repositoryTenantOf(row)), ...others.map(({ path }) => path)];
+      const ofRepository = order?.storage === undefined ? repositorySecretsOf(order?.policy, repositoryTenantOf(row)) : [];
+      return [...ofRepository, ...others.map(({ path }) => path)];
     }),
   usersOf: (world, path) => [
     ...(repositorySecretsOf(defaultPolicyOf(world), null).includes(path) ? ["the default backup policy"] : []),
@@ -26,3 +27,36 @@ export const volumeJobGrant: SecretGrant = {
       .flatMap(({ id, row }) => (isRemoved(row.wanted) ? [] : `the backups of workload ${id}`)),
   ],
 };
+
+/** `repository`: the node gets only the key that the secret gives for this repository. */
+export interface StorageGrant {
+  readonly secret: SecretReference;
+  readonly repository?: string;
+}
+
+/**
+ * What the node's jobs may have to reach the repositories below the cluster's address, by the reference that it asks for. A whole path would
+ * be too much, because the storage's keys and the operator's password may be fields of one secret.
+ */
+export function listStorageGrants(world: World, agent: string): ReadonlyMap<string, StorageGrant> {
+  const grants = new Map<string, StorageGrant>();
+  for (const { order } of listRepositoryJobs(world, agent)) {
+    if (order?.storage === undefined) continue;
+    const { accessKey = "", secretKey = "", sshKey = "" } = order.policy.repository ?? {};
+    for (const { name, keysFrom, password = "" } of order.storage.repositories) {
+      for (const secret of referencesIn([accessKey, secretKey, sshKey, password], null))
+        grants.set(referenceText(secret), { secret });
+      for (const text of keysFrom)
+        for (const secret of referencesIn([text], null)) grants.set(repositoryKeyPath(name, text), { secret, repository: name });
+    }
+  }
+  return grants;
+}
+
+function listRepositoryJobs(world: World, agent: string): readonly VolumeJobRow[] {
+  const incarnation = world.get(agents, agent)?.row.incarnation;
+  const jobs = world.by(volumeJobs, "view", agent).map(({ row }) => row);
+  return jobs.filter(
+    ({ order, task }) => (usesRepository(task) || order?.timeline !== undefined) && order?.incarnation === incarnation,
+  );
+}

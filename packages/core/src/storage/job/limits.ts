@@ -44,6 +44,8 @@ export const carriedSecretBytesMax = 1_024;
 /** The paths of one restore. */
 export const pathsMax = 32;
 export const ownerListMax = 200;
+/** The repositories that one job may open. */
+export const jobRepositoriesMax = 32;
 export const deadHostsMax = 8;
 
 /** When a node set data aside, by its own clock. */

@@ -2,9 +2,12 @@
 import * as Schema from "effect/Schema";
 import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { SecretPath, Sealed } from "../../workloads/secret/events.ts";
+import { SecretReference } from "../../workloads/spec/backup.ts";
 import { Name, Template } from "../../workloads/spec/spec.ts";
+import { repositoryNamePattern } from "./repository-names.ts";
 import {
   asideTimePattern,
+  jobRepositoriesMax,
   ownerListMax,
   pathsMax,
   anyVolumeIdPattern,
@@ -24,6 +27,7 @@ const optional = Schema.optionalKey;
 export const VolumeId = matching(anyVolumeIdPattern, "WORKLOAD.SLOT.NAME, or a standalone volume's name");
 export const SnapshotName = matching(snapshotNamePattern, "1 to 32 lower-case letters, digits and inner hyphens");
 export const BackupId = hex(8, 64);
+export const RepositoryName = matching(repositoryNamePattern, "a repository's name, such as app.shop");
 export const Fault = text(faultCharsMax);
 
 /** Below the top of a volume, written as backup-path.ts says. */
@@ -170,12 +174,41 @@ export const Backup = Schema.Struct({
   isAfterRestore: optional(Schema.Literal(true)),
   /** A restore has gone back from it, so it is not "the newest" although no later backup exists. Feature level 9. */
   isLeftBehind: optional(Schema.Literal(true)),
+  /** The folder below the address of `[volume_backup]` that has it. Without one, it is at the policy's address itself. Feature level 9. */
+  repository: optional(RepositoryName),
   /** Its dump has failed, so a restore takes it only by its id. Only in answers, and never stored. */
   isIncomplete: optional(Schema.Literal(true)),
   /** It is older than the volume, so no recovery takes it. Only in answers, and never stored. */
   isOfDeletedVolume: optional(Schema.Literal(true)),
 });
 export type Backup = typeof Backup.Type;
+
+export const JobRepository = Schema.Struct({
+  name: RepositoryName,
+  /** The node gets the key that each of these passwords gives for this repository, and tries them in this order. */
+  keysFrom: listOf(SecretReference, 2),
+  /** The node gets this password itself. Only the shared repository needs one. */
+  password: optional(SecretReference),
+  /** It is tried only if the guess before it exists. */
+  isGuess: optional(Schema.Boolean),
+});
+export type JobRepository = typeof JobRepository.Type;
+
+/** What a job opens below the address of `[volume_backup]` (../backup/repositories/access.ts). Feature level 9. */
+export const JobStorage = Schema.Struct({
+  /** The job works in the first, unless it finds its backup in another. */
+  repositories: listOf(JobRepository, jobRepositoriesMax),
+  /** Where the note of a restore goes. */
+  notesIn: optional(RepositoryName),
+  /** If this repository is missing too, the storage is not mounted. The node needs no key to see that. */
+  witness: optional(RepositoryName),
+  /** The job only gives the first repository the policy's password. */
+  rekeys: optional(Schema.Boolean),
+  /** The volume has earlier backups in a repository that the job does not open. */
+  hasUnseenBackups: optional(Schema.Boolean),
+  /** The cluster does not know whether there is a shared repository. */
+  probesShared: optional(Schema.Boolean),
+});
 
 /** The volume whose backups a job makes or reads (docs/internals/storage/volume-backups.md#owners). Feature level 8. */
 export const Owner = Schema.Struct({
@@ -249,6 +282,10 @@ export const Outcome = Schema.Struct({
   missedSets: optional(listOf(SetId, backupsListedMax)),
   /** Of a list: there is no repository at the location. Feature level 8. */
   isRepositoryMissing: optional(Schema.Literal(true)),
+  /** Of a list: those of the order's repositories that exist. Feature level 9. */
+  repositories: optional(listOf(RepositoryName, jobRepositoriesMax)),
+  /** Of a backup whose order has `probesShared`. Feature level 9. */
+  isSharedMissing: optional(Schema.Literal(true)),
   /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. Feature level 8. */
   isRepositoryLocal: optional(Schema.Literal(true)),
   /** Other volumes of its tenant that the repository has backups of. */

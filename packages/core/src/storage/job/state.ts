@@ -2,6 +2,7 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Epoch, Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
+import { locateRepository, sharedRepository } from "./repository-names.ts";
 import type { Terms, VolumeJobEvent } from "./events.ts";
 import { isAllDisks } from "./limits.ts";
 import type { DeadHost, CaptureStep, SetStep, SetTask, JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
@@ -17,6 +18,9 @@ export interface VolumeJobRow {
   readonly set?: SetTask & { readonly reached?: CaptureStep; readonly passed?: SetStep };
   /** The volume's host, if it did not answer at the request. The job fails if that host returns before the swap. */
   readonly absent?: { readonly node: string; readonly incarnation: number };
+  readonly isByOperator?: boolean;
+  /** In place of its task, the job gives this repository the policy's password. */
+  readonly rekeys?: string;
   readonly dueAt: number | null;
   readonly requested: { readonly index: number; readonly at: number };
   readonly state: (typeof jobStates)[number];
@@ -87,7 +91,7 @@ export const volumeJobs: Table<
     // A job in step has made the repository before it reaches its first step.
     initialises: ({ order, task, set }) =>
       task.kind === "backup" && order?.mayInit === true && set?.reached === undefined
-        ? [order.policy.repository?.location ?? ""]
+        ? [locateRepository(order.policy.repository?.location ?? "", order.storage?.repositories[0]?.name ?? sharedRepository)]
         : [],
     // One entry requests the jobs of one set.
     set: ({ set, requested }) => (set === undefined ? [] : [String(requested.index)]),
@@ -137,7 +141,7 @@ export function evolveVolumeJob(
   { index, at }: EventContext,
 ): VolumeJobRow | undefined {
   if (event.type === "VolumeJobRequested") {
-    const { id, task, tenant, dueAt, vm, set, absent } = event;
+    const { id, task, tenant, dueAt, vm, set, absent, isByOperator, rekeys } = event;
     const unset = {
       delay: null,
       node: null,
@@ -149,6 +153,8 @@ export function evolveVolumeJob(
       ...(vm && { vm }),
       ...(set && { set }),
       ...(absent && { absent }),
+      ...(isByOperator && { isByOperator }),
+      ...(rekeys !== undefined && { rekeys }),
     };
     return { volume: parentOf(id), tenant, task, dueAt, requested: { index, at }, state: "queued", cancelling: false, ...unset };
   }

@@ -12,6 +12,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   to: { index: "view" },
   // An older agent would work on the first disk of a machine alone.
   needs: ({ vm, task, order, set }) => {
+    if (order?.storage !== undefined) return levelFor("ownRepositories");
     if (task.kind === "reclaim") return levelFor("reclaims");
     if (set !== undefined && task.kind === "snapshot") return levelFor("applicationSnapshots");
     if ("morePaths" in task) return levelFor("severalPaths");

@@ -8,7 +8,7 @@ export const keptBackupsNoun = defineNoun({
   ...keptBackups,
   events: [BackupsKeptUnderName],
   commands: [],
-  evolve: (_row, { backups }) => ({ backups }),
+  evolve: (_row, { backups, repositories }) => ({ backups, ...(repositories && { repositories }) }),
   // The backups stay in the repository, so a restore of the cluster removes no record of them.
   backup: declaredBackup("kept-backups", Schema.Struct(keptBackupsFields), BackupsKeptUnderName.of, () => []),
 });

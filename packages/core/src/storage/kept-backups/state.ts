@@ -9,6 +9,8 @@ export const keptBackupsMax = backupsListedMax;
 
 export interface KeptBackupsRow {
   readonly backups: readonly string[];
+  /** Those below the cluster's address that have them. */
+  readonly repositories?: readonly string[];
 }
 
 export const keptBackups: Table<KeptBackupsRow> = { name: "kept-backups" };

@@ -24,11 +24,12 @@ export function keepBackupsOfRenamed(world: World, { id, row }: Volume): readonl
   const isRenamed = (row.ownerNames ?? row.formerFullNames) !== undefined || hasOtherLabel;
   if (!isRenamed || fullName === undefined || !supports(world, "volumeTimelines")) return [];
   const recordId = keptBackupsId(fullName, row.tenant);
-  const recorded = world.get(keptBackups, recordId)?.row.backups ?? [];
+  const { backups: recorded = [], repositories: known = [] } = world.get(keptBackups, recordId)?.row ?? {};
   const added = backups.flatMap((backup) => (recorded.includes(backup.id) ? [] : backup.id));
-  return added.length === 0
-    ? []
-    : [BackupsKeptUnderName.of(recordId, { backups: [...recorded, ...added].slice(-keptBackupsMax) })];
+  if (added.length === 0) return [];
+  const repositories = [...new Set([...known, ...backups.flatMap(({ repository }) => repository ?? [])])].slice(-keptBackupsMax);
+  const ids = [...recorded, ...added].slice(-keptBackupsMax);
+  return [BackupsKeptUnderName.of(recordId, { backups: ids, ...(repositories.length > 0 && { repositories }) })];
 }
 
 /** For a catalog that is its present workload's. */

@@ -6,6 +6,14 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { catalogOf, catalogs, findWorkingPassword } from "../../storage/backup/state.ts";
 import { isOpen, repositoryTenantOf, usesRepository, volumeJobs } from "../../storage/job/state.ts";
+import {
+  backupRepositories,
+  findClusterStorage,
+  findRecord,
+  listPresent,
+  usesClusterStorage,
+} from "../../storage/repository/state.ts";
+import { referencesIn } from "../spec/secrets.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { workloadOf } from "../placement/state.ts";
 import { passwordPathOf, type Repository } from "../spec/backup.ts";
@@ -37,6 +45,24 @@ export function repositoryPasswordRefusal(world: World, path: string, next: Seal
   const opensBackups = [...byRepository.values()].some(
     (uses) => uses.some((use) => hasBackups(world, use)) && !isProvenUseless(world, uses, present),
   );
+  const isOfCluster =
+    passwordPathOf(defaultPolicyOf(world)?.repository, null) === path && findClusterStorage(world) !== undefined;
+  // The repositories of removed applications have no catalogs, and no job could prove the value useless.
+  const hasCatalogs = [...byRepository.values()].flat().some((use) => hasBackups(world, use));
+  const recorded = present.mayBeUnreadable || (isOfCluster && hasCatalogs) ? [] : listRepositoriesOf(world, path);
+  if (isOfCluster && (opensBackups || recorded.length > 0))
+    return reject(
+      "conflict",
+      `secret ${path} is the password of a repository, whose backups would not open with another value or without it`,
+      "set the new password as another secret, and name that as password in [volume_backup]; " +
+        "if the secret has a wrong value, first: aether volume backup list VOLUME --refresh",
+    );
+  if (recorded.length > 0)
+    return reject(
+      "conflict",
+      `secret ${path} is still the password of ${recorded.length} of the repositories below the address of [volume_backup]`,
+      "the cluster gives them the new password one by one; see: aether volume job list",
+    );
   if (!opensBackups) return formerPasswordRefusal(world, path);
   return reject(
     "conflict",
@@ -46,12 +72,17 @@ export function repositoryPasswordRefusal(world: World, path: string, next: Seal
   );
 }
 
+const listRepositoriesOf = (world: World, path: string): readonly string[] =>
+  listPresent(world, world.all(backupRepositories)).filter(
+    (name) => referencesIn([findRecord(world, name)?.password ?? ""], null)[0]?.path === path,
+  );
+
 /** A file may name another secret although the repository was never given that password. So the former one stays until a job has shown it. */
 function formerPasswordRefusal(world: World, path: string): Rejection | null {
   const namesAnother = (volume: string): boolean => {
     const workload = world.get(volumes, volume)?.row.workload ?? (isStandalone(volume) ? "" : workloadOf(volume));
     const spec = world.get(workloads, workload)?.row.spec;
-    return (findPasswordPath(world, spec) ?? path) !== path;
+    return !usesClusterStorage(world, spec) && (findPasswordPath(world, spec) ?? path) !== path;
   };
   if (!listOpenedVolumes(world, path).some(namesAnother)) return null;
   return reject(

@@ -4,6 +4,8 @@ import { parseSecretReference, type SecretReference } from "@aether/core/interna
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { World } from "@aether/core/internal/kernel/world";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
+import { listStorageGrants } from "@aether/core/internal/storage/job/grant";
+import { referenceText } from "@aether/core/internal/workloads/spec/secrets";
 import { carriedSecretBytesMax } from "@aether/core/internal/storage/job/limits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { fetchedMax, type FetchedSecret } from "@aether/core/internal/workloads/secret/names";
@@ -16,6 +18,7 @@ import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
 import type { ServeSecrets } from "../../cluster/agent-sessions/listener.ts";
 import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
 import { sharedBarrier } from "../../cluster/agent-sessions/shared-barrier.ts";
+import { storageSecretServer } from "./repository-keys.ts";
 import { type SealingKey, seal } from "./seal.ts";
 import type { MemberSecrets } from "./service.ts";
 
@@ -69,6 +72,7 @@ export function secretsForAgents(p: ServeParts): ServeSecrets {
  */
 export function answerer({ secrets, store, gateway, clusterId, clock, known }: ServeParts): Answer {
   const barrier = sharedBarrier(systemClock, (ms) => gateway.barrier(ms));
+  const serveStorage = storageSecretServer(secrets);
   const asking: string[] = [];
   const answer: Answer = async (agent, references, staleSince, toSeal) => {
     const at = await barrier(barrierMs);
@@ -94,9 +98,14 @@ export function answerer({ secrets, store, gateway, clusterId, clock, known }: S
     const granted = new Set(secretGrants.flatMap((grant) => grant.pathsFor(world, agent.name)));
     const allowed = references.filter(({ path }) => granted.has(path));
     const values = await secrets.forAgent(allowed);
+    const ofStorage = listStorageGrants(world, agent.name);
     // The agent's view is behind, and will tell it to stop.
     const refusal = (path: string) => ({ fault: `nothing on node ${agent.name} names the secret ${path}`, isOutage: true });
-    return references.map((reference) => values[allowed.indexOf(reference)] ?? refusal(reference.path));
+    const answerOne = async (reference: SecretReference): Promise<FetchedSecret> => {
+      const grant = ofStorage.get(referenceText(reference));
+      return (grant === undefined ? values[allowed.indexOf(reference)] : await serveStorage(grant)) ?? refusal(reference.path);
+    };
+    return Promise.all(references.map(answerOne));
   };
   return async (agent, references, staleSince, toSeal) => {
     if (asking.length >= memberMax || asking.filter((name) => name === agent.name).length >= agentMax)

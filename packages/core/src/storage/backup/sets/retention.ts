@@ -2,25 +2,12 @@
  * restic applies the retention rules to each volume alone. So a backup of one volume, or a set that has failed, would push the volume's
  * part of a whole set out. The leader therefore applies the same rules to the whole sets, and has restic keep those too.
  */
-import { dayText } from "../../../kernel/text/day-text.ts";
 import type { World } from "../../../kernel/world.ts";
 import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
+import { applyRules } from "../keep-rules.ts";
 import { listKnownSets, listMembers, scopeOfVolume, type KnownSet, type Member } from "./scope.ts";
 
 type Rules = BackupPolicy["keep"];
-
-const hourMs = 3_600_000;
-const dayMs = 24 * hourMs;
-
-/** As `restic forget` counts, in UTC. Weeks begin on Monday, and the first of January 1970 was a Thursday. */
-const periodOf: Readonly<Record<keyof Rules, (set: KnownSet) => string | number>> = {
-  last: ({ id }) => id,
-  hourly: ({ at }) => Math.floor(at / hourMs),
-  daily: ({ at }) => Math.floor(at / dayMs),
-  weekly: ({ at }) => Math.floor((at / dayMs + 3) / 7),
-  monthly: ({ at }) => dayText(at).slice(0, 7),
-  yearly: ({ at }) => dayText(at).slice(0, 4),
-};
 
 /** The ids of the sets whose backups of this volume must stay. Those of the application and those of its service count apart. */
 export function listKeptSets(world: World, volume: string, rules: Rules): readonly string[] {
@@ -54,13 +41,4 @@ function listLastWithNodes(
   if (ofNodes.length === 0) return [];
   const groups = [all, members, ...ofNodes.map((member) => [member])];
   return groups.flatMap((group) => sets.findLast(({ backups }) => group.every(({ volume }) => backups.has(volume))) ?? []);
-}
-
-/** Each rule keeps the last set of so many periods that have one. `sets` are oldest first. */
-export function applyRules(sets: readonly KnownSet[], rules: Rules): readonly KnownSet[] {
-  return Object.entries(periodOf).flatMap(([rule, period]) => {
-    const count = rules[rule as keyof Rules];
-    const lastOfEachPeriod = [...new Map(sets.map((set) => [period(set), set])).values()];
-    return count === undefined ? [] : lastOfEachPeriod.slice(-count);
-  });
 }

@@ -10,9 +10,9 @@ export const isAfterRestore = ({ tags }: Stored): boolean => tags.has("after-res
  * Such a backup stays until an ordinary one has followed it, and then as long as it stands between two ordinary ones. Of several in a row
  * only the last does. `backups` are the volume's own, oldest first.
  */
-export function listSpentBackups({ keptSets = [] }: JobOrder, backups: readonly Stored[]): readonly Stored[] {
+export function listSpentBackups({ keptSets = [], storage }: JobOrder, backups: readonly Stored[]): readonly Stored[] {
   const isOrdinary = (backup: Stored): boolean => !isAfterRestore(backup);
-  const firstOrdinary = backups.findIndex(isOrdinary);
+  const firstOrdinary = storage?.hasUnseenBackups === true ? -1 : backups.findIndex(isOrdinary);
   const lastOrdinary = backups.findLastIndex(isOrdinary);
   return backups.filter((backup, index) => {
     if (isOrdinary(backup) || index > lastOrdinary || keptSets.includes(backup.tags.get("set") ?? "")) return false;

@@ -6,8 +6,9 @@
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
+import { sharedRepository } from "@aether/core/internal/storage/job/repository-names";
 import { noData, type Disk } from "../drivers/content.ts";
-import { FolderContent, isFolder } from "../drivers/folder-content.ts";
+import { FolderContent } from "../drivers/folder-content.ts";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { exclusionWords, literalPattern } from "./exclusions.ts";
@@ -19,7 +20,8 @@ import { backupsFor, ownerTags } from "./ownership.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { Omissions } from "./omissions.ts";
 import { asCount, parseMessage, setTags, shortId, type Stored } from "./restic-output.ts";
-import { isIncomplete, lacksRepository, timeText, type Restic } from "./restic.ts";
+import { prepareRepository, withRepository } from "./repositories/prepare.ts";
+import { isIncomplete, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
 import { afterRestoreTags } from "./after-restore.ts";
 import { takeSnapshot } from "./snapshots.ts";
@@ -46,7 +48,8 @@ export async function backUp(job: Job): Promise<void> {
   if (!(await driver.has(volume))) throw noData(volume);
   if (job.isResumed) await forgetAttempts(job, restic);
   if (scheduled === true && (await notes.values("began")).includes("empty"))
-    refuseOverEarlier(job, await listIfThere(restic), volume);
+    await refuseOverEarlier(job, (await job.repositories.list()).all, volume);
+  await prepareRepository(job, restic);
   if (job.order.set?.inStep === true) await prepareForSet(job, restic);
   await readAndStore(job, driver, restic);
   // The note says that the volume began empty. It has a backup of its own now, so the schedule need not wait any more.
@@ -62,15 +65,17 @@ async function prepareForSet(job: Job, restic: Restic): Promise<void> {
  * Refuses a scheduled backup of a volume that began empty, if the repository has an earlier volume's data. After a loss, the new volume's
  * backup would be the newest, which a restore takes, and the retention rules would remove the good ones.
  */
-export function refuseOverEarlier(job: Job, stored: readonly Stored[], volume: string): void {
-  const { vm } = job.order;
+export async function refuseOverEarlier(job: Job, stored: readonly Stored[], volume: string): Promise<void> {
+  const { vm, storage } = job.order;
   const earlier = backupsFor(job.order, stored, volume);
-  if (earlier.every(({ tags }) => tags.has("empty"))) return;
+  const hasEarlier = storage?.hasUnseenBackups === true || earlier.some(({ tags }) => !tags.has("empty"));
+  // A shared repository that this cluster has never used may have anything.
+  if (!hasEarlier && !(storage?.probesShared === true && (await job.repositories.exists(sharedRepository)))) return;
   if (vm === undefined) job.outcome.backups = listed(earlier);
   const restore = vm === undefined ? `volume restore ${volume}` : `workload restore ${vm.instance}`;
   const goOn = vm === undefined ? `volume backup create ${volume}` : `workload backup create ${vm.instance}`;
   throw new Error(
-    `${volume} began empty, and the repository has backups of an earlier one, so the schedule waits; ` +
+    `${volume} began empty, and the repository ${hasEarlier ? "has" : "may have"} backups of an earlier one, so the schedule waits; ` +
       `to get that data back: aether ${restore}; to go on with the new: aether ${goOn}`,
   );
 }
@@ -137,29 +142,6 @@ async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Prom
 
 function store(job: Job, restic: Restic, reading: Reading): Promise<void> {
   return job.inSlot(() => withRepository(job, restic, () => upload(job, restic, reading)));
-}
-
-/** Does the work, and makes the repository first if it is missing and the order allows that. */
-async function withRepository(job: Job, restic: Restic, work: () => Promise<void>): Promise<void> {
-  try {
-    await work();
-  } catch (error) {
-    if (!lacksRepository(error)) throw error;
-    await makeRepository(job, restic, error);
-    await work();
-  }
-}
-
-/** `cause`: restic's error that says that there is none. */
-export async function makeRepository(job: Job, restic: Restic, cause: unknown): Promise<void> {
-  const location = job.order.policy.repository?.location ?? "";
-  const refresh = `aether volume backup list ${job.order.volume} --refresh`;
-  if (!job.order.mayInit)
-    throw new Error(`the repository ${location} is gone; mount it, or to start over: ${refresh}`, { cause });
-  if (location.startsWith("/") && !(await isFolder(location)))
-    throw new Error(`this node has no folder ${location}; make or mount it there`, { cause });
-  job.say({ step: "making the repository" });
-  await restic.run(["init"]);
 }
 
 async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll }: Reading): Promise<void> {

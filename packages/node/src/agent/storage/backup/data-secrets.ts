@@ -11,7 +11,7 @@ import type { CarriedSecret } from "@aether/core/internal/storage/job/shapes";
 import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { sealJson, unsealJson } from "../../workloads/resources/sealed-json.ts";
 import type { Job } from "./job.ts";
-import { type Stored, parseMessage } from "./restic-output.ts";
+import type { Stored } from "./restic-output.ts";
 import type { Restic } from "./restic.ts";
 import { askMembers, requireValue } from "./secrets.ts";
 
@@ -74,10 +74,8 @@ async function ask({ fetchSecrets, signal }: Job, secrets: readonly CarriedSecre
   return fetchSecrets === undefined || paths.length === 0 ? [] : askMembers(() => fetchSecrets(paths, toSeal), signal);
 }
 
-/** `restic cat masterkey` prints `{mac, encrypt}` (restic's design document, "Keys, Encryption and MAC"). */
 async function deriveKey(restic: Restic): Promise<Buffer> {
-  const masterKey = parseMessage(await restic.run(["cat", "masterkey", "--no-lock", "--quiet"]))["encrypt"];
-  if (typeof masterKey !== "string") throw new Error("restic has printed no master key");
+  const { encrypt: masterKey } = await restic.readMasterKey();
   return Buffer.from(hkdfSync("sha256", Buffer.from(masterKey, "base64"), "aether/backup-secrets/v1", "cipher", 32));
 }
 

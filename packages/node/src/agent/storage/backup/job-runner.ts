@@ -33,7 +33,8 @@ import { endLeftMachineCopy } from "./machine-copy.ts";
 import { fitIntoFrame } from "./outcome-size.ts";
 import { noteKeptData } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
-import { Restic } from "./restic.ts";
+import { changePassword } from "./repositories/keys.ts";
+import { Repositories } from "./repositories/repositories.ts";
 import { read } from "./read.ts";
 import { ReaderSlot } from "./reader.ts";
 import { reclaim } from "./reclaim.ts";
@@ -41,7 +42,7 @@ import { noteRestore } from "./restore-notes.ts";
 import { restorePaths } from "./restore-paths.ts";
 import { empty, restore } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
-import { resolveSecret } from "./secrets.ts";
+import { fetchRepositoryKey, resolveSecret } from "./secrets.ts";
 import { snapshotInStep } from "./set-snapshot.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
 import { carryOutVmJob, cloneDisks, undoVmAttempt } from "./vm-jobs.ts";
@@ -203,8 +204,19 @@ export class JobRunner {
     const ports = this.#ports;
     const order = this.#order;
     const signal = AbortSignal.any([this.#ending.signal, restart.signal]);
-    const secret = (reference: string, tenant = order.tenant): Promise<string> =>
-      resolveSecret({ dataDir: ports.folder.path, fetchSecrets: ports.fetchSecrets, tenant, signal }, reference);
+    const source = { dataDir: ports.folder.path, fetchSecrets: ports.fetchSecrets, tenant: order.tenant, signal };
+    const ofRepository = order.usesClusterSecrets === true || order.storage !== undefined ? { ...source, tenant: null } : source;
+    const runFolder = (): string => makeRunFolder(this.#place);
+    const repositories = new Repositories(order, {
+      secret: (reference) => resolveSecret(ofRepository, reference),
+      fetchKey: (name, password) => fetchRepositoryKey(ofRepository, name, password),
+      runFolder,
+      cacheFolder: join(ports.folder.path, "restic-cache"),
+      signal,
+      cluster: order.cluster,
+      deadHosts: () => this.#order.deadHosts ?? [],
+      onLocked: ({ host, expiresAt }) => this.#reportProgress({ step: formatLockStep(host, expiresAt) }),
+    });
     const on = (volume: JobVolume): VolumeAccess => ({
       driver: () => ports.driver(volume),
       notes: async () => new DataNotes(await this.#locate(volume)),
@@ -224,19 +236,10 @@ export class JobRunner {
       signal,
       isResumed: this.#record !== null,
       outcome: {},
-      secret,
-      runFolder: () => makeRunFolder(this.#place),
-      restic: (own = signal) =>
-        Restic.open({
-          repository: order.policy.repository ?? { location: "" },
-          secret: (reference) => secret(reference, order.usesClusterSecrets === true ? null : order.tenant),
-          runFolder: makeRunFolder(this.#place),
-          cacheFolder: join(ports.folder.path, "restic-cache"),
-          signal: own,
-          cluster: order.cluster,
-          deadHosts: () => this.#order.deadHosts ?? [],
-          onLocked: ({ host, expiresAt }) => this.#reportProgress({ step: formatLockStep(host, expiresAt) }),
-        }),
+      secret: (reference) => resolveSecret(source, reference),
+      runFolder,
+      repositories,
+      restic: (own) => repositories.open(own),
       writer: () => this.#writer,
       writers: () => this.#writers,
       say: (progress) => {
@@ -367,7 +370,7 @@ async function carryOut(job: Job): Promise<void> {
     case "verify":
       return verify(job, task.upkeep === true);
     case "list":
-      return list(job, task.from);
+      return job.order.storage?.rekeys === true ? changePassword(job) : list(job, task.from);
     case "restore":
       if (task.path === undefined) return restore(job, task.from, task.backup);
       return restorePaths(job, task.from, task.backup, [task.path, ...(task.morePaths ?? [])]);

@@ -8,6 +8,7 @@ import type { DataNotes } from "../drivers/data-notes.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { DiskDriver, ExecRequest, Execution, Task } from "../../workloads/runtime/runtime.ts";
 import type { Reader } from "./reader.ts";
+import type { Repositories } from "./repositories/repositories.ts";
 import type { Restic } from "./restic.ts";
 
 export interface Instances {
@@ -44,7 +45,8 @@ export interface Job extends Instances, VolumeAccess {
   /** Steps add what they have made, so that a later fault does not hide it. */
   readonly outcome: { -readonly [K in keyof Outcome]: Outcome[K] };
   readonly on: (volume: JobVolume) => VolumeAccess;
-  /** `signal` ends its commands too. */
+  readonly repositories: Repositories;
+  /** Opens the repository that the job works in. `signal` ends its commands too. */
   readonly restic: (signal?: AbortSignal) => Promise<Restic>;
   /** The value of a reference to a secret. */
   readonly secret: (reference: string) => Promise<string>;

@@ -27,6 +27,7 @@ async function openRepository(deadHosts: () => readonly DeadHost[] = () => []) {
   const { leaveLock } = makeQuickRepository(location, "password");
   const onLocked = vi.fn<ResticSetting["onLocked"]>();
   const restic = await Restic.open({
+    passwords: ["password"],
     repository: { location, password: "${secrets:password}" },
     secret: () => Promise.resolve("password"),
     runFolder: folder,

@@ -20,7 +20,7 @@ type Sender = (action: Reader["request"]["action"], path: string, signal: AbortS
 
 /** With `disk`, the files are the guest's, on that disk of a machine's backup. */
 export async function read(job: Job, from: string, backup: string, disk: string | undefined): Promise<void> {
-  const source = await findBackup(job, await job.restic(), from, backup);
+  const source = await findBackup(job, from, backup);
   if (disk !== undefined) return readGuestFiles(job, source, disk);
   await serve(job, async function* (action, path, signal) {
     const restic = await job.restic(signal);

@@ -14,6 +14,8 @@ export interface Stored {
   readonly host: string;
   /** Of the tags `KEY=VALUE`. */
   readonly tags: ReadonlyMap<string, string>;
+  /** Its repository, if that is below the address. */
+  readonly repository?: string;
 }
 
 export interface Omission {
@@ -135,7 +137,7 @@ const wrongPasswordRemedy =
 
 /** Cause and remedy, from the end of restic's standard error. */
 export function faultIn(errors: string, secrets: readonly string[]): string {
-  if (errors.includes("wrong password or no key found")) return `${wrongPasswordFault}; ${wrongPasswordRemedy}`;
+  if (refusesPassword(errors)) return `${wrongPasswordFault}; ${wrongPasswordRemedy}`;
   const hidden = hideSecrets(errors.split("\n").map(unwrapExitError).join("\n"), secrets, "[secret]");
   const lines = hidden.split(/[\r\n]+/).filter((line) => line.trim() !== "");
   const [known] = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])));
@@ -151,6 +153,7 @@ function unwrapExitError(line: string): string {
   return type === "exit_error" && typeof message === "string" ? message : line;
 }
 
+export const refusesPassword = (errors: string): boolean => errors.includes("wrong password or no key found");
 export const isLocked = (errors: string): boolean => errors.includes("repository is already locked");
 
 export interface LockHolder {

@@ -1,7 +1,6 @@
 /** Runs restic on one repository. Secrets reach it through its environment and a file in memory, and are cut out of its messages. */
 import { spawn } from "node:child_process";
 import { addAbortListener } from "node:events";
-import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { PassThrough, type Readable } from "node:stream";
@@ -25,10 +24,14 @@ import {
   type LockHolder,
   type Stored,
   isVanished,
+  refusesPassword,
 } from "./restic-output.ts";
+import { prepareSsh } from "./ssh.ts";
 
 export interface ResticSetting {
   readonly repository: Repository;
+  /** They are tried in this order. The `password` of `repository` does not count. */
+  readonly passwords: readonly string[];
   /** The value of a `${secrets:…}`. */
   readonly secret: (reference: string) => Promise<string>;
   /** A private folder in memory, and one on disk for restic's cache. */
@@ -80,6 +83,7 @@ const fatalOf = (error: unknown): string => (error instanceof ResticError && !is
 const hasCode = (error: unknown, code: number): boolean => error instanceof ResticError && error.code === code;
 /** From 0.17 on, restic has an exit code for each of these two. Debian 12 and Ubuntu 24.04 have older ones, which tell only in words. */
 export const lacksRepository = (error: unknown): boolean => hasCode(error, 10) || isMissing(fatalOf(error));
+export const isWrongPassword = (error: unknown): boolean => refusesPassword(fatalOf(error));
 const metLock = (error: unknown): boolean => hasCode(error, 11) || isLocked(fatalOf(error));
 
 /** For `--time`, which restic reads in the zone of TZ. */
@@ -119,8 +123,9 @@ export class Restic {
       if (lack !== null) throw new Error(lack);
     }
     const restic = new Restic(setting);
-    const { password, accessKey, secretKey } = setting.repository;
-    const variables = { RESTIC_PASSWORD: password, AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
+    const { accessKey, secretKey } = setting.repository;
+    for (const password of setting.passwords) restic.#hide(password, "the password");
+    const variables = { AWS_ACCESS_KEY_ID: accessKey, AWS_SECRET_ACCESS_KEY: secretKey };
     for (const [name, reference] of Object.entries(variables))
       if (reference !== undefined) restic.#environment[name] = await restic.#secret(reference);
     if (isSftp) await restic.#configureSsh();
@@ -237,64 +242,69 @@ export class Restic {
     return storedIn(await this.run(["snapshots", "--json", "--no-lock", ...filter]));
   }
 
-  /** Resolves a reference, and remembers the value so that it is cut out of error messages, also in its URL encoding. */
+  /** `{mac, encrypt}` (restic's design document, "Keys, Encryption and MAC"). */
+  async readMasterKey(): Promise<{ readonly mac: unknown; readonly encrypt: string }> {
+    const { mac, encrypt } = parseMessage(await this.run(["cat", "masterkey", "--no-lock", "--quiet"]));
+    if (typeof encrypt !== "string") throw new Error("restic has printed no master key");
+    return { mac, encrypt };
+  }
+
   async #secret(reference: string): Promise<string> {
-    const value = await this.#setting.secret(reference);
-    if (value.includes("\0")) throw new Error(`${reference} holds a NUL character, which a program cannot be given`);
+    return this.#hide(await this.#setting.secret(reference), reference);
+  }
+
+  /** Remembers the value so that it is cut out of error messages, also in its URL encoding. */
+  #hide(value: string, name: string): string {
+    if (value.includes("\0")) throw new Error(`${name} holds a NUL character, which a program cannot be given`);
     this.#secrets.push(value, encodeURIComponent(value.toWellFormed()));
     return value;
   }
 
-  /** Sets up ssh to ignore the node's own configuration, keys and known hosts. */
   async #configureSsh(): Promise<void> {
-    const { location, sshKey = "", hostKey } = this.#setting.repository;
-    const [, user, host = "", port = "22"] =
-      /^sftp:\/\/([^@]+)@(\[.*\]|[^:/]+)(?::(\d+))?/.exec(location) ?? /^sftp:([^@]+)@([^:]+)/.exec(location) ?? [];
-    const key = join(this.#setting.runFolder, "key");
-    const known = join(this.#setting.runFolder, "known_hosts");
-    await writeFile(key, `${(await this.#secret(sshKey)).replaceAll("\r\n", "\n")}\n`, { mode: 0o600 });
-    await writeFile(known, `repository ${hostKey}\n`);
-    const options = {
-      BatchMode: "yes",
-      IdentitiesOnly: "yes",
-      StrictHostKeyChecking: "yes",
-      HostKeyAlias: "repository",
-      UserKnownHostsFile: known,
-      GlobalKnownHostsFile: "/dev/null",
-      ConnectTimeout: 30,
-      ServerAliveInterval: 30,
-    };
-    const settings = Object.entries(options).map(([name, value]) => `-o ${name}=${value}`);
-    const target = `-l ${user} -p ${port} ${host.replace(/^\[(.*)\]$/, "$1")}`;
-    this.#options.push(
-      "--option",
-      `sftp.command=ssh -F /dev/null -E ${this.#sshLog} -i ${key} ${settings.join(" ")} ${target} -s sftp`,
-    );
+    const { repository, runFolder } = this.#setting;
+    const { options, host } = await prepareSsh(repository, await this.#secret(repository.sshKey ?? ""), runFolder);
+    this.#options.push("--option", `sftp.command=ssh -E ${this.#sshLog} ${options.join(" ")} ${host} -s sftp`);
+  }
+
+  /** Each call tries all passwords, because another job may change the repository's password between two calls. */
+  async #once(words: readonly string[], call: Call, passwords = this.#setting.passwords): Promise<string> {
+    const [password = "", ...others] = passwords;
+    try {
+      return await this.#onceWith(password, words, call);
+    } catch (error) {
+      if (others.length === 0 || !isWrongPassword(error)) throw error;
+      return this.#once(words, call, others);
+    }
   }
 
   /** Waits for no lock. It begins again if a file vanishes while restic opens the repository, which is before restic prints or changes anything. */
-  async #once(words: readonly string[], call: Call): Promise<string> {
+  async #onceWith(password: string, words: readonly string[], call: Call): Promise<string> {
     for (let tries = 0; tries < vanishedMax; tries++) {
       try {
-        return await this.#spawn(words, call, (line) => isHopeless(line) || isVanished(line));
+        return await this.#spawn(password, words, call, (line) => isHopeless(line) || isVanished(line));
       } catch (error) {
         if (!fatalOf(error).split("\n").some(isVanished)) throw error;
       }
       // restic leaves its own lock behind if it is ended while it looks for those of others.
       if (words[0] !== "unlock" && !words.includes("--no-lock")) await this.#once(["unlock"], {});
     }
-    return this.#spawn(words, call, isHopeless);
+    return this.#spawn(password, words, call, isHopeless);
   }
 
   /** restic is ended by SIGINT, on which it removes its lock; setpriv has it get that signal also when the agent dies. */
-  async #spawn(words: readonly string[], call: Call, isUselessRetry: (line: string) => boolean): Promise<string> {
+  async #spawn(
+    password: string,
+    words: readonly string[],
+    call: Call,
+    isUselessRetry: (line: string) => boolean,
+  ): Promise<string> {
     const { through, into, onOutput, onLine, onErrorLine, onStart } = call;
     const { signal } = this.#setting;
     signal.throwIfAborted();
     const shell = through === undefined ? [] : ["sh", "-c", ...through];
     const child = spawn("setpriv", ["--pdeathsig", "INT", ...shell, "restic", ...this.#options, ...words], {
       cwd: "/",
-      env: this.#environment,
+      env: { ...this.#environment, RESTIC_PASSWORD: password },
       stdio: ["ignore", "pipe", "pipe"],
     });
     let printed = "";

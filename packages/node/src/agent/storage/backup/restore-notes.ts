@@ -20,11 +20,11 @@ const tagOf = (volume: string): string => `restored-${volume}`;
 
 /** Call it after the swap. */
 export async function noteRestore(job: Job): Promise<void> {
-  const { timeline, cluster, tenant, at } = job.order;
+  const { timeline, cluster, tenant, at, storage } = job.order;
   if (timeline === undefined) return;
   const steps = timeline.map(({ volume, last, newest }) => `${tagOf(volume)}=${last}:${newest ?? ""}`);
   const tags = [`cluster=${cluster}`, ...steps].flatMap((tag) => ["--tag", tag]);
-  const restic = await job.restic(AbortSignal.any([job.signal, AbortSignal.timeout(patienceMs)]));
+  const restic = await job.repositories.open(AbortSignal.any([job.signal, AbortSignal.timeout(patienceMs)]), storage?.notesIn);
   await restic.run(["backup", "--host", noteHostOf(tenant), "--time", timeText(at), ...tags, "--stdin"], {
     through: ['exec "$@" <"$0"', "/proc/version"],
   });

@@ -27,8 +27,8 @@ export async function restorePaths(job: Job, from: string, backup: string, writt
   const { volume, sizeBytes } = job.order;
   const driver = await job.driver();
   if (!(await driver.has(volume))) throw noData(volume);
+  const source = await findBackup(job, from, backup);
   const restic = await job.restic();
-  const source = await findBackup(job, restic, from, backup);
   const items = await findItems(job, restic, source, written);
   await driver.replace(volume, sizeBytes, "folder", async (stage) => {
     const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);

@@ -30,7 +30,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
   if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, isStandalone(volume));
   const source =
     root === undefined || job.order.secrets !== undefined
-      ? await findBackup(job, await job.restic(), from, backup)
+      ? await findBackup(job, from, backup)
       : { id: backup, host: from, tags: new Map([["root", root]]) };
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
     await job.withRoom(async (signal) => {
@@ -92,11 +92,17 @@ export async function keepExcluded(job: Job, folders: readonly string[], stage: 
   job.outcome.excluded = { kept, missing };
 }
 
-export async function findBackup(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
+/** From then on the job works in the repository that has it. */
+export async function findBackup(job: Job, from: string, backup: string): Promise<Source> {
   const { volume } = job.order;
   job.say({ step: "reading the repository" });
-  const [stored, other] = claimBackups(job.order, await restic.list(), from).filter(({ id }) => id.startsWith(backup));
-  if (stored !== undefined && other === undefined) return stored;
+  const { all, found } = await job.repositories.list();
+  if (found.length === 0) throw new Error(`there is no repository at ${job.repositories.location}; is its storage mounted?`);
+  const [stored, other] = claimBackups(job.order, all, from).filter(({ id }) => id.startsWith(backup));
+  if (stored !== undefined && other === undefined) {
+    job.repositories.select(stored);
+    return stored;
+  }
   const count = stored === undefined ? "no" : "more than one";
   throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backup list ${volume} --refresh`);
 }

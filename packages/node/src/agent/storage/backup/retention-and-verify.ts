@@ -1,12 +1,7 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
-import {
-  allDisksOf,
-  backupsListedMax,
-  isAllDisks,
-  othersMax,
-  recentBackups,
-  volumeIdPattern,
-} from "@aether/core/internal/storage/job/limits";
+import { allDisksOf, backupsListedMax, isAllDisks, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
+import { listUnkept, withRecentBackups } from "@aether/core/internal/storage/backup/keep-rules";
+import { repositoryOf } from "@aether/core/internal/storage/job/repository-names";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isAfterRestore, listSpentBackups } from "./after-restore.ts";
 import { hostOf, type Job } from "./job.ts";
@@ -17,12 +12,14 @@ import { lacksRepository, type Restic } from "./restic.ts";
 import { listSpentNotes, markLeftBehind } from "./restore-notes.ts";
 
 export async function list(job: Job, from: string): Promise<void> {
-  const { tenant } = job.order;
+  const { tenant, storage } = job.order;
   job.say({ step: "reading the repository" });
-  const found = await listOrNull(await job.restic());
+  const { all, found } = await job.repositories.list();
+  if (storage !== undefined) job.outcome.repositories = found;
+  // An application that has never had a backup has no repository, although the storage is there.
+  const isMissing = found.length === 0 && !(storage?.witness !== undefined && (await job.repositories.exists(storage.witness)));
   // Only a cluster that names owners knows this field.
-  if (found === null && job.order.owner !== undefined) job.outcome.isRepositoryMissing = true;
-  const all = found ?? [];
+  if (isMissing && job.order.owner !== undefined) job.outcome.isRepositoryMissing = true;
   const claimed = claimBackups(job.order, all, from);
   job.outcome.backups = listed(markLeftBehind(job.order, all, backupsFor(job.order, all, from), from));
   if (job.order.owner !== undefined) {
@@ -40,43 +37,60 @@ export async function list(job: Job, from: string): Promise<void> {
 /** `isUpkeep` also applies the retention rules. Backups are removed only after the check has passed, and only those of this cluster. */
 export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   const { volume, vm, tenant, policy } = job.order;
-  const restic = await job.restic();
   const percent = isUpkeep ? policy.verifyPercent : 100;
-  const own = ["--host", hostOf(vm?.instance ?? volume, tenant)];
   const from = vm === undefined ? volume : allDisksOf(vm.instance);
   job.say({ step: `verifying, with ${percent}% of the data` });
-  await restic.run(["check", ...(percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`])]);
+  const reading = percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`];
+  for (const name of job.repositories.names) await (await job.repositories.open(job.signal, name)).run(["check", ...reading]);
   job.outcome.verifiedPercent = percent;
-  const rules = Object.entries(policy.keep).flatMap(([rule, count]) => [`--keep-${rule}`, String(count)]);
-  if (isUpkeep && rules.length > 0) {
-    job.say({ step: "removing old backups" });
-    const stored = await restic.list(...own);
-    const scope = retentionScope(job.order, stored, from);
-    const recent = recentBackupsRule(job.order, stored);
-    if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, ...recent, "--prune"]);
-  }
-  const found = await restic.list();
-  const all = isUpkeep && rules.length > 0 ? await forgetSpent(job.order, restic, found, from) : found;
+  const removes = isUpkeep && Object.keys(policy.keep).length > 0;
+  if (removes) await applyRetention(job, hostOf(vm?.instance ?? volume, tenant), from);
+  const { all: found } = await job.repositories.list();
+  const all = removes ? await forgetSpent(job, found, from) : found;
   job.outcome.backups = listed(markLeftBehind(job.order, all, backupsFor(job.order, all, from), from));
 }
 
-/** Forgets what restores have added and nothing needs any more, and resolves with the rest. The next upkeep prunes the data. */
-async function forgetSpent(order: JobOrder, restic: Restic, all: readonly Stored[], from: string): Promise<readonly Stored[]> {
-  const backups = backupsFor(order, all, from);
-  const removable = backups.filter((each) => each.tags.get("cluster") === order.cluster && isRemovable(order, each));
-  const spent = [...listSpentBackups(order, removable), ...listSpentNotes(order, all, backups.at(-1))].map(({ id }) => id);
-  if (spent.length > 0) await restic.run(["forget", ...spent]);
-  return all.filter(({ id }) => !spent.includes(id));
+/**
+ * restic applies the rules in the repository of the last backup. In an earlier repository it would keep the last backups for ever, because
+ * it does not see those that have followed. So the same rules are applied to the whole series, and name what goes there.
+ */
+async function applyRetention(job: Job, host: string, from: string): Promise<void> {
+  const { order, repositories } = job;
+  const { policy, at, cluster, lastBackup, keptSets = [] } = order;
+  const isInFirst = (backup: Stored): boolean => repositoryOf(backup) === repositories.names[0];
+  job.say({ step: "removing old backups" });
+  const series = (await repositories.list()).all.filter((backup) => backup.host === host);
+  const removable = claimBackups(
+    order,
+    series.filter(({ tags }) => tags.get("cluster") === cluster),
+    from,
+  ).filter((backup) => backup.at <= at && isRemovable(order, backup) && !isAfterRestore(backup));
+
+  const scope = retentionScope(order, series.filter(isInFirst), removable.filter(isInFirst));
+  const rules = Object.entries(withRecentBackups(policy.keep, series.filter(isInFirst), at));
+  const options = rules.flatMap(([rule, count]) => [`--keep-${rule}`, String(count)]);
+  if (scope !== null)
+    await (await job.restic()).run(["forget", "--host", host, ...scope, "--group-by", "host", ...options, "--prune"]);
+
+  const isProtected = ({ id, tags }: Stored): boolean =>
+    id.slice(0, 8) === lastBackup || keptSets.includes(tags.get("set") ?? "");
+  const due = listUnkept(removable, policy.keep, at).filter((backup) => !isInFirst(backup) && !isProtected(backup));
+  await forget(job, due, "--prune");
 }
 
-/**
- * The rule `keep_daily` keeps only the last backup of a day. So a backup "to be safe" after a mistake would remove the night's good one,
- * and a backup after a release would remove the one from before it. Unless the policy has its own `keep_last`, recent backups stay.
- */
-function recentBackupsRule({ policy, at }: JobOrder, stored: readonly Stored[]): readonly string[] {
-  const recent = stored.filter((backup) => backup.at > at - recentBackups.withinMs && backup.at <= at);
-  if (policy.keep.last !== undefined || recent.length === 0) return [];
-  return ["--keep-last", String(Math.min(recent.length, recentBackups.countMax))];
+/** Forgets what restores have added and nothing needs any more, and resolves with the rest. The next upkeep prunes the data. */
+async function forgetSpent(job: Job, all: readonly Stored[], from: string): Promise<readonly Stored[]> {
+  const { order } = job;
+  const backups = backupsFor(order, all, from);
+  const removable = backups.filter((each) => each.tags.get("cluster") === order.cluster && isRemovable(order, each));
+  const spent = [...listSpentBackups(order, removable), ...listSpentNotes(order, all, backups.at(-1))];
+  await forget(job, spent);
+  return all.filter(({ id }) => !spent.some((each) => each.id === id));
+}
+
+async function forget(job: Job, backups: readonly Stored[], ...options: readonly string[]): Promise<void> {
+  for (const [name, group] of Map.groupBy(backups, repositoryOf))
+    await (await job.repositories.open(job.signal, name)).run(["forget", ...group.map(({ id }) => id), ...options]);
 }
 
 /**
@@ -85,16 +99,13 @@ function recentBackupsRule({ policy, at }: JobOrder, stored: readonly Stored[]):
  * has reported stays too, whatever its date, and whatever a failed job has left after it. So do the sets that the leader names.
  * The backups of the id's earlier holders are left out too, and so are those that have ended restores.
  */
-function retentionScope(order: JobOrder, stored: readonly Stored[], from: string): readonly string[] | null {
-  const { cluster, at, lastBackup, keptSets = [] } = order;
+function retentionScope(order: JobOrder, stored: readonly Stored[], removable: readonly Stored[]): readonly string[] | null {
+  const { cluster, lastBackup, keptSets = [] } = order;
   const ours = stored.filter(({ tags }) => tags.get("cluster") === cluster);
   const jobTagsOf = (backups: readonly Stored[]) =>
     backups.flatMap(({ tags }) => (tags.has("job") ? `job=${tags.get("job")}` : []));
   const last = ours.filter(({ id }) => lastBackup !== undefined && id.startsWith(lastBackup));
   const protection = [...jobTagsOf(last), ...keptSets.map((id) => `set=${id}`)].flatMap((tag) => ["--keep-tag", tag]);
-  const removable = claimBackups(order, ours, from).filter(
-    (backup) => backup.at <= at && isRemovable(order, backup) && !isAfterRestore(backup),
-  );
   if (removable.length === ours.length) return ["--tag", `cluster=${cluster}`, ...protection];
   const removableIds = new Set(removable.map(({ id }) => id));
   const spared = new Set(jobTagsOf(ours.filter(({ id }) => !removableIds.has(id))));
@@ -103,12 +114,9 @@ function retentionScope(order: JobOrder, stored: readonly Stored[], from: string
   return selection.length === 0 ? null : [...selection, ...protection];
 }
 
-export const listIfThere = async (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[]> =>
-  (await listOrNull(restic, ...filter)) ?? [];
-
-const listOrNull = (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[] | null> =>
+export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[]> =>
   restic.list(...filter).catch((error: unknown) => {
-    if (lacksRepository(error)) return null;
+    if (lacksRepository(error)) return [];
     throw error;
   });
 
@@ -119,6 +127,7 @@ export const listed = (stored: readonly Claimed[]) =>
     const labels = {
       ...(set && { set: each.keptFor === undefined ? set : { ...set, application: each.keptFor } }),
       ...(machine && { machine }),
+      ...(each.repository !== undefined && { repository: each.repository }),
       ...(isAfterRestore(each) && { isAfterRestore: true as const }),
       ...(each.isLeftBehind && { isLeftBehind: each.isLeftBehind }),
       ...(each.ownership === "unknown" && { isOwnerUnknown: true }),

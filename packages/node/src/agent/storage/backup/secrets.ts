@@ -1,10 +1,12 @@
 /** A repository's secrets come from the node's file, else from a member. They are never stored. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-names";
 import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
 import { unreadableSecretFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { referencesIn, referenceText } from "@aether/core/internal/workloads/spec/secrets";
 import { isOutage, type FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import { hasSecretFile, secretsIn, withSecrets } from "../../workloads/resources/secrets.ts";
+import { deriveRepositoryKey } from "./repositories/key-file.ts";
 
 export interface SecretSource {
   readonly dataDir: string;
@@ -24,6 +26,16 @@ export async function resolveSecret({ dataDir, fetchSecrets, tenant, signal }: S
   const [answer] = await askMembers(() => fetchSecrets([referenceText(reference)]), signal);
   const value = requireValue(answer, unreadableSecretFault(text));
   return withSecrets(text, tenant, () => value);
+}
+
+/** The key that the secret `password` gives for one repository below the cluster's address. A member derives it, and keeps the password. */
+export async function fetchRepositoryKey(source: SecretSource, name: string, password: string): Promise<Buffer> {
+  const { dataDir, fetchSecrets, signal } = source;
+  const [reference] = referencesIn([password], null);
+  if (reference === undefined || fetchSecrets === undefined || hasSecretFile(dataDir, reference))
+    return deriveRepositoryKey(await resolveSecret(source, password), name);
+  const [answer] = await askMembers(() => fetchSecrets([repositoryKeyPath(name, password)]), signal);
+  return requireValue(answer, unreadableSecretFault(password));
 }
 
 /** Asks again while an answer tells of an outage. */

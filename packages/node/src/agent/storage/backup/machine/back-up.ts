@@ -6,12 +6,13 @@ import { bootFilesOf } from "@aether/core/internal/storage/job/machine-files";
 import type { Consistency, VmCapture } from "@aether/core/internal/storage/job/shapes";
 import { listFolder } from "@aether/system/internal/durable-file";
 import { removeFolder } from "../../../workloads/runtime/remove-tree.ts";
-import { makeRepository, refuseOverEarlier } from "../backup.ts";
+import { refuseOverEarlier } from "../backup.ts";
 import { roomIn, whileRoomLasts } from "../disk-space-guard.ts";
 import { packSecrets } from "../data-secrets.ts";
 import { hostOf, type Job } from "../job.ts";
 import { diskTag, machineOf } from "../machine-tags.ts";
 import type { Stored } from "../restic-output.ts";
+import { makeRepository, prepareRepository } from "../repositories/prepare.ts";
 import { lacksRepository, type Restic } from "../restic.ts";
 import { endLeftCapture, listNamedVolumes, withCapture, type Captured } from "./capture.ts";
 import { diskFolder, firmwareNames, indexFile, isNamedByContent, manifestFile, type Manifest } from "./format.ts";
@@ -38,9 +39,11 @@ const workFolderOf = (job: Job): string => join(job.folder.path, "machine-backup
 export async function backUpMachine(job: Job): Promise<void> {
   const restic = await job.restic();
   job.say({ step: "reading the repository" });
+  await prepareRepository(job, restic);
   const stored = await listWithoutLeftovers(job, restic);
   for (const volume of job.order.scheduled === true ? listNamedVolumes(job) : [])
-    if ((await (await job.on(volume).notes()).values("began")).includes("empty")) refuseOverEarlier(job, stored, volume.volume);
+    if ((await (await job.on(volume).notes()).values("began")).includes("empty"))
+      await refuseOverEarlier(job, stored, volume.volume);
   const parent = await readParent(job, restic, stored);
   await attempt(job, restic, parent).catch((error: unknown) => {
     if (!(error instanceof UnusableParent) || parent === undefined) throw error;

@@ -18,7 +18,6 @@ import { Qemu } from "../../../workloads/runtime/vm/qemu.ts";
 import type { Job } from "../job.ts";
 import { backupsFor } from "../ownership.ts";
 import { findBackup } from "../restore.ts";
-import { listIfThere } from "../retention-and-verify.ts";
 import { findObstacle } from "./drill-checks.ts";
 import { describeConsoleEnd } from "./drill-console.ts";
 import type { Manifest } from "./format.ts";
@@ -79,11 +78,11 @@ async function restoreCopy(job: Job, task: Task, backup: string, manifest: Manif
 async function chooseBackup(job: Job, named: string | undefined): Promise<string> {
   const { vm, at } = job.order;
   const from = allDisksOf(vm?.instance ?? "");
-  const restic = await job.restic();
-  if (named !== undefined) return (await findBackup(job, restic, from, named)).id;
+  if (named !== undefined) return (await findBackup(job, from, named)).id;
   job.say({ step: "reading the repository" });
-  const newest = backupsFor(job.order, await listIfThere(restic), from).findLast((stored) => stored.at <= at);
+  const newest = backupsFor(job.order, (await job.repositories.list()).all, from).findLast((stored) => stored.at <= at);
   if (newest === undefined) throw new Error(`the repository has no backup of the whole machine ${vm?.instance}`);
+  job.repositories.select(newest);
   return newest.id;
 }
 

@@ -15,8 +15,8 @@ import { countChunks, readManifest, restoreDisk } from "./restore-disks.ts";
 
 export async function restoreMachine(job: Job, from: string, named: string): Promise<void> {
   const { tenant, node } = job.order;
+  const { id: backup, tags } = await findBackup(job, from, named);
   const restic = await job.restic();
-  const { id: backup, tags } = await findBackup(job, restic, from, named);
   const manifest = await readManifest({ restic, backup });
   const volumes = listNamedVolumes(job).map((volume) => ({ ...volume, stored: findStored(manifest.disks, volume) }));
   const onChunk = countChunks(

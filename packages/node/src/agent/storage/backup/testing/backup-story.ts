@@ -71,6 +71,8 @@ export interface JobSetting {
   readonly isResumed?: true;
   /** The value that the members give for the repository's password. */
   readonly password?: string;
+  /** Real members. The order then names its repository. */
+  readonly fetchSecrets?: JobPorts["fetchSecrets"];
 }
 
 let jobCount = 0;
@@ -92,9 +94,10 @@ export function startJob(setting: JobSetting, task: JobTask, changes: Partial<Jo
     // Each secret has the password as its value, and to seal a value is to wrap it.
     fetchSecrets: async (paths, toSeal) =>
       paths.map((_, index) => ({ value: btoa(toSeal ? JSON.stringify({ data: toSeal[index] }) : password) })),
+    ...(setting.fetchSecrets && { fetchSecrets: setting.fetchSecrets }),
     onChange: () => undefined,
   };
-  const policy = { ...(changes.policy ?? defaultBackupPolicy), repository };
+  const policy = { ...(changes.policy ?? defaultBackupPolicy), ...(setting.fetchSecrets === undefined && { repository }) };
   const order = orderOf(task, { swap: epoch, ...changes, policy });
   jobCount += 1;
   const runner = new JobRunner(

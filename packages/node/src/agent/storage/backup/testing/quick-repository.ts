@@ -2,9 +2,10 @@
  * An empty repository whose key is derived at once. `restic init` makes one that costs each call half a second of CPU.
  * The format is that of restic's manual, "References: Design".
  */
-import { createCipheriv, randomBytes, scryptSync, createHash } from "node:crypto";
+import { randomBytes, scryptSync, createHash } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { sealForRestic } from "../repositories/key-file.ts";
 
 interface QuickRepository {
   /** Writes the exclusive lock that a `restic check` on this host leaves if the power fails. `at` is its last renewal. */
@@ -19,28 +20,15 @@ export function makeQuickRepository(folder: string, password: string, version: 1
   const cost = { N: 128, r: 1, p: 1 };
   const part = (from: number, to: number): string => master.toString("base64", from, to);
   const keys = { encrypt: part(0, 32), mac: { k: part(32, 48), r: part(48, 64) } };
-  const data = sealed(scryptSync(password, salt, 64, cost), keys).toString("base64");
+  const data = sealForRestic(scryptSync(password, salt, 64, cost), keys).toString("base64");
   const key = JSON.stringify({ created: new Date(), kdf: "scrypt", ...cost, salt: salt.toString("base64"), data });
   writeFileSync(join(folder, "keys", createHash("sha256").update(key).digest("hex")), key);
   const config = { version, id: randomBytes(32).toString("hex"), chunker_polynomial: "36d04f35fc6dff" };
-  writeFileSync(join(folder, "config"), sealed(master, config));
+  writeFileSync(join(folder, "config"), sealForRestic(master, config));
   return {
     leaveLock(hostname, at) {
-      const lock = sealed(master, { time: new Date(at), exclusive: true, hostname, username: "root", pid: 4321 });
+      const lock = sealForRestic(master, { time: new Date(at), exclusive: true, hostname, username: "root", pid: 4321 });
       writeFileSync(join(folder, "locks", createHash("sha256").update(lock).digest("hex")), lock);
     },
   };
-}
-
-/** IV, AES-256-CTR and Poly1305-AES. */
-function sealed(key: Buffer, content: object): Buffer {
-  const iv = randomBytes(16);
-  const text = createCipheriv("aes-256-ctr", key.subarray(0, 32), iv).update(JSON.stringify(content));
-  const number = (bytes: Buffer): bigint => BigInt(`0x${Buffer.from(bytes.toReversed()).toString("hex")}`);
-  const r = number(key.subarray(48)) & 0x0f_ff_ff_fc_0f_ff_ff_fc_0f_ff_ff_fc_0f_ff_ff_ffn;
-  let sum = 0n;
-  for (let at = 0; at < text.length; at += 16)
-    sum = ((sum + number(Buffer.concat([text.subarray(at, at + 16), Buffer.of(1)]))) * r) % (2n ** 130n - 5n);
-  sum += number(createCipheriv("aes-128-ecb", key.subarray(32, 48), null).update(iv));
-  return Buffer.concat([iv, text, Buffer.from(BigInt.asUintN(128, sum).toString(16).padStart(32, "0"), "hex").toReversed()]);
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { applyRules } from "./retention.ts";
+import { applyRules, listUnkept } from "./keep-rules.ts";
 
 /** The 27th is a Sunday. */
 const times = [
@@ -21,4 +21,12 @@ it.for([
   ["yearly", [0, 5]],
 ] as const)("keep_%s = 2 keeps the last set of the last two periods that have one", ([rule, kept]) => {
   expect(applyRules(sets, { [rule]: 2 }).map(({ id }) => times.indexOf(id))).toEqual(kept);
+});
+
+it("removes no more than any release of restic, and nothing without a rule", () => {
+  const listRemoved = (rules: object, now = Infinity) => listUnkept(sets, rules, now).map(({ id }) => times.indexOf(id));
+  expect(listRemoved({ monthly: 2 })).toEqual([0, 2, 3, 4]);
+  expect(listRemoved({ monthly: 2 }, Date.parse("2026-12-29T11:00Z"))).toEqual([0, 2, 3]);
+  expect(listRemoved({ yearly: 3 })).toEqual([1, 2, 3, 4]);
+  expect(listRemoved({})).toEqual([]);
 });

@@ -1,0 +1,223 @@
+/**
+ * Which repositories below the cluster's address a job may open. Its node gets the keys of these, and no others
+ * (docs/internals/storage/repositories.md#who-gets-which-key).
+ *
+ * | the job              | opens                                                                                   |
+ * |----------------------|-----------------------------------------------------------------------------------------|
+ * | backup               | the owner's repository                                                                  |
+ * | upkeep               | that of the last backup, and each other one in which the rules remove a backup          |
+ * | verification         | those that have the volume's backups                                                    |
+ * | restore, read, drill | that of its backup. If the cluster does not know that backup, what a list opens         |
+ * | list                 | those that the volume has used. For an operator, also those of its earlier namesakes    |
+ * | the note of a restore | that of the last backup                                                                |
+ */
+import { agentSupports } from "../../../cluster/agent/state.ts";
+import type { World } from "../../../kernel/world.ts";
+import { fullNameOfPart } from "../../../workloads/names/resolve.ts";
+import { workloadOf } from "../../../workloads/placement/state.ts";
+import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
+import { listUnkept } from "../keep-rules.ts";
+import { findNewest } from "../newest.ts";
+import { catalogOf, catalogs } from "../state.ts";
+import { findPolicySpec } from "../target.ts";
+import type { Terms } from "../../job/events.ts";
+import { allDisksOf, isAllDisks, jobRepositoriesMax } from "../../job/limits.ts";
+import type { Backup, JobRepository } from "../../job/shapes.ts";
+import { parentOf, usesRepository, volumeJobs, type VolumeJobRow } from "../../job/state.ts";
+import { keptBackups, keptBackupsId } from "../../kept-backups/state.ts";
+import { formatRepositoryName, parseRepositoryName, repositoryOf, sharedRepository, type RepositoryOwner } from "../../job/repository-names.ts";
+import {
+  backupRepositories,
+  findClusterStorage,
+  findOwner,
+  findOwnRepository,
+  findRecord,
+  listGenerations,
+  listPresent,
+  usesClusterStorage,
+} from "../../repository/state.ts";
+
+/** So many generations after the known ones are tried by an operator's search. */
+const guessesMax = 8;
+
+export const isInClusterStorage = (world: World, { volume, task }: VolumeJobRow): boolean =>
+  usesClusterStorage(world, findPolicySpec(world, volume, task));
+
+/** `terms` are the order's other terms. */
+export function storageTerms(
+  world: World,
+  job: VolumeJobRow,
+  terms: Pick<Terms, "node" | "policy" | "timeline" | "keptSets">,
+): Pick<Terms, "storage"> {
+  if (!isInClusterStorage(world, job) || !agentSupports(world, terms.node, "ownRepositories")) return {};
+  if (!usesRepository(job.task) && terms.timeline === undefined) return {};
+  const last = listCatalogued(world, job.volume).at(-1);
+  const notesIn = terms.timeline && last && repositoryOf(last);
+  const { names, guesses = [] } = chooseRepositories(world, job, terms.policy.keep, terms.keptSets);
+  const opened = [...new Set([...names.slice(0, jobRepositoriesMax - guessesMax - 1), ...(notesIn ? [notesIn] : [])])];
+  const witness = findWitness(world, job);
+  const storage = {
+    repositories: [
+      ...opened.map((name) => describeKeys(world, name, job.rekeys !== undefined)),
+      ...guesses.map((name) => ({ ...describeKeys(world, name, false), isGuess: true })),
+    ],
+    ...(notesIn !== undefined && { notesIn }),
+    ...(witness !== undefined && { witness }),
+    ...(job.rekeys !== undefined && { rekeys: true }),
+    ...(hasUnseenBackups(world, job, opened) && { hasUnseenBackups: true }),
+    ...(job.task.kind === "backup" && findRecord(world, sharedRepository) === undefined && { probesShared: true }),
+  };
+  return { storage };
+}
+
+function chooseRepositories(
+  world: World,
+  job: VolumeJobRow,
+  rules: BackupPolicy["keep"],
+  keptSets: readonly string[] = [],
+): { readonly names: readonly string[]; readonly guesses?: readonly string[] } {
+  const { volume, task, rekeys } = job;
+  const own = findOwnRepository(world, volume) ?? [];
+  if (rekeys !== undefined) return { names: [rekeys] };
+  if (!usesRepository(task)) return { names: [] };
+  if (task.kind === "backup") return { names: [own].flat() };
+  if (task.kind === "verify") {
+    const backups = listCatalogued(world, volume);
+    const wanted = task.upkeep === true ? [...listDue(world, job, rules, keptSets), ...backups.slice(-1)] : backups;
+    const names = [...new Set(wanted.toReversed().map(repositoryOf))].filter((name) => mayOpen(world, job, name));
+    return { names: names.length === 0 ? [own].flat() : names };
+  }
+  const backup = findNamedBackup(world, job);
+  return backup === undefined ? search(world, job) : { names: [repositoryOf(backup)] };
+}
+
+/** The node decides what goes. The catalog only tells whether anything is due, so that no key is given out in vain. */
+function listDue(world: World, { volume, vm }: VolumeJobRow, rules: BackupPolicy["keep"], keptSets: readonly string[]) {
+  // Only the job that makes a backup tells its size, and the rules remove only what this cluster has made.
+  const counted = listCatalogued(world, volume).filter(
+    ({ bytes, machine, isAfterRestore }) => bytes !== null && machine === vm?.instance && isAfterRestore !== true,
+  );
+  return listUnkept(counted, rules, counted.at(-1)?.at ?? 0).filter(({ set }) => !keptSets.includes(set?.id ?? ""));
+}
+
+function search(world: World, job: VolumeJobRow): { readonly names: readonly string[]; readonly guesses: readonly string[] } {
+  const source = sourceOf(job);
+  const owner = findSourceOwner(world, job);
+  const generations = listGenerations(world, owner);
+  const own = findOwnRepository(world, source) ?? [];
+  const related = [...listUsed(world, job), ...generations, ...listKeptUnderName(world, job)];
+  const candidates = [own, ...(needsShared(world, job) ? [sharedRepository] : []), ...related].flat();
+  const names = [...new Set(candidates)].filter((name) => mayOpen(world, job, name));
+  if (job.isByOperator !== true) return { names, guesses: [] };
+  // A new cluster has no records, and finds the generations by trying one after the other.
+  const known = generations[0] === undefined ? 0 : parseRepositoryName(generations[0]).generation;
+  const next = Array.from({ length: guessesMax }, (_unused, offset) => formatRepositoryName(owner, known + 1 + offset));
+  return { names, guesses: next.filter((name) => !names.includes(name)) };
+}
+
+/** The shared repository may need the operator's password. So it is searched only once for a volume that has no backup there. */
+function needsShared(world: World, job: VolumeJobRow): boolean {
+  const source = sourceOf(job);
+  const { foreign = [], searchedShared } = catalogOf(world, source);
+  const known = [...listCatalogued(world, source), ...(job.isByOperator === true ? foreign : [])];
+  if (known.some((backup) => repositoryOf(backup) === sharedRepository)) return true;
+  if (job.isByOperator !== true || findRecord(world, sharedRepository)?.state === "absent") return false;
+  return searchedShared !== findClusterStorage(world)?.address;
+}
+
+function mayOpen(world: World, job: VolumeJobRow, name: string): boolean {
+  const source = sourceOf(job);
+  if (job.isByOperator === true || name === findOwnRepository(world, source)) return true;
+  if (name === sharedRepository) return needsShared(world, job);
+  return findRecord(world, name)?.heirs.includes(source) === true;
+}
+
+/** Why a queued job may not have the key that it needs, or null. */
+export function findKeyFault(world: World, job: VolumeJobRow): string | null {
+  const backup = isInClusterStorage(world, job) ? findNamedBackup(world, job) : undefined;
+  if (backup === undefined || mayOpen(world, job, repositoryOf(backup))) return null;
+  return `backup ${backup.id} is in the repository of an earlier owner, which only an operator of the whole cluster can restore from`;
+}
+
+/** Why a node's agent of 0.8.0, which knows only the shared repository, cannot do the job, or null. */
+export function findSharedOnlyFault(world: World, job: VolumeJobRow, node: string): string | null {
+  if (!usesRepository(job.task) || !isInClusterStorage(world, job) || agentSupports(world, node, "ownRepositories")) return null;
+  const backup = findNamedBackup(world, job);
+  // The agent would get the operator's password, and make a shared repository where there is none.
+  const isUnable = findRecord(world, sharedRepository)?.state === "absent" || backup?.repository !== undefined;
+  if (!isUnable && job.rekeys === undefined) return null;
+  return `a repository below the address of [volume_backup] needs an agent of 0.9.0, and that of ${node} is older; upgrade it`;
+}
+
+/** A repository that exists wherever the storage is mounted, and so tells a missing repository from missing storage. */
+export function findWitness(world: World, job: VolumeJobRow): string | undefined {
+  const backup = findNamedBackup(world, job) ?? listCatalogued(world, sourceOf(job)).at(-1);
+  if (backup !== undefined) return repositoryOf(backup);
+  if (job.task.kind === "backup") return undefined;
+  return listUsed(world, job).at(-1) ?? listPresent(world, world.all(backupRepositories))[0];
+}
+
+function describeKeys(world: World, name: string, isRekey: boolean): JobRepository {
+  const password = findClusterStorage(world)?.password ?? "";
+  const record = findRecord(world, name);
+  const former = record?.password ?? password;
+  const needsPassword = name === sharedRepository && record?.state !== "closed";
+  if (needsPassword) return { name, keysFrom: isRekey ? [password] : [], password: former };
+  // While the password changes, either key may be the one that opens it.
+  return { name, keysFrom: [...new Set([password, former])] };
+}
+
+/** Whether the volume, or an earlier one of its id and its owner's name, has backups in a repository that the job does not open. */
+function hasUnseenBackups(world: World, job: VolumeJobRow, opened: readonly string[]): boolean {
+  const generations = listGenerations(world, findSourceOwner(world, job));
+  const earlier = job.task.kind === "backup" ? listUsed(world, job).filter((name) => generations.includes(name)) : [];
+  return [...listCatalogued(world, job.volume).map(repositoryOf), ...earlier].some((name) => !opened.includes(name));
+}
+
+/** The volume whose backups the job is about. The first disk stands for its machine. */
+export function sourceOf({ volume, task, vm }: VolumeJobRow): string {
+  const from = "from" in task ? task.from : volume;
+  return from === allDisksOf(vm?.instance ?? parentOf(volume)) ? volume : from;
+}
+
+/** The id of a source that is gone begins with its workload's name. */
+const findSourceOwner = (world: World, job: VolumeJobRow): RepositoryOwner => {
+  const declared = findOwner(world, sourceOf(job));
+  return declared?.tenant === job.tenant ? declared : { tenant: job.tenant, kind: "workload", name: workloadOf(sourceOf(job)) };
+};
+
+/** The repositories of the job's tenant that have backups under the source's id. */
+function listUsed(world: World, job: VolumeJobRow): readonly string[] {
+  const source = sourceOf(job);
+  const recorded = listPresent(world, world.by(backupRepositories, "volume", source));
+  const catalogued = listCatalogued(world, source).flatMap(({ repository }) => repository ?? []);
+  return [...catalogued.toReversed(), ...recorded].filter((name) => parseRepositoryName(name).owner.tenant === job.tenant);
+}
+
+function listKeptUnderName(world: World, job: VolumeJobRow): readonly string[] {
+  const fullName = fullNameOfPart(world, sourceOf(job));
+  return (fullName && world.get(keptBackups, keptBackupsId(fullName, job.tenant))?.row.repositories) || [];
+}
+
+/** The source's backups at the cluster's address, oldest first. */
+function listCatalogued(world: World, source: string): readonly Backup[] {
+  const ids = isAllDisks(source) ? world.by(catalogs, "workload", workloadOf(source)).map(({ id }) => id) : [source];
+  const known = ids.map((id) => catalogOf(world, id)).filter(({ location }) => location === findClusterStorage(world)?.address);
+  const backups = known.flatMap((catalog) => catalog.backups);
+  return isAllDisks(source) ? backups.filter(({ machine }) => machine === parentOf(source)) : backups;
+}
+
+/** The backup that the job reads, if a catalog or an earlier list has it. */
+export function findNamedBackup(world: World, job: VolumeJobRow): Backup | undefined {
+  const { volume, task, vm } = job;
+  const catalogued = listCatalogued(world, sourceOf(job));
+  if (task.kind === "drill" && task.backup === undefined)
+    return findNewest(catalogued.filter(({ machine }) => machine === vm?.instance));
+  const named = "backup" in task ? task.backup : undefined;
+  if (named === undefined) return undefined;
+  const listed = world.by(volumeJobs, "volume", volume).flatMap(({ row }) => row.outcome.backups ?? []);
+  const isNamed = ({ id }: Backup): boolean => named.startsWith(id);
+  // A list may be from the time of another address, which had other repositories.
+  const isRecorded = (backup: Backup): boolean => findRecord(world, repositoryOf(backup)) !== undefined;
+  return catalogued.find(isNamed) ?? listed.filter(isRecorded).find(isNamed);
+}

@@ -1,0 +1,36 @@
+/** The names of the repositories below the address of `[volume_backup]`. Each is a folder there. An agent imports this without a Schema. */
+import { digestOfVolume } from "./volume-digest.ts";
+
+/** Stands for the repository at the address itself, which all volumes shared up to feature level 8. */
+export const sharedRepository = "shared";
+
+/** Each other name has a dot, so none is that of one of restic's own folders, and restic ignores them in the shared repository. */
+export const repositoryNamePattern =
+  /^(?=.{1,200}$)(?:shared|(?:tenant\.[a-z][a-z0-9-]*\.)?(?:app|workload)\.[a-z][a-z0-9-]*(?:\.\d+)?)$/;
+
+export interface RepositoryOwner {
+  readonly tenant: string | null;
+  readonly kind: "app" | "workload";
+  readonly name: string;
+}
+
+/** A later owner of the same name gets the next generation: `app.shop`, `app.shop.2`, `tenant.acme.workload.db.3`. */
+export function formatRepositoryName({ tenant, kind, name }: RepositoryOwner, generation = 1): string {
+  return [...(tenant === null ? [] : ["tenant", tenant]), kind, name, ...(generation === 1 ? [] : [generation])].join(".");
+}
+
+/** Not for the shared repository, which has no owner. */
+export function parseRepositoryName(text: string): { readonly owner: RepositoryOwner; readonly generation: number } {
+  const [, tenant = null, kind, name = "", generation = 1] =
+    /^(?:tenant\.([^.]+)\.)?([^.]+)\.([^.]+)(?:\.(\d+))?$/.exec(text) ?? [];
+  return { owner: { tenant, kind: kind === "app" ? kind : "workload", name }, generation: Number(generation) };
+}
+
+export const locateRepository = (address: string, name: string): string =>
+  name === sharedRepository ? address : `${address.replace(/\/+$/, "")}/${name}`;
+
+export const repositoryOf = (backup: { readonly repository?: string }): string => backup.repository ?? sharedRepository;
+
+/** What a node asks a member for, in place of a secret's path. `password` is a reference to a secret. */
+export const repositoryKeyPath = (name: string, password: string): string =>
+  `aether-repository/${name}/${digestOfVolume(password)}`;

@@ -1,0 +1,159 @@
+/** The cluster's rules order the jobs, a member gives out the keys, and the agent's jobs run the real restic. */
+import { execFile } from "node:child_process";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { catalogOf } from "@aether/core/internal/storage/backup/state";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { volumeJobView } from "@aether/core/internal/storage/job/view";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { applicationOf, ClusterStorage } from "../../../../storage/jobs/testing/cluster-storage.ts";
+import { report } from "../../../../storage/jobs/testing/job-market.ts";
+import { folderDriver } from "../../drivers/folder.ts";
+import { startJob } from "../testing/backup-story.ts";
+import { makeQuickRepository } from "../testing/quick-repository.ts";
+import { canRunS3, canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "../testing/servers.ts";
+
+const shop = "shop.0.data";
+
+function makeFolder(): string {
+  const folder = fs.mkdtempSync(join(tmpdir(), "aether-repositories-"));
+  onTestFinished(() => fs.rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+class Cluster extends ClusterStorage {
+  readonly #folder = makeFolder();
+  readonly #driver = folderDriver(this.#folder);
+  /** The references that nodes have asked for. */
+  readonly asked = new Set<string>();
+
+  static async open(keys: object, level = 9, password = "tuna"): Promise<Cluster> {
+    const cluster = new Cluster(level);
+    cluster.setSecret("backup/password", `${password}\n`);
+    await cluster.configure(keys);
+    await cluster.deploy(applicationOf("shop"));
+    return cluster;
+  }
+
+  async fileOf(volume: string): Promise<string> {
+    return join((await this.#driver.attach(volume, 1, "folder")).path, "file");
+  }
+
+  /** Runs the jobs that are ordered, and those that follow from them. None may fail. */
+  async work(): Promise<void> {
+    for (let job; (job = this.world.by(volumeJobs, "open", "running")[0]) !== undefined; await this.settle()) {
+      const order = volumeJobView.render(job.row, 9, this.world, job.id)!;
+      const fetchSecrets = (references: readonly string[]) => {
+        for (const reference of references) this.asked.add(reference);
+        return this.secretsFor(order.node)(references);
+      };
+      const setting = { folder: this.#folder, driver: this.#driver, instance: () => undefined, fetchSecrets };
+      const outcome = await startJob(setting, order.task, { ...order, swap: { generation: 1, index: order.index } }).outcome;
+      expect(outcome.fault).toBeUndefined();
+      if (order.task.kind === "restore") await report(this, job.id, { staged: true }).then(() => this.pass(5_000));
+      await report(this, job.id, { outcome });
+    }
+  }
+
+  async carryOut(volume: string, task: object): Promise<void> {
+    await this.request(volume, task);
+    await this.work();
+  }
+
+  async backUp(text: string, volume = shop): Promise<string> {
+    fs.writeFileSync(await this.fileOf(volume), text);
+    await this.carryOut(volume, { kind: "backup" });
+    return catalogOf(this.world, volume).backups.at(-1)!.id;
+  }
+
+  async restore(backup: string): Promise<string> {
+    await this.carryOut(shop, { kind: "restore", from: shop, backup });
+    return fs.readFileSync(await this.fileOf(shop), "utf8");
+  }
+
+  get places(): readonly string[] {
+    return catalogOf(this.world, shop).backups.map(({ repository = "shared" }) => repository);
+  }
+}
+
+async function restic(repository: string, password: string, line: string): Promise<string> {
+  const env = { ...process.env, RESTIC_PASSWORD: password };
+  return (await promisify(execFile)("restic", ["-r", repository, "--no-cache", ...line.split(" ")], { env })).stdout;
+}
+
+describe.skipIf(pathOf("restic") === undefined)("the repository of an application", { timeout: 240_000 }, () => {
+  it("continues the shared one, whose backups stay restorable and age out by the policy", async () => {
+    const address = makeFolder();
+    makeQuickRepository(address, "tuna");
+    const cluster = await Cluster.open({ repository: address }, 8);
+    const old = await cluster.backUp("old");
+    cluster.upgrade(9);
+    await cluster.deploy(applicationOf("shop"));
+    cluster.asked.clear();
+    await cluster.backUp("new");
+    expect(cluster.places).toEqual(["shared", "app.shop"]);
+    expect(cluster.asked).not.toContain("backup/password");
+
+    for (const line of ["check", "prune"]) await restic(address, "tuna", line);
+    expect(await restic(join(address, "app.shop"), "tuna", "dump latest /file")).toBe("new");
+    expect(await cluster.restore(old)).toBe("old");
+    await cluster.backUp("newer");
+    expect(cluster.places).not.toContain("shared");
+    expect(fs.readdirSync(join(address, "snapshots"))).toEqual([]);
+  });
+
+  it("gets a new password with all others, and a new cluster that has only this finds each generation", async () => {
+    const address = makeFolder();
+    makeQuickRepository(address, "tuna");
+    const cluster = await Cluster.open({ repository: address }, 8);
+    const old = await cluster.backUp("shared");
+    cluster.upgrade(9);
+    await cluster.backUp("first");
+    await cluster.purge("shop");
+    await cluster.deploy(applicationOf("shop"));
+    const last = await cluster.backUp("second");
+    cluster.setSecret("backup/new", "haddock");
+    await cluster.configure({ repository: address, password: "${secrets:backup/new}" });
+    await cluster.work();
+    for (const name of ["app.shop", "app.shop.2"]) {
+      await expect(restic(join(address, name), "tuna", "snapshots")).rejects.toThrow("wrong password");
+      expect(fs.readdirSync(join(address, name, "keys"))).toHaveLength(2);
+    }
+    cluster.must("RemoveSecret", "backup/password", { force: true });
+    await cluster.carryOut(shop, { kind: "list", from: shop });
+    expect(cluster.places).toEqual(["shared", "app.shop", "app.shop.2"]);
+    expect(cluster.asked).not.toContain("backup/new");
+
+    const next = await Cluster.open({ repository: address }, 9, "haddock");
+    await next.pass(120_000);
+    await next.carryOut(shop, { kind: "list", from: shop });
+    expect(next.places).toEqual(["shared", "app.shop", "app.shop.2"]);
+    expect([await next.restore(old), await next.restore(last)]).toEqual(["shared", "second"]);
+  });
+
+  it.skipIf(!canRunSshd())("opens with the operator's password on SFTP", async () => {
+    const folder = makeFolder();
+    const user = makeSshKey(join(folder, "user"));
+    const host = makeSshKey(join(folder, "host"));
+    const server = await startSshd(folder);
+    onTestFinished(() => server.stop());
+    const repository = `sftp://root@127.0.0.1:${server.port}/${folder}/backups`;
+    const cluster = await Cluster.open({ repository, ssh_key: "${secrets:ssh}", host_key: host.known });
+    cluster.setSecret("ssh", user.secret);
+    await cluster.backUp("text");
+    expect(await restic(join(folder, "backups/app.shop"), "tuna", "dump latest /file")).toBe("text");
+  });
+
+  it.skipIf(!canRunS3())("opens with the operator's password on S3", async () => {
+    const folder = makeFolder();
+    const server = await startS3(folder, "id", "key");
+    onTestFinished(() => server.stop());
+    const repository = `s3:http://127.0.0.1:${server.port}/bucket/backups`;
+    const cluster = await Cluster.open({ repository, access_key: "${secrets:id}", secret_key: "${secrets:key}" });
+    for (const path of ["id", "key"]) cluster.setSecret(path, path);
+    await cluster.backUp("text");
+    expect(await restic(join(folder, "bucket/backups/app.shop"), "tuna", "--no-lock dump latest /file")).toBe("text");
+  });
+});

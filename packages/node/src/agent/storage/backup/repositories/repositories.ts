@@ -1,0 +1,111 @@
+/**
+ * The repositories that one attempt of a job may open (docs/internals/storage/repositories.md). A job whose policy names its own repository
+ * has just that one, which is at the address itself like the shared one.
+ */
+import type { JobRepository } from "@aether/core/internal/storage/job/shapes";
+import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
+import { locateRepository, repositoryOf, sharedRepository } from "@aether/core/internal/storage/job/repository-names";
+import type { Stored } from "../restic-output.ts";
+import { isWrongPassword, lacksRepository, Restic, type ResticSetting } from "../restic.ts";
+import { nodePasswordOf } from "./key-file.ts";
+import { putFile } from "./put-file.ts";
+
+export interface RepositoryPorts extends Omit<ResticSetting, "repository" | "passwords" | "runFolder"> {
+  readonly runFolder: () => string;
+  /** The key that the password with this reference gives for the repository. */
+  readonly fetchKey: (name: string, password: string) => Promise<Buffer>;
+}
+
+export class Repositories {
+  readonly #order: JobOrder;
+  readonly #ports: RepositoryPorts;
+  readonly #all: readonly JobRepository[];
+  /** The one that the job works in. */
+  #current: string;
+
+  constructor(order: JobOrder, ports: RepositoryPorts) {
+    const ofPolicy = { name: sharedRepository, keysFrom: [], password: order.policy.repository?.password ?? "" };
+    this.#order = order;
+    this.#ports = ports;
+    this.#all = order.storage?.repositories ?? [ofPolicy];
+    this.#current = this.#all[0]?.name ?? sharedRepository;
+  }
+
+  get names(): readonly string[] {
+    return this.#all.map(({ name }) => name);
+  }
+
+  get location(): string {
+    return this.#locate(this.#current).location;
+  }
+
+  /** From now on the job works in the repository that has this backup. */
+  select(backup: Stored): void {
+    this.#current = repositoryOf(backup);
+  }
+
+  /** `signal` ends its commands too. */
+  async open(signal = this.#ports.signal, name = this.#current): Promise<Restic> {
+    const { keysFrom = [], password } = this.#all.find((each) => each.name === name) ?? {};
+    const passwords = [];
+    for (const reference of keysFrom) passwords.push(nodePasswordOf(await this.#ports.fetchKey(name, reference)));
+    if (password !== undefined) passwords.push(await this.#ports.secret(password));
+    return this.openWith(passwords, name, signal);
+  }
+
+  openWith(passwords: readonly string[], name = this.#current, signal = this.#ports.signal): Promise<Restic> {
+    return Restic.open({ ...this.#settingOf(name), passwords, signal });
+  }
+
+  fetchKey(password: string): Promise<Buffer> {
+    return this.#ports.fetchKey(this.#current, password);
+  }
+
+  putFile(path: string, content: string): Promise<void> {
+    return putFile(this.#settingOf(this.#current), path, content);
+  }
+
+  /** It needs no key: restic looks for the repository before it tries the password. */
+  async exists(name: string): Promise<boolean> {
+    try {
+      await (await this.openWith(["no password"], name)).list();
+      return true;
+    } catch (error) {
+      if (isWrongPassword(error)) return true;
+      if (lacksRepository(error)) return false;
+      throw error;
+    }
+  }
+
+  /** The backups of all of them as one series, oldest first, and the names of those that exist. */
+  async list(): Promise<{ readonly all: readonly Stored[]; readonly found: readonly string[] }> {
+    const all: Stored[] = [];
+    const found: string[] = [];
+    for (const { name, isGuess, password } of this.#all) {
+      // The node does not ask for the operator's password in vain.
+      const isMissing = this.#order.storage !== undefined && password !== undefined && !(await this.exists(name));
+      const stored = isMissing ? null : await this.#listOrNull(name);
+      if (stored === null && isGuess === true) break;
+      if (stored === null) continue;
+      found.push(name);
+      all.push(...stored.map((each) => (name === sharedRepository ? each : { ...each, repository: name })));
+    }
+    return { all: all.toSorted((a, b) => a.at - b.at), found };
+  }
+
+  async #listOrNull(name: string): Promise<readonly Stored[] | null> {
+    return (await this.open(undefined, name)).list().catch((error: unknown) => {
+      if (lacksRepository(error)) return null;
+      throw error;
+    });
+  }
+
+  #settingOf(name: string): Omit<ResticSetting, "passwords"> {
+    return { ...this.#ports, runFolder: this.#ports.runFolder(), repository: this.#locate(name) };
+  }
+
+  #locate(name: string): ResticSetting["repository"] {
+    const { repository = { location: "" } } = this.#order.policy;
+    return { ...repository, location: locateRepository(repository.location, name) };
+  }
+}

@@ -1,0 +1,177 @@
+/** Which keys a node gets below the address of `[volume_backup]`. repositories.process.test.ts of the agent runs the real restic. */
+import { catalogOf } from "@aether/core/internal/storage/backup/state";
+import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-names";
+import { volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
+import { backupRepository } from "@aether/core/internal/storage/backup/repositories/noun";
+import { backupRepositories } from "@aether/core/internal/storage/repository/state";
+import { operator } from "@aether/core/internal/testing/rules-bench";
+import { describe, expect, it } from "vitest";
+import { applicationOf, ClusterStorage } from "./testing/cluster-storage.ts";
+import { made, ordered, plain, refusal, report } from "./testing/job-market.ts";
+
+const password = "${secrets:backup/password}";
+const shop = "shop.0.data";
+const tenantUser = { ...operator, name: "ann@acme" };
+const namesOf = (job: VolumeJob | undefined) => job?.row.order?.storage?.repositories.map(({ name }) => name);
+
+async function open(level = 9): Promise<ClusterStorage> {
+  const site = new ClusterStorage(level);
+  site.setSecret("backup/password", "tuna");
+  await site.configure({ repository: "/backups" });
+  await site.deploy(applicationOf("shop"));
+  return site;
+}
+
+/** Resolves with the repositories of the backup and of its upkeep. */
+async function backUp(site: ClusterStorage, volume: string, id: string, more: object = {}) {
+  const job = await site.request(volume, { kind: "backup" });
+  await report(site, job.id, { outcome: { backup: { ...made.backup, id }, ...more } });
+  const [upkeep] = ordered(site);
+  await report(site, upkeep!.id, { outcome: {} });
+  return { backup: namesOf(job), upkeep: namesOf(upkeep) };
+}
+
+const mayHave = async (site: ClusterStorage, ...references: string[]) =>
+  (await site.secretsFor("a1")(references)).map((answer) => "value" in answer);
+
+describe("a node", () => {
+  it("gets the key of the application that it backs up, and neither another's nor the operator's password", async () => {
+    const site = await open();
+    await site.deploy(applicationOf("bank"));
+    await backUp(site, "bank.0.data", "00000001");
+    const asked = [repositoryKeyPath("app.shop", password), repositoryKeyPath("app.bank", password), "backup/password"];
+    const job = await site.request(shop, { kind: "backup" });
+    expect(await mayHave(site, ...asked)).toEqual([true, false, false]);
+    await site.order("CancelVolumeJob", job.id);
+    await report(site, job.id, { outcome: { fault: "cancelled" } });
+    expect(await mayHave(site, ...asked)).toEqual([false, false, false]);
+  });
+
+  it("gets the storage's keys, and not the password beside them in one secret", async () => {
+    const site = await open();
+    site.setSecret("s3", JSON.stringify({ id: "a", key: "b", password: "c" }));
+    const keys = { access_key: "${secrets:s3#id}", secret_key: "${secrets:s3#key}", password: "${secrets:s3#password}" };
+    await site.configure({ repository: "s3:https://s3.example.com/backups", ...keys });
+    await site.request(shop, { kind: "backup" });
+    expect(await mayHave(site, "s3#id", "s3#key", "s3#password", "s3")).toEqual([true, true, false, false]);
+  });
+
+  it("is not believed about a repository that it was not sent to", async () => {
+    const site = await open();
+    await backUp(site, shop, "00000001", { isSharedMissing: true });
+    const backup = { id: "00000002", at: 1, bytes: null, consistency: "none" };
+    const outcome = { backups: [backup, { ...backup, repository: "app.bank" }], repositories: ["shared", "app.bank"] };
+    await report(site, (await site.request(shop, { kind: "list", from: shop })).id, { outcome });
+    expect(catalogOf(site.world, shop).backups).toEqual([]);
+    const names = namesOf(await site.request(shop, { kind: "list", from: shop }));
+    expect(names?.filter((name) => !name.startsWith("app.shop"))).toEqual([]);
+    expect(await mayHave(site, "backup/password")).toEqual([false]);
+  });
+
+  it("of 0.8.0 goes on with the shared repository, but makes none where the cluster has none", async () => {
+    const site = await open();
+    site.reportAgent("a1", { level: 8 });
+    expect(await backUp(site, shop, "00000001")).toEqual({ backup: undefined, upkeep: undefined });
+
+    const fresh = await open();
+    await backUp(fresh, shop, "00000001", { isSharedMissing: true });
+    fresh.reportAgent("a1", { level: 8 });
+    expect((await fresh.request(shop, { kind: "backup" })).row.outcome.fault).toContain("needs an agent of 0.9.0");
+  });
+});
+
+it("the operator's password goes to an upkeep only when a backup of the shared repository is due", async () => {
+  const site = await open(8);
+  expect(await backUp(site, shop, "00000001")).toEqual({ backup: undefined, upkeep: undefined });
+  site.upgrade(9);
+  await site.deploy(applicationOf("shop"));
+  expect(await backUp(site, shop, "00000002")).toEqual({ backup: ["app.shop"], upkeep: ["app.shop"] });
+  expect(await backUp(site, shop, "00000003")).toEqual({ backup: ["app.shop"], upkeep: ["app.shop", "shared"] });
+});
+
+it("a renamed application gets another repository, and a new one under the old name a third", async () => {
+  const site = await open();
+  await backUp(site, shop, "00000001");
+  await site.order("RenameApplication", "shop", { to: "store" });
+  await site.settle();
+  expect((await backUp(site, shop, "00000002")).backup).toEqual(["app.store"]);
+  expect((await backUp(site, shop, "00000003")).upkeep).toEqual(["app.store", "app.shop"]);
+  await site.deploy(applicationOf("shop", "db"));
+  expect((await backUp(site, "db.0.data", "00000004")).backup).toEqual(["app.shop.2"]);
+});
+
+it("only an operator of the whole cluster opens the repository of a removed namesake", async () => {
+  const site = await open();
+  const volume = "db.0.data";
+  site.must("SetTenant", "acme", { tenant: { quota: {}, vlan: null } });
+  const blueprint = applicationOf("blog", "db").replace("\n", '\ntenant = "acme"\n');
+  await site.deploy(blueprint);
+  await backUp(site, volume, "00000001", { isSharedMissing: true });
+  await site.purge("db");
+  await site.deploy(blueprint);
+
+  const list = await site.request(volume, { kind: "list", from: volume }, tenantUser);
+  expect(namesOf(list)).toEqual(["tenant.acme.app.blog.2"]);
+  await report(site, list.id, { outcome: { backups: [] } });
+  const restore = { kind: "restore", from: volume, backup: "00000001" };
+  expect((await site.request(volume, restore, tenantUser)).row.outcome.fault).toContain("only an operator of the whole cluster");
+  const backup = await site.request(volume, { kind: "backup" });
+  expect(backup.row.order?.storage).toMatchObject({ repositories: [{ name: "tenant.acme.app.blog.2" }], hasUnseenBackups: true });
+  await report(site, backup.id, { outcome: { fault: "no" } });
+  expect(namesOf(await site.request(volume, restore))).toEqual(["tenant.acme.app.blog"]);
+});
+
+it("a workload outside an application has a repository too, and one that names its own keeps that", async () => {
+  const site = await open();
+  await site.run("db", {}, { volumes: [plain] });
+  expect((await backUp(site, "db.0.data", "00000001")).backup).toEqual(["workload.db"]);
+  await site.deploy(applicationOf("bank").replace("backup = {", `backup = { repository = "/bank", password = "${password}",`));
+  expect(namesOf(await site.request("bank.0.data", { kind: "backup" }))).toBeUndefined();
+  expect(await mayHave(site, "backup/password")).toEqual([true]);
+});
+
+describe("a new password", () => {
+  async function change(): Promise<ClusterStorage> {
+    const site = await open();
+    await backUp(site, shop, "00000001", { isSharedMissing: true });
+    site.setSecret("backup/new", "haddock");
+    await site.configure({ repository: "/backups", password: "${secrets:backup/new}" });
+    return site;
+  }
+
+  it("is tried again after a failure, and the former secret stays until then", async () => {
+    const site = await change();
+    await report(site, ordered(site)[0]!.id, { outcome: { fault: "the storage is away" } });
+    await site.settle();
+    expect(ordered(site)).toEqual([]);
+    expect(refusal(site, "RemoveSecret", "backup/password", { force: true })).toContain("is still the password of 1");
+    await site.settle(600_000);
+    await report(site, ordered(site)[0]!.id, { outcome: {} });
+    expect(refusal(site, "RemoveSecret", "backup/password", { force: true })).toBe("ok");
+  }, 30_000);
+
+  it("goes into the repository of a removed application on a member, and not on another application's node", async () => {
+    const site = await open();
+    await site.deploy(applicationOf("bank"));
+    for (const volume of [shop, "bank.0.data"]) await backUp(site, volume, "00000001", { isSharedMissing: true });
+    await site.purge("bank");
+    site.join("n1");
+    site.reportAgent("n1", { level: 9 });
+    await site.configure({ repository: "/backups", password: "${secrets:backup/new}" });
+    const done: string[] = [];
+    for (let job; (job = site.world.by(volumeJobs, "open", "running")[0]) !== undefined; await site.settle()) {
+      done.push(`${job.row.rekeys} on ${job.row.node}`);
+      await report(site, job.id, { outcome: {} });
+    }
+    expect(done.toSorted()).toEqual(["app.bank on n1", "app.shop on a1"]);
+  });
+
+  it("is not undone by a restore of the cluster", async () => {
+    const site = await change();
+    const { wanted, restore } = backupRepository.backup!;
+    const before = wanted(site.world.get(backupRepositories, "app.shop")!.row);
+    await report(site, ordered(site)[0]!.id, { outcome: {} });
+    expect(restore("app.shop", site.world.get(backupRepositories, "app.shop")!.row, before)).toEqual([]);
+    expect(restore("app.shop", undefined, before)).toHaveLength(1);
+  });
+});
