@@ -623,6 +623,8 @@ const entries = [
   ["TrustRuleSet", { noun: "trust-rule", times: [] }],
   ["TrustRuleSuspended", { noun: "trust-rule", times: [] }],
   ["TrustRuleRemoved", { noun: "trust-rule", times: [] }],
+  ["BackupRepositoryRecorded", { noun: "backup-repository", times: [] }],
+  ["BackupRepositoryRekeyBegun", { noun: "backup-repository", times: ["retryAt"] }],
   ["BackupsKeptUnderName", { noun: "kept-backups", times: [] }],
   ["AlertRuleSet", { noun: "alert-rule", times: [] }],
   ["AlertRuleRemoved", { noun: "alert-rule", times: [] }],

@@ -24,9 +24,9 @@ export const volumeBackup = is.struct({
     { ...line, unshown: true },
     '"s3:https://s3.example.com/backups"',
     "there is no default policy",
-    "Where restic keeps the backups: S3, SFTP, or a folder that every node mounts from elsewhere.",
+    "Each application gets a restic repository below it: S3, SFTP, or a folder that every node mounts from elsewhere.",
   ),
-  password: secret("password", "It encrypts the repository."),
+  password: secret("password", "It opens all of them."),
   access_key: secret("access-key", "For S3."),
   secret_key: secret("secret-key", "For S3."),
   region: key(line, '"eu-central-1"', "the server is asked", "For S3."),
@@ -50,7 +50,7 @@ export const volumeBackup = is.struct({
     is.optional(is.whole([0, 100])),
     "10",
     String(volumeBackupDefaults.verify_percent),
-    "The share of the whole repository that is read back after each volume's backup.",
+    "The share of its repository that is read back after each volume's backup.",
   ),
 });
 export type VolumeBackupSection = typeof volumeBackup.Type;

@@ -4,6 +4,8 @@ import type { WantedThing } from "../../cluster/backup-format/thing-files.ts";
 import { ClusterConfigured } from "../../cluster/cluster/events.ts";
 import { registry } from "../../registry.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
+import { SetSecret } from "../../workloads/secret/commands.ts";
+import { sealedSample } from "../../workloads/secret/testing/samples.ts";
 import { backupKeys, blueprint, ci, ScopeBench, secretKeys, volumeKeys } from "../scope/testing/scope-bench.ts";
 import { backupKey } from "./backup-key.ts";
 
@@ -40,6 +42,10 @@ it("nor that of a former default policy", () => {
   reconcile(bench);
   bench.apply([ClusterConfigured.of("home", { configuration: {} })]);
   expectKeptFromScope(bench);
+});
+
+it("nor an unused secret from before the records", () => {
+  expectKeptFromScope(new ScopeBench((earlier) => earlier.must(SetSecret.of("shop/restic", { sealed: sealedSample("A") }))));
 });
 
 it("nor one whose backup the writer ends before the controller has seen it", () => {

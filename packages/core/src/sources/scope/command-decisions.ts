@@ -62,7 +62,7 @@ const ofSecret: Admit = ({ registry, world, command: { id } }, scope) =>
 
 export const secretRefusal = (scope: AccessScope, path: string): Rejection => ({
   ...outsideScope(scope, `the secret ${path}`),
-  hint: "you may set a secret APPLICATION/NAME, unless a backup has used it or another application uses it",
+  hint: "you may set a secret APPLICATION/NAME, unless a backup may have used it or another application uses it",
 });
 
 /** A secret that the caller could read through a workload. An offer tells whether a value is right; `guardScope` asks again if it sets one. */

@@ -7,7 +7,7 @@ import { confineWorld } from "../../workloads/scope/confined-world.ts";
 import { isInOwnFolder } from "../../workloads/scope/ownership.ts";
 import { storeFor } from "../../workloads/secret-store/state.ts";
 import { usersOf } from "../../workloads/secret/grants.ts";
-import { sealedAt } from "../../workloads/secret/state.ts";
+import { sealedAt, secrets } from "../../workloads/secret/state.ts";
 import { readCopy } from "../../delivery/copies/parts.ts";
 import { catalogs } from "../../storage/backup/state.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
@@ -21,10 +21,17 @@ const plainUser = /^(?:workload|the routes of|the certificate of) /;
 export function isOwnSecret({ secretGrants }: Registry, world: World, scope: AccessScope, path: string): boolean {
   if (secretGrants === undefined || !isInOwnFolder(scope, path) || opensBackups(world, path)) return false;
   const own = usersOf(secretGrants, confineWorld(world, scope), path).filter((user) => plainUser.test(user));
-  return usersOf(secretGrants, world, path).every((user) => own.includes(user));
+  const users = usersOf(secretGrants, world, path);
+  return users.length === 0 ? !predatesKeyRecords(world, path) : users.every((user) => own.includes(user));
 }
 
-/** The record follows a moment after the first use, and lacks the keys that were last named before level 8. */
+/** Nothing has recorded the backups' keys before level 8, so an unused secret of that time may be one. */
+function predatesKeyRecords(world: World, path: string): boolean {
+  const secret = world.get(secrets, path);
+  return secret?.row.sealed != null && secret.index < (theCluster(world)?.row.accessScopesIndex ?? 0);
+}
+
+/** The record follows a moment after the first use. */
 function opensBackups(world: World, path: string): boolean {
   if (world.get(backupKeys, path) !== undefined) return true;
   if (world.countBy(workloads, "backupSecret", path) + world.countBy(catalogs, "password", path) > 0) return true;

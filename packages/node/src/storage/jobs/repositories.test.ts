@@ -96,7 +96,7 @@ it("a renamed application gets another repository, and a new one under the old n
   await site.settle();
   expect((await backUp(site, shop, "00000002")).backup).toEqual(["app.store"]);
   expect((await backUp(site, shop, "00000003")).upkeep).toEqual(["app.store", "app.shop"]);
-  await site.deploy(applicationOf("shop", "db"));
+  await site.deploy(applicationOf("shop", "db"), undefined, { confirmVolumes: ["db.0.data"] });
   expect((await backUp(site, "db.0.data", "00000004")).backup).toEqual(["app.shop.2"]);
 });
 
@@ -104,11 +104,11 @@ it("only an operator of the whole cluster opens the repository of a removed name
   const site = await open();
   const volume = "db.0.data";
   site.must("SetTenant", "acme", { tenant: { quota: {}, vlan: null } });
-  const blueprint = applicationOf("blog", "db").replace("\n", '\ntenant = "acme"\n');
-  await site.deploy(blueprint);
+  const blueprint = applicationOf("blog", "db");
+  await site.deploy(blueprint, undefined, { tenant: "acme" });
   await backUp(site, volume, "00000001", { isSharedMissing: true });
   await site.purge("db");
-  await site.deploy(blueprint);
+  await site.deploy(blueprint, undefined, { tenant: "acme" });
 
   const list = await site.request(volume, { kind: "list", from: volume }, tenantUser);
   expect(namesOf(list)).toEqual(["tenant.acme.app.blog.2"]);
