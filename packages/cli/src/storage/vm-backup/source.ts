@@ -119,7 +119,7 @@ export async function chooseBackup(session: MachineSession, source: Source): Pro
   if (found !== undefined) return found;
   if (backups.length > 0)
     throw new Failure(exit.notFound, `the repository has no backup of ${instance} ${named ?? "that old"}`, seeList);
-  const ofVolumes = 
+  const ofVolumes =
     `under [volume_backup] its repository is ADDRESS/workload.${session.workload}; ` +
     "for the backups of single volumes, see: aether volume restore --help";
   const hint = others.length > 0 ? `it has some of ${others.join(", ")}` : ofVolumes;

@@ -100,6 +100,13 @@ it("a renamed application gets another repository, and a new one under the old n
   expect((await backUp(site, "db.0.data", "00000004")).backup).toEqual(["app.shop.2"]);
 });
 
+it("a restore from another application's backup gets the key of that application alone", async () => {
+  const site = await open();
+  await site.deploy(applicationOf("copy"));
+  await backUp(site, shop, "00000001");
+  expect(namesOf(await site.request("copy.0.data", { kind: "restore", from: shop, backup: "00000001" }))).toEqual(["app.shop"]);
+});
+
 it("only an operator of the whole cluster opens the repository of a removed namesake", async () => {
   const site = await open();
   const volume = "db.0.data";
@@ -113,6 +120,9 @@ it("only an operator of the whole cluster opens the repository of a removed name
   const list = await site.request(volume, { kind: "list", from: volume }, tenantUser);
   expect(namesOf(list)).toEqual(["tenant.acme.app.blog.2"]);
   await report(site, list.id, { outcome: { backups: [] } });
+  const ofStranger = await site.request(volume, { kind: "list", from: shop }, tenantUser);
+  expect(namesOf(ofStranger)).toEqual([]);
+  await report(site, ofStranger.id, { outcome: { backups: [] } });
   const restore = { kind: "restore", from: volume, backup: "00000001" };
   expect((await site.request(volume, restore, tenantUser)).row.outcome.fault).toContain("only an operator of the whole cluster");
   const backup = await site.request(volume, { kind: "backup" });

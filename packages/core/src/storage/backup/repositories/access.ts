@@ -9,7 +9,7 @@
  * | verification         | those that have the volume's backups                                                    |
  * | restore, read, drill | that of its backup. If the cluster does not know that backup, what a list opens         |
  * | list                 | those that the volume has used. For an operator, also those of its earlier namesakes    |
- * | the note of a restore | that of the last backup                                                                |
+ * | a restore's note     | that of the last backup                                                                 |
  */
 import { agentSupports } from "../../../cluster/agent/state.ts";
 import type { World } from "../../../kernel/world.ts";
@@ -25,7 +25,13 @@ import { allDisksOf, isAllDisks, jobRepositoriesMax } from "../../job/limits.ts"
 import type { Backup, JobRepository } from "../../job/shapes.ts";
 import { parentOf, usesRepository, volumeJobs, type VolumeJobRow } from "../../job/state.ts";
 import { keptBackups, keptBackupsId } from "../../kept-backups/state.ts";
-import { formatRepositoryName, parseRepositoryName, repositoryOf, sharedRepository, type RepositoryOwner } from "../../job/repository-names.ts";
+import {
+  formatRepositoryName,
+  parseRepositoryName,
+  repositoryOf,
+  sharedRepository,
+  type RepositoryOwner,
+} from "../../job/repository-names.ts";
 import {
   backupRepositories,
   findClusterStorage,
@@ -51,8 +57,7 @@ export function storageTerms(
 ): Pick<Terms, "storage"> {
   if (!isInClusterStorage(world, job) || !agentSupports(world, terms.node, "ownRepositories")) return {};
   if (!usesRepository(job.task) && terms.timeline === undefined) return {};
-  const last = listCatalogued(world, job.volume).at(-1);
-  const notesIn = terms.timeline && last && repositoryOf(last);
+  const notesIn = terms.timeline && findPlaceOfNote(world, job);
   const { names, guesses = [] } = chooseRepositories(world, job, terms.policy.keep, terms.keptSets);
   const opened = [...new Set([...names.slice(0, jobRepositoriesMax - guessesMax - 1), ...(notesIn ? [notesIn] : [])])];
   const witness = findWitness(world, job);
@@ -70,6 +75,12 @@ export function storageTerms(
   return { storage };
 }
 
+/** A note counts while its volume's last backup is the last, so it lies beside that. It is never about the source of a restore. */
+function findPlaceOfNote(world: World, job: VolumeJobRow): string | undefined {
+  const names = listCatalogued(world, job, job.volume).slice(-1).map(repositoryOf);
+  return names.find((name) => mayOpen(world, { ...job, task: { kind: "backup" } }, name));
+}
+
 function chooseRepositories(
   world: World,
   job: VolumeJobRow,
@@ -82,20 +93,20 @@ function chooseRepositories(
   if (!usesRepository(task)) return { names: [] };
   if (task.kind === "backup") return { names: [own].flat() };
   if (task.kind === "verify") {
-    const backups = listCatalogued(world, volume);
+    const backups = listCatalogued(world, job, volume);
     const wanted = task.upkeep === true ? [...listDue(world, job, rules, keptSets), ...backups.slice(-1)] : backups;
     const names = [...new Set(wanted.toReversed().map(repositoryOf))].filter((name) => mayOpen(world, job, name));
     return { names: names.length === 0 ? [own].flat() : names };
   }
   const backup = findNamedBackup(world, job);
-  return backup === undefined ? search(world, job) : { names: [repositoryOf(backup)] };
+  return backup === undefined ? search(world, job) : { names: [repositoryOf(backup)].filter((name) => mayOpen(world, job, name)) };
 }
 
 /** The node decides what goes. The catalog only tells whether anything is due, so that no key is given out in vain. */
-function listDue(world: World, { volume, vm }: VolumeJobRow, rules: BackupPolicy["keep"], keptSets: readonly string[]) {
+function listDue(world: World, job: VolumeJobRow, rules: BackupPolicy["keep"], keptSets: readonly string[]) {
   // Only the job that makes a backup tells its size, and the rules remove only what this cluster has made.
-  const counted = listCatalogued(world, volume).filter(
-    ({ bytes, machine, isAfterRestore }) => bytes !== null && machine === vm?.instance && isAfterRestore !== true,
+  const counted = listCatalogued(world, job, job.volume).filter(
+    ({ bytes, machine, isAfterRestore }) => bytes !== null && machine === job.vm?.instance && isAfterRestore !== true,
   );
   return listUnkept(counted, rules, counted.at(-1)?.at ?? 0).filter(({ set }) => !keptSets.includes(set?.id ?? ""));
 }
@@ -119,7 +130,7 @@ function search(world: World, job: VolumeJobRow): { readonly names: readonly str
 function needsShared(world: World, job: VolumeJobRow): boolean {
   const source = sourceOf(job);
   const { foreign = [], searchedShared } = catalogOf(world, source);
-  const known = [...listCatalogued(world, source), ...(job.isByOperator === true ? foreign : [])];
+  const known = [...listCatalogued(world, job, source), ...(job.isByOperator === true ? foreign : [])];
   if (known.some((backup) => repositoryOf(backup) === sharedRepository)) return true;
   if (job.isByOperator !== true || findRecord(world, sharedRepository)?.state === "absent") return false;
   return searchedShared !== findClusterStorage(world)?.address;
@@ -127,6 +138,7 @@ function needsShared(world: World, job: VolumeJobRow): boolean {
 
 function mayOpen(world: World, job: VolumeJobRow, name: string): boolean {
   const source = sourceOf(job);
+  if (name !== sharedRepository && parseRepositoryName(name).owner.tenant !== job.tenant) return false;
   if (job.isByOperator === true || name === findOwnRepository(world, source)) return true;
   if (name === sharedRepository) return needsShared(world, job);
   return findRecord(world, name)?.heirs.includes(source) === true;
@@ -151,7 +163,7 @@ export function findSharedOnlyFault(world: World, job: VolumeJobRow, node: strin
 
 /** A repository that exists wherever the storage is mounted, and so tells a missing repository from missing storage. */
 export function findWitness(world: World, job: VolumeJobRow): string | undefined {
-  const backup = findNamedBackup(world, job) ?? listCatalogued(world, sourceOf(job)).at(-1);
+  const backup = findNamedBackup(world, job) ?? listCatalogued(world, job, sourceOf(job)).at(-1);
   if (backup !== undefined) return repositoryOf(backup);
   if (job.task.kind === "backup") return undefined;
   return listUsed(world, job).at(-1) ?? listPresent(world, world.all(backupRepositories))[0];
@@ -171,7 +183,7 @@ function describeKeys(world: World, name: string, isRekey: boolean): JobReposito
 function hasUnseenBackups(world: World, job: VolumeJobRow, opened: readonly string[]): boolean {
   const generations = listGenerations(world, findSourceOwner(world, job));
   const earlier = job.task.kind === "backup" ? listUsed(world, job).filter((name) => generations.includes(name)) : [];
-  return [...listCatalogued(world, job.volume).map(repositoryOf), ...earlier].some((name) => !opened.includes(name));
+  return [...listCatalogued(world, job, job.volume).map(repositoryOf), ...earlier].some((name) => !opened.includes(name));
 }
 
 /** The volume whose backups the job is about. The first disk stands for its machine. */
@@ -186,12 +198,12 @@ const findSourceOwner = (world: World, job: VolumeJobRow): RepositoryOwner => {
   return declared?.tenant === job.tenant ? declared : { tenant: job.tenant, kind: "workload", name: workloadOf(sourceOf(job)) };
 };
 
-/** The repositories of the job's tenant that have backups under the source's id. */
+/** The repositories that have backups under the source's id. */
 function listUsed(world: World, job: VolumeJobRow): readonly string[] {
   const source = sourceOf(job);
   const recorded = listPresent(world, world.by(backupRepositories, "volume", source));
-  const catalogued = listCatalogued(world, source).flatMap(({ repository }) => repository ?? []);
-  return [...catalogued.toReversed(), ...recorded].filter((name) => parseRepositoryName(name).owner.tenant === job.tenant);
+  const catalogued = listCatalogued(world, job, source).flatMap(({ repository }) => repository ?? []);
+  return [...catalogued.toReversed(), ...recorded];
 }
 
 function listKeptUnderName(world: World, job: VolumeJobRow): readonly string[] {
@@ -199,8 +211,9 @@ function listKeptUnderName(world: World, job: VolumeJobRow): readonly string[] {
   return (fullName && world.get(keptBackups, keptBackupsId(fullName, job.tenant))?.row.repositories) || [];
 }
 
-/** The source's backups at the cluster's address, oldest first. */
-function listCatalogued(world: World, source: string): readonly Backup[] {
+/** The source's backups at the cluster's address, oldest first. None if it is another tenant's. */
+function listCatalogued(world: World, { tenant }: VolumeJobRow, source: string): readonly Backup[] {
+  if (findOwner(world, source)?.tenant !== tenant) return [];
   const ids = isAllDisks(source) ? world.by(catalogs, "workload", workloadOf(source)).map(({ id }) => id) : [source];
   const known = ids.map((id) => catalogOf(world, id)).filter(({ location }) => location === findClusterStorage(world)?.address);
   const backups = known.flatMap((catalog) => catalog.backups);
@@ -210,7 +223,7 @@ function listCatalogued(world: World, source: string): readonly Backup[] {
 /** The backup that the job reads, if a catalog or an earlier list has it. */
 export function findNamedBackup(world: World, job: VolumeJobRow): Backup | undefined {
   const { volume, task, vm } = job;
-  const catalogued = listCatalogued(world, sourceOf(job));
+  const catalogued = listCatalogued(world, job, sourceOf(job));
   if (task.kind === "drill" && task.backup === undefined)
     return findNewest(catalogued.filter(({ machine }) => machine === vm?.instance));
   const named = "backup" in task ? task.backup : undefined;

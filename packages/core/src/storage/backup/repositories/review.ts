@@ -23,7 +23,13 @@ import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { BackupRepositoryRecorded, BackupRepositoryRekeyBegun, type RepositoryRecord } from "../../repository/events.ts";
 import { parseRepositoryName, sharedRepository, type RepositoryOwner } from "../../job/repository-names.ts";
-import { backupRepositories, findClusterStorage, findOwnRepository, findRecord, usesClusterStorage } from "../../repository/state.ts";
+import {
+  backupRepositories,
+  findClusterStorage,
+  findOwnRepository,
+  findRecord,
+  usesClusterStorage,
+} from "../../repository/state.ts";
 
 const retryMs = 600_000;
 

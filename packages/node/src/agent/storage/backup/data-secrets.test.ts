@@ -25,7 +25,7 @@ it("all secrets are asked for at once, so an outage is waited out only once", as
 
 /** Backs up secrets with these uses, and restores them for others. Gives the use whose value each restored secret gets. */
 async function carry(backedUp: readonly string[], restored: readonly string[]): Promise<readonly unknown[]> {
-  const restic = { run: async () => JSON.stringify({ encrypt: "a2V5" }) } as unknown as Restic;
+  const restic = { readMasterKey: async () => ({ encrypt: "a2V5" }) } as unknown as Restic;
   const jobOf = (application: string, uses: readonly string[]) => {
     const secrets = uses.map((use, index) => ({ path: `${application}/${index}`, use }));
     const fetchSecrets: FetchSecrets = async (paths, toSeal) =>

@@ -90,7 +90,18 @@ export class ClusterStorage extends Site {
   }
 
   secretsFor(name: string): FetchSecrets {
-    const certificate = { name, clusterId, digest: this.world.get(agents, name)?.row.key ?? "", publicKey: "", from: 0, until: 1 };
-    return (references) => this.#answer(certificate, references.flatMap((text) => parseSecretReference(text) ?? []));
+    const certificate = {
+      name,
+      clusterId,
+      digest: this.world.get(agents, name)?.row.key ?? "",
+      publicKey: "",
+      from: 0,
+      until: 1,
+    };
+    return (references) =>
+      this.#answer(
+        certificate,
+        references.flatMap((text) => parseSecretReference(text) ?? []),
+      );
   }
 }
