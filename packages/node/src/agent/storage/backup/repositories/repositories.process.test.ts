@@ -148,11 +148,11 @@ describe.skipIf(pathOf("restic") === undefined)("the repository of an applicatio
 
   it.skipIf(!canRunS3())("opens with the operator's password on S3", async () => {
     const folder = makeFolder();
-    const server = await startS3(folder, "id", "key");
+    const server = await startS3(folder, "planted-id", "planted-key");
     onTestFinished(() => server.stop());
     const repository = `s3:http://127.0.0.1:${server.port}/bucket/backups`;
     const cluster = await Cluster.open({ repository, access_key: "${secrets:id}", secret_key: "${secrets:key}" });
-    for (const path of ["id", "key"]) cluster.setSecret(path, path);
+    for (const path of ["id", "key"]) cluster.setSecret(path, `planted-${path}`);
     await cluster.backUp("text");
     expect(await restic(join(folder, "bucket/backups/app.shop"), "tuna", "--no-lock dump latest /file")).toBe("text");
   });
