@@ -99,7 +99,9 @@ function chooseRepositories(
     return { names: names.length === 0 ? [own].flat() : names };
   }
   const backup = findNamedBackup(world, job);
-  return backup === undefined ? search(world, job) : { names: [repositoryOf(backup)].filter((name) => mayOpen(world, job, name)) };
+  return backup === undefined
+    ? search(world, job)
+    : { names: [repositoryOf(backup)].filter((name) => mayOpen(world, job, name)) };
 }
 
 /** The node decides what goes. The catalog only tells whether anything is due, so that no key is given out in vain. */
