@@ -18,6 +18,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { InstanceRecord } from "@aether/cloud/internal/local/registry";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { asTestUser } from "@aether/node/internal/testing/workload-user";
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
 import { builtCommand, compileCache } from "./built-command.ts";
 
@@ -42,6 +43,7 @@ export class PageShell {
     mkdirSync(home);
     this.env = {
       AETHER_DNS_UPSTREAM: "none",
+      ...asTestUser,
       PATH: `${bin}:${process.env["PATH"] ?? "/usr/bin:/bin"}`,
       HOME: home,
       USER: "admin",
