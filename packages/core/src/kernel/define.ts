@@ -136,15 +136,16 @@ export interface DefinedEvent<F extends Fields, T extends string = string> exten
 /** `of` trusts decide; `parse` is for events from outside, and throws on any that is not exactly this. */
 export function defineEvent<const F extends Fields, const T extends string = string>(o: {
   readonly type: T;
-  readonly v: number;
-  /** The feature level from which the event may be written. */
-  readonly level: number;
+  /** 1, until the event's form changes and it gets an `upcast`. */
+  readonly v?: number;
+  /** Of an event that the previous release cannot read: the feature level from which it may be written. */
+  readonly level?: number;
   readonly fields: F;
   /** The event's earlier name. When you rename an event, leave `level` as it was: `formerly.until` is the level of the new name. */
   readonly formerly?: FormerName;
   readonly upcast?: EventType["upcast"];
 }): DefinedEvent<F, T> {
-  const { type, v, level } = o;
+  const { type, v = 1, level = 1 } = o;
   const decode = decoderOf(
     () =>
       Schema.Struct({ type: typeField(o), v: Schema.Literal(v), id: Schema.String, ...o.fields }) as Schema.Codec<

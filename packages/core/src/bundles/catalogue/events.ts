@@ -6,8 +6,6 @@ import { Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts
 import { digestPattern } from "../../workloads/artifact/names.ts";
 import { depotLimits, roleWord } from "./names.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 export const BundleId = matching(digestPattern, "sha256: and 64 hex digits");
 export const RoleName = matching(roleWord.pattern, roleWord.expected);
 export const Signatures = listOf(text(signatureCharsMax), depotLimits.signatures);
@@ -31,8 +29,8 @@ export const RoleBundle = Schema.Struct({
 export type RoleBundle = typeof RoleBundle.Type;
 
 /** Also for a bundle that is there, when it gets other signatures. */
-export const RoleBundlePushed = defineEvent({ ...first, type: "RoleBundlePushed", fields: { bundle: RoleBundle } });
-export const RoleBundleRemoved = defineEvent({ ...first, type: "RoleBundleRemoved", fields: {} });
+export const RoleBundlePushed = defineEvent({ type: "RoleBundlePushed", fields: { bundle: RoleBundle } });
+export const RoleBundleRemoved = defineEvent({ type: "RoleBundleRemoved", fields: {} });
 
 export const catalogueEvents = [RoleBundlePushed, RoleBundleRemoved];
 export type CatalogueEvent = EventOf<(typeof catalogueEvents)[number]>;

@@ -5,8 +5,6 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, text } from "../../kernel/fields.ts";
 import { BundleId } from "../catalogue/events.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 /** A finished part of an installation: "fetch", or the kind of a component. */
 export const RoleStep = Schema.Struct({ step: text(32), text: text(200) });
 export type RoleStep = typeof RoleStep.Type;
@@ -28,17 +26,15 @@ export type RoleReceipt = typeof RoleReceipt.Type;
 
 /** `bundle`: the one that the node is to install if it has none. */
 export const NodeRoleAssigned = defineEvent({
-  ...first,
   type: "NodeRoleAssigned",
   fields: { role: text(128), bundle: Schema.NullOr(BundleId), incarnation: Index },
 });
 export const NodeRoleStepped = defineEvent({
-  ...first,
   type: "NodeRoleStepped",
   fields: { ...RoleStep.fields, run: text(16), stamp: Stamp },
 });
-export const NodeRoleReported = defineEvent({ ...first, type: "NodeRoleReported", fields: { report: RoleReport, stamp: Stamp } });
-export const NodeRoleReleased = defineEvent({ ...first, type: "NodeRoleReleased", fields: {} });
+export const NodeRoleReported = defineEvent({ type: "NodeRoleReported", fields: { report: RoleReport, stamp: Stamp } });
+export const NodeRoleReleased = defineEvent({ type: "NodeRoleReleased", fields: {} });
 
 export const nodeRoleEvents = [NodeRoleAssigned, NodeRoleStepped, NodeRoleReported, NodeRoleReleased];
 export type NodeRoleEvent = EventOf<(typeof nodeRoleEvents)[number]>;

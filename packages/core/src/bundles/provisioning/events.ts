@@ -4,8 +4,6 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, matching, NodeName, text } from "../../kernel/fields.ts";
 import { roleWord } from "../catalogue/names.ts";
 
-const first = { v: 1, level: 7 } as const;
-
 /** Neither begins with a hyphen, so ssh takes neither for an option. */
 export const sshEndpoint = {
   address: matching(/^(?:[A-Za-z0-9][A-Za-z0-9.-]{0,252}|[0-9A-Fa-f]{0,4}:[0-9A-Fa-f:.]{1,44})$/, "a host name or an IP address"),
@@ -30,18 +28,16 @@ export type Phase = typeof Phase.Type;
 export const Ending = Schema.Literals(["done", "failed", "cancelled", "interrupted"]);
 export type Ending = typeof Ending.Type;
 
-export const ProvisioningStarted = defineEvent({ ...first, type: "ProvisioningStarted", fields: startFields });
+export const ProvisioningStarted = defineEvent({ type: "ProvisioningStarted", fields: startFields });
 export const ProvisioningAdvanced = defineEvent({
-  ...first,
   type: "ProvisioningAdvanced",
   fields: { phase: Phase, text: text(300), node: Schema.NullOr(NodeName) },
 });
 export const ProvisioningEnded = defineEvent({
-  ...first,
   type: "ProvisioningEnded",
   fields: { ending: Ending, why: text(1_000), hint: text(500) },
 });
-export const ProvisioningForgotten = defineEvent({ ...first, type: "ProvisioningForgotten", fields: {} });
+export const ProvisioningForgotten = defineEvent({ type: "ProvisioningForgotten", fields: {} });
 
 export const provisioningEvents = [ProvisioningStarted, ProvisioningAdvanced, ProvisioningEnded, ProvisioningForgotten];
 export type ProvisioningEvent = EventOf<(typeof provisioningEvents)[number]>;

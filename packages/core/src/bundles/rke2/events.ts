@@ -20,9 +20,9 @@ export type Rke2Selection = typeof Rke2Selection.Type;
 export const Rke2Host = Schema.Struct({ node: NodeName, key: text(128) });
 export type Rke2Host = typeof Rke2Host.Type;
 
-export const Rke2ClusterSet = defineEvent({ type: "Rke2ClusterSet", v: 1, level: 6, fields: { selection: Rke2Selection } });
-export const Rke2FirstServerChosen = defineEvent({ type: "Rke2FirstServerChosen", v: 1, level: 6, fields: { first: Rke2Host } });
-export const Rke2ClusterRemoved = defineEvent({ type: "Rke2ClusterRemoved", v: 1, level: 6, fields: {} });
+export const Rke2ClusterSet = defineEvent({ type: "Rke2ClusterSet", fields: { selection: Rke2Selection } });
+export const Rke2FirstServerChosen = defineEvent({ type: "Rke2FirstServerChosen", fields: { first: Rke2Host } });
+export const Rke2ClusterRemoved = defineEvent({ type: "Rke2ClusterRemoved", fields: {} });
 
 export const rke2ClusterEvents = [Rke2ClusterSet, Rke2FirstServerChosen, Rke2ClusterRemoved];
 export type Rke2ClusterEvent = EventOf<(typeof rke2ClusterEvents)[number]>;
@@ -38,8 +38,8 @@ export const Rke2Node = Schema.Struct({
 });
 export type Rke2Node = typeof Rke2Node.Type;
 
-export const Rke2NodeAdmitted = defineEvent({ type: "Rke2NodeAdmitted", v: 1, level: 6, fields: { node: Rke2Node } });
-export const Rke2NodeDismissed = defineEvent({ type: "Rke2NodeDismissed", v: 1, level: 6, fields: {} });
+export const Rke2NodeAdmitted = defineEvent({ type: "Rke2NodeAdmitted", fields: { node: Rke2Node } });
+export const Rke2NodeDismissed = defineEvent({ type: "Rke2NodeDismissed", fields: {} });
 
 export const rke2NodeEvents = [Rke2NodeAdmitted, Rke2NodeDismissed];
 export type Rke2NodeEvent = EventOf<(typeof rke2NodeEvents)[number]>;

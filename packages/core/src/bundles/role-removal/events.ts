@@ -4,8 +4,6 @@ import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, text } from "../../kernel/fields.ts";
 
-const first = { v: 1, level: 7 } as const;
-
 export const RemovalReport = Schema.Struct({
   /** `absent`: the host did not have the role. A node that has `failed` tries again by itself. */
   state: Schema.Literals(["removing", "removed", "absent", "failed"]),
@@ -20,16 +18,14 @@ export const RemovalReceipt = Schema.Struct({ ...RemovalReport.fields, order: In
 export type RemovalReceipt = typeof RemovalReceipt.Type;
 
 export const RoleRemovalOrdered = defineEvent({
-  ...first,
   type: "RoleRemovalOrdered",
   fields: { role: text(128), source: Schema.Literals(["command", "class"]), incarnation: Index, order: Index },
 });
 export const RoleRemovalReported = defineEvent({
-  ...first,
   type: "RoleRemovalReported",
   fields: { report: RemovalReport, stamp: Stamp },
 });
-export const RoleRemovalClosed = defineEvent({ ...first, type: "RoleRemovalClosed", fields: {} });
+export const RoleRemovalClosed = defineEvent({ type: "RoleRemovalClosed", fields: {} });
 
 export const roleRemovalEvents = [RoleRemovalOrdered, RoleRemovalReported, RoleRemovalClosed];
 export type RoleRemovalEvent = EventOf<(typeof roleRemovalEvents)[number]>;

@@ -4,20 +4,17 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, hex, NodeName, Timestamp } from "../../kernel/fields.ts";
 import { Profile } from "../../kernel/labels.ts";
 
-const first = { v: 1, level: 3 } as const;
-
 export const Sha256 = hex(64, 64);
 export const Uses = between(1, 100_000);
 
 /** `name`: the only name that may join with it, or null for any. */
 export const AgentTokenCreated = defineEvent({
-  ...first,
   type: "AgentTokenCreated",
   fields: { hash: Sha256, name: Schema.NullOr(NodeName), profile: Profile, uses: Uses, expires: Timestamp },
 });
-export const AgentTokenUsed = defineEvent({ ...first, type: "AgentTokenUsed", fields: { node: NodeName } });
-export const AgentTokenRevoked = defineEvent({ ...first, type: "AgentTokenRevoked", fields: {} });
-export const AgentTokenForgotten = defineEvent({ ...first, type: "AgentTokenForgotten", fields: {} });
+export const AgentTokenUsed = defineEvent({ type: "AgentTokenUsed", fields: { node: NodeName } });
+export const AgentTokenRevoked = defineEvent({ type: "AgentTokenRevoked", fields: {} });
+export const AgentTokenForgotten = defineEvent({ type: "AgentTokenForgotten", fields: {} });
 
 export const tokenEvents = [AgentTokenCreated, AgentTokenUsed, AgentTokenRevoked, AgentTokenForgotten];
 export type TokenEvent = EventOf<(typeof tokenEvents)[number]>;

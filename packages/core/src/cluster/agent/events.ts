@@ -1,6 +1,5 @@
 /** What happens to agents. An event's `level` is the feature level from which a cluster may write it. */
 import * as Schema from "effect/Schema";
-import { levelFor } from "../../kernel/features.ts";
 import { TokenId } from "../agent-token/commands.ts";
 import { Sha256 } from "../agent-token/events.ts";
 import { Profile } from "../../kernel/labels.ts";
@@ -9,8 +8,6 @@ import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/
 import { reasonCharsMax } from "../member/events.ts";
 import { volumeFaultsMax } from "./fault-limit.ts";
 import { hostKeyPattern } from "./ssh-host-key.ts";
-
-const first = { v: 1, level: levelFor("agents") } as const;
 
 export const Reason = text(reasonCharsMax);
 /** Orders an agent's receipts: the epoch of the view that it had, its boot, and a counter. */
@@ -113,10 +110,9 @@ export const Desired = Schema.Struct({
 export type Desired = typeof Desired.Type;
 
 /** The cluster's provider is to make a node of this name. */
-export const AgentExpected = defineEvent({ ...first, type: "AgentExpected", fields: {} });
+export const AgentExpected = defineEvent({ type: "AgentExpected", fields: {} });
 /** `key`: SHA-256 of its public key (DER). `address`: the IP address that it came from. */
 export const AgentJoined = defineEvent({
-  ...first,
   type: "AgentJoined",
   fields: {
     key: Sha256,
@@ -128,45 +124,43 @@ export const AgentJoined = defineEvent({
   },
 });
 /** In the entry of its join or restore. Nothing undoes it: the host has to leave and join again. */
-export const AgentLimitedToObserving = defineEvent({ type: "AgentLimitedToObserving", v: 1, level: 6, fields: {} });
-export const AgentRestored = defineEvent({ ...first, type: "AgentRestored", fields: Desired.fields });
-export const AgentReported = defineEvent({ ...first, type: "AgentReported", fields: { stamp: Stamp, state: Report } });
+export const AgentLimitedToObserving = defineEvent({ type: "AgentLimitedToObserving", fields: {} });
+export const AgentRestored = defineEvent({ type: "AgentRestored", fields: Desired.fields });
+export const AgentReported = defineEvent({ type: "AgentReported", fields: { stamp: Stamp, state: Report } });
 /** The lease of the boot or host that had the name before has run out. */
-export const AgentHandedOver = defineEvent({ ...first, type: "AgentHandedOver", fields: {} });
+export const AgentHandedOver = defineEvent({ type: "AgentHandedOver", fields: {} });
 /** Its first receipt has come, which puts it on duty. */
-export const AgentAdmitted = defineEvent({ ...first, type: "AgentAdmitted", fields: {} });
-export const AgentLabelled = defineEvent({ ...first, type: "AgentLabelled", fields: { profile: Profile } });
+export const AgentAdmitted = defineEvent({ type: "AgentAdmitted", fields: {} });
+export const AgentLabelled = defineEvent({ type: "AgentLabelled", fields: { profile: Profile } });
 /** `evacuates`: it goes on carrying work while its instances are moved away, until `AgentEvacuated`. */
 export const AgentDrainStarted = defineEvent({
-  ...first,
   type: "AgentDrainStarted",
   fields: { reason: Reason, evacuates: Schema.optionalKey(Schema.Boolean) },
 });
 /** At this time its evacuation ends, and the agent stops what still runs. */
-export const AgentDrainLimited = defineEvent({ type: "AgentDrainLimited", v: 1, level: 6, fields: { deadline: Timestamp } });
-export const AgentEvacuated = defineEvent({ ...first, type: "AgentEvacuated", fields: {} });
-export const AgentDrained = defineEvent({ ...first, type: "AgentDrained", fields: {} });
-export const AgentDrainCancelled = defineEvent({ ...first, type: "AgentDrainCancelled", fields: {} });
+export const AgentDrainLimited = defineEvent({ type: "AgentDrainLimited", fields: { deadline: Timestamp } });
+export const AgentEvacuated = defineEvent({ type: "AgentEvacuated", fields: {} });
+export const AgentDrained = defineEvent({ type: "AgentDrained", fields: {} });
+export const AgentDrainCancelled = defineEvent({ type: "AgentDrainCancelled", fields: {} });
 export const AgentShutdownStarted = defineEvent({
-  ...first,
   type: "AgentShutdownStarted",
   fields: { forced: Schema.Boolean, reason: Reason },
 });
 /** `confirmed`: it said itself that nothing runs on it. */
-export const AgentLeft = defineEvent({ ...first, type: "AgentLeft", fields: { confirmed: Schema.Boolean } });
-export const AgentRevoked = defineEvent({ ...first, type: "AgentRevoked", fields: { reason: Reason } });
-export const AgentForgotten = defineEvent({ ...first, type: "AgentForgotten", fields: {} });
-export const AgentSuspected = defineEvent({ ...first, type: "AgentSuspected", fields: {} });
+export const AgentLeft = defineEvent({ type: "AgentLeft", fields: { confirmed: Schema.Boolean } });
+export const AgentRevoked = defineEvent({ type: "AgentRevoked", fields: { reason: Reason } });
+export const AgentForgotten = defineEvent({ type: "AgentForgotten", fields: {} });
+export const AgentSuspected = defineEvent({ type: "AgentSuspected", fields: {} });
 /** It holds no lease, and gets none before it has returned. */
-export const AgentLost = defineEvent({ ...first, type: "AgentLost", fields: {} });
+export const AgentLost = defineEvent({ type: "AgentLost", fields: {} });
 /** Until it returns, its work with `failover` may start elsewhere without a proven fence. */
-export const AgentFailoverAllowed = defineEvent({ v: 1, level: 8, type: "AgentFailoverAllowed", fields: {} });
-export const AgentReturned = defineEvent({ ...first, type: "AgentReturned", fields: {} });
+export const AgentFailoverAllowed = defineEvent({ type: "AgentFailoverAllowed", fields: {} });
+export const AgentReturned = defineEvent({ type: "AgentReturned", fields: {} });
 
 /** `target` is a package, a file, or a service in words. */
 export const FixSteps = listOf(Schema.Struct({ action: Schema.Literals(["install", "write", "enable"]), target: text(200) }), 64);
 /** An admin has ordered `aether node check --fix`. It changes no row: the next check shows what came of it. */
-export const HostFixOrdered = defineEvent({ type: "HostFixOrdered", v: 1, level: 7, fields: { steps: FixSteps } });
+export const HostFixOrdered = defineEvent({ type: "HostFixOrdered", fields: { steps: FixSteps } });
 
 export const agentEvents = [
   AgentExpected,

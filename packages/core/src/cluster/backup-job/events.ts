@@ -11,8 +11,6 @@ export const whyCharsMax = 1_024;
 /** A backup is wanted that holds all that was there at this entry. `by` is "role:name". */
 export const BackupRequested = defineEvent({
   type: "BackupRequested",
-  v: 1,
-  level: 1,
   fields: { by: text(256), cause: text(128) },
 });
 
@@ -33,19 +31,19 @@ export const recorded = {
   note: diagnostic(whyCharsMax),
 } as const;
 /** The receipt of everything asked for up to `upTo`. */
-export const BackupRecorded = defineEvent({ type: "BackupRecorded", v: 1, level: 1, fields: recorded });
+export const BackupRecorded = defineEvent({ type: "BackupRecorded", fields: recorded });
 
 export const failed = { why: diagnostic(whyCharsMax), hint: diagnostic(whyCharsMax) } as const;
 /** What was asked for was tried and not done. It is tried again, as a request of its own. */
-export const BackupFailed = defineEvent({ type: "BackupFailed", v: 1, level: 1, fields: failed });
+export const BackupFailed = defineEvent({ type: "BackupFailed", fields: failed });
 
 export const pushed = { commit: CommitId, remote: diagnostic(1_024) } as const;
-export const BackupPushed = defineEvent({ type: "BackupPushed", v: 1, level: 1, fields: pushed });
+export const BackupPushed = defineEvent({ type: "BackupPushed", fields: pushed });
 /**
  * As BackupPushed, after the local repository has dropped old commits that the remote never had. On the remote the backup then has other
  * ancestors, and so another commit id: `as`.
  */
-export const BackupPushedAs = defineEvent({ type: "BackupPushedAs", v: 1, level: 2, fields: { ...pushed, as: CommitId } });
+export const BackupPushedAs = defineEvent({ type: "BackupPushedAs", fields: { ...pushed, as: CommitId } });
 
 export const pushFailed = {
   commit: CommitId,
@@ -56,11 +54,11 @@ export const pushFailed = {
   diverged: Schema.optionalKey(Schema.Literal(true)),
 } as const;
 /** Recorded once for each new reason; the leader keeps retrying. */
-export const BackupPushFailed = defineEvent({ type: "BackupPushFailed", v: 1, level: 1, fields: pushFailed });
+export const BackupPushFailed = defineEvent({ type: "BackupPushFailed", fields: pushFailed });
 
 export const artifactCopies = { why: diagnostic(whyCharsMax) } as const;
 /** Copies of artifacts to the remote have begun to fail, or with "" have ceased to. */
-export const BackupArtifactsChecked = defineEvent({ type: "BackupArtifactsChecked", v: 1, level: 6, fields: artifactCopies });
+export const BackupArtifactsChecked = defineEvent({ type: "BackupArtifactsChecked", fields: artifactCopies });
 
 export const drill = {
   commit: CommitId,
@@ -73,8 +71,6 @@ export const drill = {
 } as const;
 export const BackupDrillRecorded = defineEvent({
   type: "BackupDrillRecorded",
-  v: 1,
-  level: 1,
   fields: { ...drill, by: text(256) },
 });
 

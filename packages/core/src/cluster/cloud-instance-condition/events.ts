@@ -24,15 +24,11 @@ export const conditionFields = {
 export const InstanceConditionRaised = defineEvent({
   type: "InstanceConditionRaised",
   formerly: { type: "FleetTroubled", until: 3 },
-  v: 1,
-  level: 1,
   fields: conditionFields,
 });
 export const InstanceConditionResolved = defineEvent({
   type: "InstanceConditionResolved",
   formerly: { type: "FleetMended", until: 3 },
-  v: 1,
-  level: 1,
   fields: { area: ConditionArea },
 });
 
@@ -40,10 +36,10 @@ const target = Schema.Struct({ node: NodeName, instance: text(512) });
 const targets = Schema.Array(target).check(Schema.isMaxLength(sizeMax * 2, { expected: `at most ${sizeMax * 2} targets` }));
 export const targetsWanted = { balancer: text(256), targets } as const;
 /** Intent: of this cluster's machines, exactly these are to be behind the balancer. */
-export const TargetsWanted = defineEvent({ type: "TargetsWanted", v: 1, level: 1, fields: targetsWanted });
+export const TargetsWanted = defineEvent({ type: "TargetsWanted", fields: targetsWanted });
 /** The receipt of the newest intent, recorded at `request`. */
 export const reconciled = { request: Index, added: Index, removed: Index } as const;
-export const TargetsReconciled = defineEvent({ type: "TargetsReconciled", v: 1, level: 1, fields: reconciled });
+export const TargetsReconciled = defineEvent({ type: "TargetsReconciled", fields: reconciled });
 
 export const conditionEvents = [InstanceConditionRaised, InstanceConditionResolved, TargetsWanted, TargetsReconciled];
 export type ConditionEvent = EventOf<(typeof conditionEvents)[number]>;

@@ -37,8 +37,6 @@ export const wanted = {
 /** Intent: from this entry on, the machine may exist at the cloud. */
 export const InstanceWanted = defineEvent({
   type: "InstanceWanted",
-  v: 1,
-  level: 1,
   fields: { ...wanted, provider: ProviderName },
 });
 
@@ -46,16 +44,14 @@ export const adopted = { attempt, ...place, instance, address: Address } as cons
 /** Bootstrap made it before there was a log to say so; its daemon is a member. */
 export const InstanceAdopted = defineEvent({
   type: "InstanceAdopted",
-  v: 1,
-  level: 1,
   fields: { ...adopted, provider: ProviderName },
 });
 
-export const InstanceAccepted = defineEvent({ type: "InstanceAccepted", v: 1, level: 1, fields: { attempt, instance } });
+export const InstanceAccepted = defineEvent({ type: "InstanceAccepted", fields: { attempt, instance } });
 /** `address`: where its daemon is to answer. */
-export const InstanceRunning = defineEvent({ type: "InstanceRunning", v: 1, level: 1, fields: { attempt, address: Address } });
+export const InstanceRunning = defineEvent({ type: "InstanceRunning", fields: { attempt, address: Address } });
 /** It has been given its certificate and goes on by itself. */
-export const InstanceEnrolled = defineEvent({ type: "InstanceEnrolled", v: 1, level: 1, fields: { attempt } });
+export const InstanceEnrolled = defineEvent({ type: "InstanceEnrolled", fields: { attempt } });
 
 export const refused = {
   attempt,
@@ -70,18 +66,16 @@ export const refused = {
   elsewhere: Schema.optionalKey(Schema.Literal(true)),
 } as const;
 /** The cloud has refused, and has certainly created no machine. */
-export const InstanceRefused = defineEvent({ type: "InstanceRefused", v: 1, level: 1, fields: refused });
+export const InstanceRefused = defineEvent({ type: "InstanceRefused", fields: refused });
 /** An operator wants it tried again now. `by` is "role:name". */
-export const InstanceRetried = defineEvent({ type: "InstanceRetried", v: 1, level: 1, fields: { by: text(256) } });
+export const InstanceRetried = defineEvent({ type: "InstanceRetried", fields: { by: text(256) } });
 
-export const InstanceStopWanted = defineEvent({ type: "InstanceStopWanted", v: 1, level: 1, fields: { attempt, why } });
-export const InstanceStopped = defineEvent({ type: "InstanceStopped", v: 1, level: 1, fields: { attempt } });
+export const InstanceStopWanted = defineEvent({ type: "InstanceStopWanted", fields: { attempt, why } });
+export const InstanceStopped = defineEvent({ type: "InstanceStopped", fields: { attempt } });
 
 /** Intent: the machine is to be deleted, and will not serve again. */
 export const InstanceRemovalWanted = defineEvent({
   type: "InstanceRemovalWanted",
-  v: 1,
-  level: 1,
   fields: { attempt, instance, why },
 });
 
@@ -91,16 +85,12 @@ export const InstanceRemovalWanted = defineEvent({
  */
 export const InstanceGone = defineEvent({
   type: "InstanceGone",
-  v: 1,
-  level: 1,
   fields: { attempt, how: diagnostic(512), fruitless: between(0, attemptMax) },
 });
 
 /** An operator wants the node on a new machine. The order holds until a new one is enrolled. */
 export const InstanceReplacementOrdered = defineEvent({
   type: "InstanceReplacementOrdered",
-  v: 1,
-  level: 8,
   fields: { attempt },
 });
 

@@ -19,8 +19,6 @@ import { rewindEventType } from "../../kernel/time-rewind.ts";
 /** The cluster exists. `nextMember` is the first number that no first voter has. */
 export const ClusterInitialised = defineEvent({
   type: "ClusterInitialised",
-  v: 1,
-  level: 1,
   fields: {
     clusterId: ClusterId,
     size: Size,
@@ -32,19 +30,17 @@ export const ClusterInitialised = defineEvent({
 });
 
 /** Where artifacts of this cluster are addressed from. */
-export const ArtifactRootCreated = defineEvent({ type: "ArtifactRootCreated", v: 1, level: 1, fields: { root: text(256) } });
-export const ClusterReady = defineEvent({ type: "ClusterReady", v: 1, level: 1, fields: {} });
+export const ArtifactRootCreated = defineEvent({ type: "ArtifactRootCreated", fields: { root: text(256) } });
+export const ClusterReady = defineEvent({ type: "ClusterReady", fields: {} });
 
 /** The operator wants this many members. Member numbers below `nextMember` are taken. */
 export const ClusterScaled = defineEvent({
   type: "ClusterScaled",
-  v: 1,
-  level: 1,
   fields: { from: Size, size: Size, nextMember: MemberId },
 });
 
 /** This member number is given to this node, and is never used again. */
-export const MemberMinted = defineEvent({ type: "MemberMinted", v: 1, level: 1, fields: { member: MemberId, node: NodeName } });
+export const MemberMinted = defineEvent({ type: "MemberMinted", fields: { member: MemberId, node: NodeName } });
 
 export const refusal = { what: text(128), identity: text(256), address: text(128), count: MemberId } as const;
 /**
@@ -53,8 +49,6 @@ export const refusal = { what: text(128), identity: text(256), address: text(128
  */
 export const AccessRefused = defineEvent({
   type: "AccessRefused",
-  v: 1,
-  level: 1,
   fields: { ...refusal, gate: Schema.optionalKey(text(128)) },
 });
 
@@ -73,10 +67,10 @@ export const checkpoint = {
   signature: text(2048),
 } as const;
 /** The audit chain up to `upTo`, signed by the member that led. */
-export const CheckpointRecorded = defineEvent({ type: "CheckpointRecorded", v: 1, level: 1, fields: checkpoint });
+export const CheckpointRecorded = defineEvent({ type: "CheckpointRecorded", fields: checkpoint });
 
 export const leader = { node: NodeName, member: MemberId, term: MemberId } as const;
-export const LeaderElected = defineEvent({ type: "LeaderElected", v: 1, level: 1, fields: leader });
+export const LeaderElected = defineEvent({ type: "LeaderElected", fields: leader });
 
 /**
  * A quorum was lost for good, and the cluster goes on from one disk: that of node `from`, whose log up to `upTo` (audit digest `chain`) is
@@ -85,8 +79,6 @@ export const LeaderElected = defineEvent({ type: "LeaderElected", v: 1, level: 1
  */
 export const ClusterRecovered = defineEvent({
   type: "ClusterRecovered",
-  v: 1,
-  level: 1,
   fields: { from: NodeName, oldClusterId: ClusterId, clusterId: ClusterId, member: MemberId, upTo: Index, chain: hex(64, 64) },
 });
 
@@ -96,8 +88,6 @@ export const ClusterRecovered = defineEvent({
  */
 export const FeatureLevelRaised = defineEvent({
   type: "FeatureLevelRaised",
-  v: 1,
-  level: 1,
   fields: {
     from: MemberId,
     level: MemberId,
@@ -107,13 +97,13 @@ export const FeatureLevelRaised = defineEvent({
 });
 
 /** The cluster file has changed. Members take their settings from the row from here on, and no longer from their own file alone. */
-export const ClusterConfigured = defineEvent({ type: "ClusterConfigured", v: 1, level: 2, fields: { configuration: Json } });
+export const ClusterConfigured = defineEvent({ type: "ClusterConfigured", fields: { configuration: Json } });
 
 /**
  * A leader's clock ran ahead and was put right: the times of entries stand still until the clock has caught up with them.
  * `clock`: what it shows now, Unix milliseconds; the entry itself carries the time at which they stand still.
  */
-export const LogTimeAhead = defineEvent({ type: "LogTimeAhead", v: 1, level: 2, fields: { clock: Index } });
+export const LogTimeAhead = defineEvent({ type: "LogTimeAhead", fields: { clock: Index } });
 
 const TimeTreatment = Schema.Union([
   Schema.Struct({ as: Schema.Literals(["shifted", "shifted-if-open", "cleared", "kept"]) }),
@@ -124,8 +114,6 @@ const TimeRule = Schema.Struct({ noun: Schema.NullOr(text(64)), field: text(64),
 /** An operator has set the log's time back. Its entry is dated `to`, and it changes the times in all rows: see kernel/time-rewind.ts. */
 export const LogTimeRewound = defineEvent({
   type: rewindEventType,
-  v: 1,
-  level: 7,
   fields: { from: Timestamp, to: Timestamp, rules: listOf(TimeRule, 1_024), opaque: listOf(text(64), 256) },
 });
 

@@ -3,8 +3,6 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { NodeName, text, Timestamp } from "../../kernel/fields.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 export const Purpose = Schema.Literals(["restart", "upgrade", "reboot", "power", "replace", "rotation", "operation", "fence"]);
 export type Purpose = typeof Purpose.Type;
 
@@ -19,8 +17,8 @@ export const disruptionFields = {
   process: Schema.optionalKey(Timestamp),
 };
 
-export const DisruptionBegun = defineEvent({ type: "DisruptionBegun", ...first, fields: disruptionFields });
-export const DisruptionEnded = defineEvent({ type: "DisruptionEnded", ...first, fields: {} });
+export const DisruptionBegun = defineEvent({ type: "DisruptionBegun", fields: disruptionFields });
+export const DisruptionEnded = defineEvent({ type: "DisruptionEnded", fields: {} });
 
 export const disruptionEvents = [DisruptionBegun, DisruptionEnded];
 export type DisruptionEvent = EventOf<(typeof disruptionEvents)[number]>;

@@ -3,19 +3,16 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { ClusterId, Index } from "../../kernel/fields.ts";
 
-const first = { v: 1, level: 3 } as const;
-
 export const Origins = Schema.Array(ClusterId).check(Schema.isMinLength(1), Schema.isMaxLength(64));
 
 export const GenerationBegun = defineEvent({
-  ...first,
   type: "GenerationBegun",
   fields: { generation: Index, clusterId: ClusterId },
 });
 /** A restore has brought the agents of another cluster. `origins`: all of them, this cluster's included. */
-export const GenerationInherited = defineEvent({ ...first, type: "GenerationInherited", fields: { origins: Origins } });
+export const GenerationInherited = defineEvent({ type: "GenerationInherited", fields: { origins: Origins } });
 /** `abandoned`: agents that had not reported when an operator gave up on them. */
-export const GenerationSettled = defineEvent({ ...first, type: "GenerationSettled", fields: { abandoned: Index } });
+export const GenerationSettled = defineEvent({ type: "GenerationSettled", fields: { abandoned: Index } });
 
 export const generationEvents = [GenerationBegun, GenerationInherited, GenerationSettled];
 export type GenerationEvent = EventOf<(typeof generationEvents)[number]>;

@@ -31,4 +31,4 @@ export const hostRecordFields = {
 } as const;
 
 /** This is what is installed on the cluster's own hosts, or is about to be. */
-export const HostsRecorded = defineEvent({ type: "HostsRecorded", v: 1, level: 8, fields: hostRecordFields });
+export const HostsRecorded = defineEvent({ type: "HostsRecorded", fields: hostRecordFields });

@@ -8,7 +8,7 @@ export const observed = {
 } as const;
 
 /** The vendor shows this public address for the node's machine. */
-export const PublicAddressObserved = defineEvent({ type: "PublicAddressObserved", v: 1, level: 8, fields: observed });
+export const PublicAddressObserved = defineEvent({ type: "PublicAddressObserved", fields: observed });
 
 export const publicAddressEvents = [PublicAddressObserved];
 export type PublicAddressEvent = EventOf<(typeof publicAddressEvents)[number]>;

@@ -28,10 +28,10 @@ export const changingThing = {
 } as const;
 
 /** The restoration is brought in, in so many parts. */
-export const RestoreBegun = defineEvent({ type: "RestoreBegun", v: 1, level: 1, fields: whole });
+export const RestoreBegun = defineEvent({ type: "RestoreBegun", fields: whole });
 
 /** One of its parts is there. */
-export const RestorePartAdded = defineEvent({ type: "RestorePartAdded", v: 1, level: 1, fields: { part: partsSchema } });
+export const RestorePartAdded = defineEvent({ type: "RestorePartAdded", fields: { part: partsSchema } });
 
 /**
  * The restoration takes effect. This one event stands for the events of all parts, and for the removal of the parts (expand.ts). `entries`:
@@ -39,21 +39,17 @@ export const RestorePartAdded = defineEvent({ type: "RestorePartAdded", v: 1, le
  */
 export const RestoreApplied = defineEvent({
   type: "RestoreApplied",
-  v: 1,
-  level: 1,
   fields: { things: thingsSchema, events: Index, entries: Schema.Array(Index) },
 });
 
 /** It will not be applied any more. */
-export const RestoreDropped = defineEvent({ type: "RestoreDropped", v: 1, level: 1, fields: {} });
+export const RestoreDropped = defineEvent({ type: "RestoreDropped", fields: {} });
 /** Its row goes: there are newer ones. */
-export const RestoreForgotten = defineEvent({ type: "RestoreForgotten", v: 1, level: 1, fields: {} });
+export const RestoreForgotten = defineEvent({ type: "RestoreForgotten", fields: {} });
 
 /** The events that would restore these things. They have no effect until the restoration is applied. */
 export const RestorePartStaged = defineEvent({
   type: "RestorePartStaged",
-  v: 1,
-  level: 1,
   fields: {
     things: Schema.Array(Schema.Struct(changingThing)),
     // as deep as a desired thing, and a level more
@@ -62,7 +58,7 @@ export const RestorePartStaged = defineEvent({
 });
 
 /** The part was applied with its restoration, or dropped with it. */
-export const RestorePartDropped = defineEvent({ type: "RestorePartDropped", v: 1, level: 1, fields: {} });
+export const RestorePartDropped = defineEvent({ type: "RestorePartDropped", fields: {} });
 
 export const restorationEvents = [RestoreBegun, RestorePartAdded, RestoreApplied, RestoreDropped, RestoreForgotten];
 export const restorationPartEvents = [RestorePartStaged, RestorePartDropped];

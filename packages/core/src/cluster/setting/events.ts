@@ -7,12 +7,10 @@ export const descriptionCharsMax = 512;
 /** The setting has this value from now on, whether it existed before or not. */
 export const SettingChanged = defineEvent({
   type: "SettingChanged",
-  v: 1,
-  level: 1,
   fields: { value: Json, description: text(descriptionCharsMax) },
 });
 
-export const SettingRemoved = defineEvent({ type: "SettingRemoved", v: 1, level: 1, fields: {} });
+export const SettingRemoved = defineEvent({ type: "SettingRemoved", fields: {} });
 
 export const settingEvents = [SettingChanged, SettingRemoved];
 export type SettingEvent = EventOf<(typeof settingEvents)[number]>;

@@ -6,16 +6,16 @@ import { ReleaseId, whyCharsMax } from "./release.ts";
 
 export const started = { to: ReleaseId, back: Schema.Boolean } as const;
 /** Members take no other release from here on. It replaces an upgrade that has not ended. */
-export const UpgradeStarted = defineEvent({ type: "UpgradeStarted", v: 1, level: 2, fields: started });
+export const UpgradeStarted = defineEvent({ type: "UpgradeStarted", fields: started });
 
 export const memberUpgraded = { to: ReleaseId, node: NodeName, from: ReleaseId } as const;
-export const MemberUpgraded = defineEvent({ type: "MemberUpgraded", v: 1, level: 2, fields: memberUpgraded });
+export const MemberUpgraded = defineEvent({ type: "MemberUpgraded", fields: memberUpgraded });
 
 export const stopped = { to: ReleaseId, why: diagnostic(whyCharsMax) } as const;
-export const UpgradeStopped = defineEvent({ type: "UpgradeStopped", v: 1, level: 2, fields: stopped });
+export const UpgradeStopped = defineEvent({ type: "UpgradeStopped", fields: stopped });
 
 export const completed = { to: ReleaseId } as const;
-export const UpgradeCompleted = defineEvent({ type: "UpgradeCompleted", v: 1, level: 2, fields: completed });
+export const UpgradeCompleted = defineEvent({ type: "UpgradeCompleted", fields: completed });
 
 export const upgradeEvents = [UpgradeStarted, MemberUpgraded, UpgradeStopped, UpgradeCompleted];
 export type UpgradeEvent = EventOf<(typeof upgradeEvents)[number]>;

@@ -8,8 +8,6 @@ import { Name, Template } from "../../workloads/spec/spec.ts";
 import { StoppedSlots } from "../../workloads/workload/events.ts";
 import { levelFor } from "../../kernel/features.ts";
 
-const first = { v: 1, level: 4 } as const;
-
 const declaration = {
   application: Name,
   tenant: Schema.NullOr(Name),
@@ -37,53 +35,46 @@ export const Desired = Schema.Struct({
 });
 export type Desired = typeof Desired.Type;
 
-export const ServiceDeclared = defineEvent({ ...first, type: "ServiceDeclared", fields: declaration });
+export const ServiceDeclared = defineEvent({ type: "ServiceDeclared", fields: declaration });
 /** `before`: the size and settings that the stable release keeps, until the candidate that brought the new ones replaces it. */
 export const ServiceScaled = defineEvent({
-  ...first,
   type: "ServiceScaled",
   fields: { ...size, cause: text(300), before: Schema.optionalKey(Sizing) },
 });
 /** It is the stable release from now on. With the number of the stable one, it amends that. */
-export const ServiceReleased = defineEvent({ ...first, type: "ServiceReleased", fields: { release: ServiceRelease } });
+export const ServiceReleased = defineEvent({ type: "ServiceReleased", fields: { release: ServiceRelease } });
 /** `interrupts` (level 6): a deployment under way is rolled back, also if the release is the stable one. */
 export const ServiceRestored = defineEvent({
-  ...first,
   type: "ServiceRestored",
   fields: { ...Desired.fields, interrupts: Schema.optionalKey(Schema.Literal(true)) },
 });
 /** A deployment of the restored release has been requested. */
-export const ServiceRestoreBegun = defineEvent({ ...first, type: "ServiceRestoreBegun", fields: {} });
+export const ServiceRestoreBegun = defineEvent({ type: "ServiceRestoreBegun", fields: {} });
 /** It has another name or application. Without `shortName` its name is its id. */
 export const ServiceRenamed = defineEvent({
   type: "ServiceRenamed",
-  v: 1,
-  level: 7,
   fields: { application: Name, shortName: declaration.shortName },
 });
-export const ServiceRemovalOrdered = defineEvent({ ...first, type: "ServiceRemovalOrdered", fields: {} });
-export const ServiceRemoved = defineEvent({ ...first, type: "ServiceRemoved", fields: {} });
-
-const stops = { v: 1, level: 7 } as const;
+export const ServiceRemovalOrdered = defineEvent({ type: "ServiceRemovalOrdered", fields: {} });
+export const ServiceRemoved = defineEvent({ type: "ServiceRemoved", fields: {} });
 
 export const OrderKind = Schema.Literals(["stop", "start", "restart"]);
 export type OrderKind = typeof OrderKind.Type;
 
 /** A person has ordered this for the whole application. The service waits for its turn. */
-export const ServiceOrderQueued = defineEvent({ ...stops, type: "ServiceOrderQueued", fields: { kind: OrderKind } });
+export const ServiceOrderQueued = defineEvent({ type: "ServiceOrderQueued", fields: { kind: OrderKind } });
 /** The service is stopped from the beginning of a stop until the beginning of a start. */
-export const ServiceOrderBegun = defineEvent({ ...stops, type: "ServiceOrderBegun", fields: { kind: OrderKind } });
+export const ServiceOrderBegun = defineEvent({ type: "ServiceOrderBegun", fields: { kind: OrderKind } });
 /** The instances have ended or are ready, or the order is withdrawn. The services that wait for this one go on. */
-export const ServiceOrderEnded = defineEvent({ ...stops, type: "ServiceOrderEnded", fields: {} });
+export const ServiceOrderEnded = defineEvent({ type: "ServiceOrderEnded", fields: {} });
 /** From now on these instances, and no others, are stopped one by one, in every release. */
-export const ServiceSlotsStopped = defineEvent({ ...stops, type: "ServiceSlotsStopped", fields: { slots: StoppedSlots } });
+export const ServiceSlotsStopped = defineEvent({ type: "ServiceSlotsStopped", fields: { slots: StoppedSlots } });
 
 export const ReleasePlace = Schema.Literals(["stable", "previous", "restored"]);
 
 /** The template of this release is worded differently, and gives the same texts. */
 export const ServiceReworded = defineEvent({
   type: "ServiceReworded",
-  v: 1,
   level: levelFor("rewording"),
   fields: { place: ReleasePlace, template: Template },
 });

@@ -3,8 +3,6 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, matching, text, Timestamp } from "../../kernel/fields.ts";
 
-const first = { v: 1, level: 4 } as const;
-
 export const Wanted = Schema.Struct({
   source: Schema.Literals(["cluster", "acme", "secret"]),
   tenant: Schema.NullOr(Schema.String),
@@ -28,17 +26,16 @@ export const retryAfterMsMax = 7 * 86_400_000;
 /** `retryAfterMs`, from level 6: how long the issuer has asked to be left alone. */
 export const failed = { issuer: Issuer, message: diagnostic(500), retryAfterMs: Schema.optionalKey(between(1, retryAfterMsMax)) };
 
-export const CertificateWanted = defineEvent({ ...first, type: "HostCertificateWanted", fields: { wanted: Wanted } });
+export const CertificateWanted = defineEvent({ type: "HostCertificateWanted", fields: { wanted: Wanted } });
 export const CertificateChallenged = defineEvent({
-  ...first,
   type: "HostCertificateChallenged",
   fields: { challenge: Challenge },
 });
 /** In the entry that sets its secret to this revision. */
-export const CertificateIssued = defineEvent({ ...first, type: "HostCertificateIssued", fields: { ...issued, revision: Index } });
-export const CertificateFailed = defineEvent({ ...first, type: "HostCertificateFailed", fields: failed });
-export const CertificateRenewalOrdered = defineEvent({ ...first, type: "HostCertificateRenewalOrdered", fields: {} });
-export const CertificateDropped = defineEvent({ ...first, type: "HostCertificateDropped", fields: {} });
+export const CertificateIssued = defineEvent({ type: "HostCertificateIssued", fields: { ...issued, revision: Index } });
+export const CertificateFailed = defineEvent({ type: "HostCertificateFailed", fields: failed });
+export const CertificateRenewalOrdered = defineEvent({ type: "HostCertificateRenewalOrdered", fields: {} });
+export const CertificateDropped = defineEvent({ type: "HostCertificateDropped", fields: {} });
 
 /** What the leader has found in a certificate that a user supplies. */
 const Inspection = Schema.Union([
@@ -49,9 +46,9 @@ export type Inspection = typeof Inspection.Type;
 /** `revision` is that of `secretRevisionOf` when the secret was read. */
 export const inspected = { revision: Index, inspection: Inspection };
 
-export const CertificateInspected = defineEvent({ type: "HostCertificateInspected", v: 1, level: 7, fields: inspected });
+export const CertificateInspected = defineEvent({ type: "HostCertificateInspected", fields: inspected });
 /** Its last route is gone. It is kept for the next route of that host and tenant, and is neither served nor renewed. */
-export const CertificateRetired = defineEvent({ type: "HostCertificateRetired", v: 1, level: 7, fields: {} });
+export const CertificateRetired = defineEvent({ type: "HostCertificateRetired", fields: {} });
 
 export const certificateEvents = [
   CertificateWanted,
@@ -73,4 +70,4 @@ export const AcmeServer = Schema.Struct({
 });
 export type AcmeServer = typeof AcmeServer.Type;
 
-export const AcmeServerSet = defineEvent({ ...first, type: "AcmeServerSet", fields: { server: AcmeServer } });
+export const AcmeServerSet = defineEvent({ type: "AcmeServerSet", fields: { server: AcmeServer } });

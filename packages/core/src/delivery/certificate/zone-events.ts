@@ -2,7 +2,6 @@
 import * as Schema from "effect/Schema";
 import { DomainName, secretUnder, tsigAlgorithms } from "../zones/fields.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { Address, between, listOf, matching } from "../../kernel/fields.ts";
 import { Host } from "../routing/spec.ts";
 
@@ -41,19 +40,15 @@ export const ChallengeRecord = Schema.Struct({
 });
 export type ChallengeRecord = typeof ChallengeRecord.Type;
 
-const first = { v: 1, level: 7 } as const;
-
-export const AcmeZoneSet = defineEvent({ ...first, type: "AcmeZoneSet", fields: { zone: AcmeZone } });
+export const AcmeZoneSet = defineEvent({ type: "AcmeZoneSet", fields: { zone: AcmeZone } });
 export const HostedZoneSet = defineEvent({
-  v: 1,
-  level: levelFor("hostedZones"),
   type: "HostedZoneSet",
   fields: { zone: HostedZone },
 });
-export const AcmeZoneRemoved = defineEvent({ ...first, type: "AcmeZoneRemoved", fields: {} });
+export const AcmeZoneRemoved = defineEvent({ type: "AcmeZoneRemoved", fields: {} });
 /** It comes before the record is added, so that the next leader can remove what an interrupted one has left. */
-export const AcmeRecordAnnounced = defineEvent({ ...first, type: "AcmeRecordAnnounced", fields: { record: ChallengeRecord } });
-export const AcmeRecordRemoved = defineEvent({ ...first, type: "AcmeRecordRemoved", fields: { record: ChallengeRecord } });
+export const AcmeRecordAnnounced = defineEvent({ type: "AcmeRecordAnnounced", fields: { record: ChallengeRecord } });
+export const AcmeRecordRemoved = defineEvent({ type: "AcmeRecordRemoved", fields: { record: ChallengeRecord } });
 
 export const acmeZoneEvents = [AcmeZoneSet, HostedZoneSet, AcmeZoneRemoved, AcmeRecordAnnounced, AcmeRecordRemoved];
 export type AcmeZoneEvent = EventOf<(typeof acmeZoneEvents)[number]>;

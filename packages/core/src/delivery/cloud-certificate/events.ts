@@ -4,8 +4,6 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
 import { BalancerName } from "../ingress/settings.ts";
 
-const first = { v: 1, level: 7 } as const;
-
 export const Wanted = Schema.Struct({
   tenant: Schema.NullOr(Schema.String),
   /** The first routing that wants it. */
@@ -45,25 +43,23 @@ export type Status = Schema.Struct.Type<typeof status>;
 export const balancersMax = 64;
 export const named = { balancers: listOf(BalancerName, balancersMax) };
 
-export const CloudCertificateWanted = defineEvent({ ...first, type: "CloudCertificateWanted", fields: { wanted: Wanted } });
+export const CloudCertificateWanted = defineEvent({ type: "CloudCertificateWanted", fields: { wanted: Wanted } });
 /** The leader is to ask the vendor now. A higher `attempt` means a new certificate. */
 export const CloudCertificateRequested = defineEvent({
-  ...first,
   type: "CloudCertificateRequested",
   fields: { attempt: between(1, Number.MAX_SAFE_INTEGER) },
 });
 /** The intent to attach it: these are all load balancers that may have it from now on. */
-export const CloudCertificateAssigned = defineEvent({ ...first, type: "CloudCertificateAssigned", fields: named });
-export const CloudCertificateObserved = defineEvent({ ...first, type: "CloudCertificateObserved", fields: status });
+export const CloudCertificateAssigned = defineEvent({ type: "CloudCertificateAssigned", fields: named });
+export const CloudCertificateObserved = defineEvent({ type: "CloudCertificateObserved", fields: status });
 /** A certificate that another has replaced is gone at the vendor, or belongs to another host now. */
 export const CloudCertificateReleased = defineEvent({
-  ...first,
   type: "CloudCertificateReleased",
   fields: { vendorId: VendorId },
 });
 /** Its last route is gone. */
-export const CloudCertificateRetired = defineEvent({ ...first, type: "CloudCertificateRetired", fields: {} });
-export const CloudCertificateDropped = defineEvent({ ...first, type: "CloudCertificateDropped", fields: {} });
+export const CloudCertificateRetired = defineEvent({ type: "CloudCertificateRetired", fields: {} });
+export const CloudCertificateDropped = defineEvent({ type: "CloudCertificateDropped", fields: {} });
 
 export const cloudCertificateEvents = [
   CloudCertificateWanted,

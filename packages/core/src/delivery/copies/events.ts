@@ -6,7 +6,6 @@ import { SecretPath } from "../../workloads/secret/events.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 
 const optional = Schema.optionalKey;
-const first = { v: 1, level: 7 } as const;
 
 export const generatedSecretsMax = 32;
 export const LifetimeMs = between(1_000, 365 * 86_400_000);
@@ -31,9 +30,8 @@ export const Lifetime = Schema.Struct({
 });
 export type Lifetime = typeof Lifetime.Type;
 
-export const ServiceOriginSet = defineEvent({ ...first, type: "ServiceOriginSet", fields: Origin.fields });
+export const ServiceOriginSet = defineEvent({ type: "ServiceOriginSet", fields: Origin.fields });
 export const ServiceLifetimeSet = defineEvent({
-  ...first,
   type: "ServiceLifetimeSet",
   fields: { lifetime: Schema.NullOr(Lifetime) },
 });

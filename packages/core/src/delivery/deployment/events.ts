@@ -10,7 +10,6 @@ import { states, triggers, waitReasons } from "./transitions.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { Template } from "../../workloads/spec/spec.ts";
 
-const first = { v: 1, level: 4 } as const;
 export const servicesMax = 64;
 /** Members below feature level 7 read no longer list. */
 export const fewServicesMax = 32;
@@ -20,7 +19,6 @@ export const Cause = Schema.Literals(["deploy", "rollback", "restore"]);
 export const Readings = listOf(Schema.Struct({ entrance: NodeName, sides: listOf(SideReading, sidesMax) }), 64);
 
 export const DeploymentRequested = defineEvent({
-  ...first,
   type: "DeploymentRequested",
   fields: {
     cause: Cause,
@@ -32,7 +30,6 @@ export const DeploymentRequested = defineEvent({
 });
 
 export const DeploymentAdvanced = defineEvent({
-  ...first,
   type: "DeploymentAdvanced",
   fields: {
     trigger: Schema.Literals(triggers),
@@ -46,25 +43,22 @@ export const DeploymentAdvanced = defineEvent({
 });
 
 /** The proxies' counters at the start of a stage, from which any leader goes on counting. */
-export const DeploymentCountersNoted = defineEvent({ ...first, type: "DeploymentCountersNoted", fields: { readings: Readings } });
-export const DeploymentJudged = defineEvent({ ...first, type: "DeploymentJudged", fields: Judgement.fields });
+export const DeploymentCountersNoted = defineEvent({ type: "DeploymentCountersNoted", fields: { readings: Readings } });
+export const DeploymentJudged = defineEvent({ type: "DeploymentJudged", fields: Judgement.fields });
 /** A suspended candidate has begun or ceased to serve visitors, because the stable release lacks instances or has them again. */
 export const DeploymentStandInChanged = defineEvent({
-  v: 1,
-  level: 8,
   type: "DeploymentStandInChanged",
   fields: { isServing: Schema.Boolean },
 });
 /** An order has taken all instances from a candidate with all traffic. Its stage is measured anew once they are back. */
-export const DeploymentStageInterrupted = defineEvent({ v: 1, level: 8, type: "DeploymentStageInterrupted", fields: {} });
+export const DeploymentStageInterrupted = defineEvent({ type: "DeploymentStageInterrupted", fields: {} });
 /** The template of its release is worded differently, and gives the same texts. */
 export const DeploymentReworded = defineEvent({
   type: "DeploymentReworded",
-  v: 1,
   level: levelFor("rewording"),
   fields: { template: Template },
 });
-export const DeploymentForgotten = defineEvent({ ...first, type: "DeploymentForgotten", fields: {} });
+export const DeploymentForgotten = defineEvent({ type: "DeploymentForgotten", fields: {} });
 
 export const deploymentEvents = [
   DeploymentRequested,

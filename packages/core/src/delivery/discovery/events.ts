@@ -1,5 +1,4 @@
 import * as Schema from "effect/Schema";
-import { levelFor } from "../../kernel/features.ts";
 import { GroupName } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
@@ -9,8 +8,6 @@ import { PeerGroup } from "../../workloads/spec/keys/container.ts";
 import { rolesMax } from "../../workloads/spec/bounds.ts";
 import { Ipv4, Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
-
-const first = { v: 1, level: levelFor("names") } as const;
 
 const port = { name: Name, protocol: Schema.Literals(["http", "https", "tcp", "udp"]), port: between(1, 65_535) };
 
@@ -37,8 +34,8 @@ export const EndpointFields = Schema.Struct({
 });
 
 /** The id is the placement's. */
-export const EndpointListed = defineEvent({ ...first, type: "EndpointListed", fields: { endpoint: EndpointFields } });
-export const EndpointUnlisted = defineEvent({ ...first, type: "EndpointUnlisted", fields: {} });
+export const EndpointListed = defineEvent({ type: "EndpointListed", fields: { endpoint: EndpointFields } });
+export const EndpointUnlisted = defineEvent({ type: "EndpointUnlisted", fields: {} });
 
 export const endpointEvents = [EndpointListed, EndpointUnlisted];
 export type EndpointEvent = EventOf<(typeof endpointEvents)[number]>;
@@ -87,14 +84,10 @@ export const AddressFields = Schema.Struct({
 
 /** The id is the service's name. */
 export const AddressSet = defineEvent({
-  v: 1,
-  level: levelFor("serviceAddresses"),
   type: "ServiceAddressSet",
   fields: { address: AddressFields },
 });
 export const AddressRemoved = defineEvent({
-  v: 1,
-  level: levelFor("serviceAddresses"),
   type: "ServiceAddressRemoved",
   fields: {},
 });
@@ -105,10 +98,10 @@ export type AddressEvent = EventOf<(typeof addressEvents)[number]>;
 /** `order` is the feed row's `order` when the leader began its work. `fault` is empty when the target holds the right records. */
 export const feedOutcome = { order: Index, fault: diagnostic(500) };
 
-export const FeedSet = defineEvent({ ...first, type: "FeedSet", fields: { target: FeedTarget } });
-export const FeedRemovalOrdered = defineEvent({ ...first, type: "FeedRemovalOrdered", fields: {} });
-export const FeedObserved = defineEvent({ ...first, type: "FeedObserved", fields: feedOutcome });
-export const FeedRemoved = defineEvent({ ...first, type: "FeedRemoved", fields: {} });
+export const FeedSet = defineEvent({ type: "FeedSet", fields: { target: FeedTarget } });
+export const FeedRemovalOrdered = defineEvent({ type: "FeedRemovalOrdered", fields: {} });
+export const FeedObserved = defineEvent({ type: "FeedObserved", fields: feedOutcome });
+export const FeedRemoved = defineEvent({ type: "FeedRemoved", fields: {} });
 
 export const feedEvents = [FeedSet, FeedRemovalOrdered, FeedObserved, FeedRemoved];
 export type FeedEvent = EventOf<(typeof feedEvents)[number]>;

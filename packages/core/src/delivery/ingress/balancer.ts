@@ -31,14 +31,13 @@ export const mayHideVisitors = (world: World): boolean =>
   hidesVisitorAddresses(theCluster(world)?.row.configuration) ||
   [...world.all(entrances)].some(({ row }) => distrustsItsBalancer(row.settings));
 
-const first = { v: 1, level: 4 } as const;
 const member = { roles: ["member"], id: BalancerName } as const;
 const wanted = { targets: listOf(text(512), entrancesMax) };
 const outcome = { isDone: Schema.Boolean, fault: diagnostic(500) };
 
-export const BalancerTargetsWanted = defineEvent({ ...first, type: "BalancerTargetsWanted", fields: wanted });
+export const BalancerTargetsWanted = defineEvent({ type: "BalancerTargetsWanted", fields: wanted });
 /** The row of a balancer that has been emptied is removed. */
-export const BalancerReconciled = defineEvent({ ...first, type: "BalancerReconciled", fields: outcome });
+export const BalancerReconciled = defineEvent({ type: "BalancerReconciled", fields: outcome });
 export const WantBalancerTargets = defineCommand({ ...member, type: "WantBalancerTargets", fields: wanted });
 export const RecordBalancer = defineCommand({ ...member, type: "RecordBalancer", fields: { ...wanted, ...outcome } });
 

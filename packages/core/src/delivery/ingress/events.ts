@@ -3,11 +3,8 @@ import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { EntranceReport, EntranceSettings } from "./settings.ts";
 
-const first = { v: 1, level: 4 } as const;
-
 /** Also recorded when the settings of an open entrance change. */
 export const EntranceOpened = defineEvent({
-  ...first,
   type: "EntranceOpened",
   fields: {
     settings: EntranceSettings,
@@ -16,13 +13,12 @@ export const EntranceOpened = defineEvent({
   },
 });
 export const EntranceReported = defineEvent({
-  ...first,
   type: "EntranceReported",
   fields: { stamp: Stamp, state: EntranceReport },
 });
-export const EntranceCloseOrdered = defineEvent({ ...first, type: "EntranceCloseOrdered", fields: {} });
+export const EntranceCloseOrdered = defineEvent({ type: "EntranceCloseOrdered", fields: {} });
 /** Its proxy is known to have ended. */
-export const EntranceClosed = defineEvent({ ...first, type: "EntranceClosed", fields: {} });
+export const EntranceClosed = defineEvent({ type: "EntranceClosed", fields: {} });
 
 export const entranceEvents = [EntranceOpened, EntranceReported, EntranceCloseOrdered, EntranceClosed];
 export type EntranceEvent = EventOf<(typeof entranceEvents)[number]>;

@@ -4,27 +4,20 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, NodeName } from "../../kernel/fields.ts";
 import { Maintenance, Routing, RoutingReport } from "./spec.ts";
 
-const first = { v: 1, level: 4 } as const;
-
-export const RoutingSet = defineEvent({ ...first, type: "RoutingSet", fields: { revision: Index, routing: Routing } });
+export const RoutingSet = defineEvent({ type: "RoutingSet", fields: { revision: Index, routing: Routing } });
 export const RoutingReported = defineEvent({
-  ...first,
   type: "RoutingReported",
   fields: { entrance: NodeName, stamp: Stamp, state: RoutingReport },
 });
-export const RoutingRemoved = defineEvent({ ...first, type: "RoutingRemoved", fields: {} });
+export const RoutingRemoved = defineEvent({ type: "RoutingRemoved", fields: {} });
 /** Null ends the maintenance. It raises the revision, so that the entrances confirm it. */
 export const RoutingMaintenanceSet = defineEvent({
   type: "RoutingMaintenanceSet",
-  v: 1,
-  level: 7,
   fields: { revision: Index, maintenance: Schema.NullOr(Maintenance) },
 });
 /** The revisions of the secrets that hold the routes' passwords, by path. */
 export const RoutingPasswordsChanged = defineEvent({
   type: "RoutingPasswordsChanged",
-  v: 1,
-  level: 7,
   fields: { revisions: Schema.Record(Schema.String, Index) },
 });
 

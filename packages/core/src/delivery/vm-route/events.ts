@@ -20,8 +20,8 @@ export const VmRouteSpec = Schema.Struct({
 export const VmRoute = Schema.Struct({ ...VmRouteSpec.fields, tenant: Schema.NullOr(Name), by: text(200) });
 export type VmRoute = typeof VmRoute.Type;
 
-export const VmRouteSet = defineEvent({ type: "VmRouteSet", v: 1, level: 7, fields: { route: VmRoute } });
-export const VmRouteRemoved = defineEvent({ type: "VmRouteRemoved", v: 1, level: 7, fields: {} });
+export const VmRouteSet = defineEvent({ type: "VmRouteSet", fields: { route: VmRoute } });
+export const VmRouteRemoved = defineEvent({ type: "VmRouteRemoved", fields: {} });
 
 export const vmRouteEvents = [VmRouteSet, VmRouteRemoved];
 export type VmRouteEvent = EventOf<(typeof vmRouteEvents)[number]>;

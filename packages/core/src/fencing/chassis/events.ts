@@ -39,24 +39,20 @@ export type SlotSeen = typeof SlotSeen.Type;
 export const Observation = Schema.Struct({ order: Index, fault: Fault, slots: listOf(SlotSeen, slotsMax) });
 export type Observation = typeof Observation.Type;
 
-const first = { v: 1, level: 3 } as const;
-
-export const ChassisSet = defineEvent({ ...first, type: "ChassisSet", fields: { manager: Manager } });
-export const ChassisVlansWanted = defineEvent({ ...first, type: "ChassisVlansWanted", fields: { slot: Slot, vlans: Vlans } });
-export const ChassisCheckRequested = defineEvent({ ...first, type: "ChassisCheckRequested", fields: {} });
+export const ChassisSet = defineEvent({ type: "ChassisSet", fields: { manager: Manager } });
+export const ChassisVlansWanted = defineEvent({ type: "ChassisVlansWanted", fields: { slot: Slot, vlans: Vlans } });
+export const ChassisCheckRequested = defineEvent({ type: "ChassisCheckRequested", fields: {} });
 /** Committed before the change is sent to the chassis manager. From here on the added VLANs count as Aether's. */
 export const ChassisChangeOrdered = defineEvent({
-  ...first,
   type: "ChassisChangeOrdered",
   fields: { ...onTrunk, add: Vlans, remove: Schema.Array(Vlan) },
 });
 export const ChassisVlansReleased = defineEvent({
-  ...first,
   type: "ChassisVlansReleased",
   fields: { ...onTrunk, vlans: Schema.Array(Vlan) },
 });
-export const ChassisObserved = defineEvent({ ...first, type: "ChassisObserved", fields: { seen: Observation } });
-export const ChassisRemoved = defineEvent({ ...first, type: "ChassisRemoved", fields: {} });
+export const ChassisObserved = defineEvent({ type: "ChassisObserved", fields: { seen: Observation } });
+export const ChassisRemoved = defineEvent({ type: "ChassisRemoved", fields: {} });
 
 export const chassisEvents = [
   ChassisSet,

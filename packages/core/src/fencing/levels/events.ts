@@ -19,14 +19,12 @@ export const Fencing = Schema.Struct({
 });
 export type Fencing = typeof Fencing.Type;
 
-export const FencingSet = defineEvent({ type: "FencingSet", v: 1, level: 3, fields: { fencing: Fencing } });
-export const FencingRemoved = defineEvent({ type: "FencingRemoved", v: 1, level: 3, fields: {} });
+export const FencingSet = defineEvent({ type: "FencingSet", fields: { fencing: Fencing } });
+export const FencingRemoved = defineEvent({ type: "FencingRemoved", fields: {} });
 
 /** A reset through `device` has rebooted the host whose agent has this key. The id is of the node or machine that declares the device. */
 export const FenceDeviceVerified = defineEvent({
   type: "FenceDeviceVerified",
-  v: 1,
-  level: 7,
   fields: { key: Sha256, device: DeviceName },
 });
 
@@ -37,8 +35,6 @@ export type UuidMatch = typeof UuidMatch.Type;
 /** Written when a BMC is found not to name the UUID of the host whose agent has this key, and when it names it again. The id is as above. */
 export const FenceDeviceCompared = defineEvent({
   type: "FenceDeviceCompared",
-  v: 1,
-  level: 7,
   fields: { key: Sha256, device: DeviceName, uuid: UuidMatch },
 });
 

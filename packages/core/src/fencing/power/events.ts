@@ -6,15 +6,12 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, matching, text } from "../../kernel/fields.ts";
 import { imageUrl } from "./image-url.ts";
 
-const first = { v: 1, level: 3 } as const;
-
 export const Action = Schema.Literals(["on", "off", "reset"]);
 export type Action = typeof Action.Type;
 export const reading = { level: FenceLevelType, evidence: Evidence };
 
 /** `incarnation`: of the agent; null for a member without one. */
 export const PowerRequested = defineEvent({
-  ...first,
   type: "PowerRequested",
   fields: { action: Action, incarnation: Schema.NullOr(Index) },
 });
@@ -30,20 +27,18 @@ export const BootOrder = Schema.Union([
 export type BootOrder = typeof BootOrder.Type;
 
 /** It follows `PowerRequested` in the same entry: a reset becomes a boot from that device, and `on` an ejection. */
-export const PowerBootChosen = defineEvent({ type: "PowerBootChosen", v: 1, level: 5, fields: { boot: BootOrder } });
+export const PowerBootChosen = defineEvent({ type: "PowerBootChosen", fields: { boot: BootOrder } });
 /** Committed before the order goes out, with what the switch read until then. */
-export const PowerOrdered = defineEvent({ ...first, type: "PowerOrdered", fields: reading });
+export const PowerOrdered = defineEvent({ type: "PowerOrdered", fields: reading });
 /** It follows `PowerOrdered` in the same entry: a reset goes through `device` while the node speaks in this boot. */
 export const PowerTrialStarted = defineEvent({
   type: "PowerTrialStarted",
-  v: 1,
-  level: 7,
   fields: { device: DeviceName, boot: text(64) },
 });
-export const PowerObserved = defineEvent({ ...first, type: "PowerObserved", fields: reading });
-export const PowerFailed = defineEvent({ ...first, type: "PowerFailed", fields: { evidence: Evidence } });
-export const PowerSettled = defineEvent({ ...first, type: "PowerSettled", fields: {} });
-export const PowerForgotten = defineEvent({ ...first, type: "PowerForgotten", fields: {} });
+export const PowerObserved = defineEvent({ type: "PowerObserved", fields: reading });
+export const PowerFailed = defineEvent({ type: "PowerFailed", fields: { evidence: Evidence } });
+export const PowerSettled = defineEvent({ type: "PowerSettled", fields: {} });
+export const PowerForgotten = defineEvent({ type: "PowerForgotten", fields: {} });
 
 export const powerEvents = [
   PowerRequested,

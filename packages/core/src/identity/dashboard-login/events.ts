@@ -5,8 +5,6 @@ import { between, hex, Index, text, Timestamp } from "../../kernel/fields.ts";
 import { PersonRole } from "../operator/events.ts";
 import { ttlMsMax } from "./protocol.ts";
 
-const first = { v: 1, level: 5 } as const;
-
 export const Hash = hex(64, 64);
 export const Ttl = between(1_000, ttlMsMax);
 
@@ -24,18 +22,15 @@ export const linkFields = {
 };
 
 export const DashboardLinkCreated = defineEvent({
-  ...first,
   type: "DashboardLinkCreated",
   fields: { ...linkFields, until: Timestamp },
 });
 /** `from`: the IP address that used the link. `browser` (level 9): the hash of the cookie that tells which sessions end together. */
 export const DashboardSessionOpened = defineEvent({
-  ...first,
   type: "DashboardSessionOpened",
   fields: { name: text(64), from: text(64), until: Timestamp, hash: Hash, browser: Schema.optionalKey(Hash) },
 });
 export const DashboardSessionEnded = defineEvent({
-  ...first,
   type: "DashboardSessionEnded",
   fields: { name: text(64), why: Schema.Literals(["signed-out", "revoked", "expired", "displaced"]) },
 });

@@ -6,13 +6,11 @@ import { PersonRole, RevocationReason } from "../operator/events.ts";
 import { GrantTenant, Line, OidcProvider } from "./provider.ts";
 import { rightsFields } from "../scope/shapes.ts";
 
-const first = { v: 1, level: 4 } as const;
-
 /** The most logins that one account has at a time. A further login ends the oldest. */
 export const sessionsMax = 10;
 
-export const OidcProviderSet = defineEvent({ ...first, type: "OidcProviderSet", fields: { provider: OidcProvider } });
-export const OidcProviderRemoved = defineEvent({ ...first, type: "OidcProviderRemoved", fields: {} });
+export const OidcProviderSet = defineEvent({ type: "OidcProviderSet", fields: { provider: OidcProvider } });
+export const OidcProviderRemoved = defineEvent({ type: "OidcProviderRemoved", fields: {} });
 export const oidcEvents = [OidcProviderSet, OidcProviderRemoved];
 
 /** What the token of a CI job has said, and the SHA-256 of the job's public key. Feature level 8. */
@@ -28,7 +26,6 @@ export type PipelineJob = typeof PipelineJob.Type;
 
 /** `account`: the provider's name for the person. `name`: that in the certificate. `from`: the IP address that asked. */
 export const LoggedIn = defineEvent({
-  ...first,
   type: "LoggedIn",
   fields: {
     account: Line,
@@ -46,11 +43,10 @@ export const LoggedIn = defineEvent({
   },
 });
 export const LoginsEnded = defineEvent({
-  ...first,
   type: "LoginsEnded",
   fields: { issues: listOf(Index, sessionsMax), reason: RevocationReason },
 });
-export const LoginsForgotten = defineEvent({ ...first, type: "LoginsForgotten", fields: {} });
+export const LoginsForgotten = defineEvent({ type: "LoginsForgotten", fields: {} });
 
 export const loginEvents = [LoggedIn, LoginsEnded, LoginsForgotten];
 export type LoginEvent = EventOf<(typeof loginEvents)[number]>;

@@ -14,25 +14,23 @@ export const certificateFields = { role: PersonRole, issue: Index, until: Timest
 /** A certificate is issued under this name, and replaces all earlier ones. */
 export const OperatorAdded = defineEvent({
   type: "OperatorAdded",
-  v: 1,
-  level: 2,
   fields: { ...certificateFields, renews: Schema.Boolean },
 });
 
 /** A certificate that was renewed, or signed outside of the cluster, as those of bootstrap are. */
-export const CertificateRecorded = defineEvent({ type: "CertificateRecorded", v: 1, level: 2, fields: certificateFields });
+export const CertificateRecorded = defineEvent({ type: "CertificateRecorded", fields: certificateFields });
 
-export const OperatorRevoked = defineEvent({ type: "OperatorRevoked", v: 1, level: 2, fields: { reason: RevocationReason } });
+export const OperatorRevoked = defineEvent({ type: "OperatorRevoked", fields: { reason: RevocationReason } });
 
 /** The admin role is a mark on the row and not part of the certificate, so that earlier releases can still read the certificate. */
-export const OperatorPromoted = defineEvent({ type: "OperatorPromoted", v: 1, level: 6, fields: {} });
-export const OperatorDemoted = defineEvent({ type: "OperatorDemoted", v: 1, level: 6, fields: {} });
+export const OperatorPromoted = defineEvent({ type: "OperatorPromoted", fields: {} });
+export const OperatorDemoted = defineEvent({ type: "OperatorDemoted", fields: {} });
 
 /** The key is kept where people may read it, so the name stands for no person. It follows `OperatorAdded` in the same entry. */
-export const OperatorMarkedAsProgram = defineEvent({ type: "OperatorMarkedAsProgram", v: 1, level: 7, fields: {} });
+export const OperatorMarkedAsProgram = defineEvent({ type: "OperatorMarkedAsProgram", fields: {} });
 
 /** It follows `OperatorAdded` in the same entry, so the name never has more than these rights. */
-export const OperatorRightsSet = defineEvent({ type: "OperatorRightsSet", v: 1, level: 8, fields: rightsFields });
+export const OperatorRightsSet = defineEvent({ type: "OperatorRightsSet", fields: rightsFields });
 
 export const operatorEvents = [
   OperatorAdded,

@@ -15,29 +15,27 @@ export const namedMax = 100;
 export const startFields = { previous: Ca, previousKeyId: hex(16, 16), next: Ca, overlapMs: Overlap };
 export const receiptFields = { number: Index, phase: PhaseName, incarnation: Index };
 
-export const RotationStarted = defineEvent({ type: "RotationStarted", v: 1, level: 4, fields: startFields });
+export const RotationStarted = defineEvent({ type: "RotationStarted", fields: startFields });
 
 /**
  * The overlap is the time that agents and people get to fetch a certificate of the new CA. After it, absent ones no longer delay the
  * rotation.
  */
-export const RotationOverlapEnded = defineEvent({ type: "RotationOverlapEnded", v: 1, level: 4, fields: {} });
+export const RotationOverlapEnded = defineEvent({ type: "RotationOverlapEnded", fields: {} });
 
 /** `leftBehind`: the first of the `count` agents and people that have no certificate of the new CA. */
 export const RotationAdvanced = defineEvent({
   type: "RotationAdvanced",
-  v: 1,
-  level: 4,
   fields: { phase: PhaseName, leftBehind: Schema.optionalKey(Schema.Struct({ count: Index, ids: listOf(text(80), namedMax) })) },
 });
 
-export const RotationAborted = defineEvent({ type: "RotationAborted", v: 1, level: 4, fields: {} });
+export const RotationAborted = defineEvent({ type: "RotationAborted", fields: {} });
 
 /** Ends it as `aborted` in any phase: a recovery has left no member that could go on with it. */
-export const RotationAbandoned = defineEvent({ type: "RotationAbandoned", v: 1, level: 4, fields: {} });
+export const RotationAbandoned = defineEvent({ type: "RotationAbandoned", fields: {} });
 
 export const rotationEvents = [RotationStarted, RotationOverlapEnded, RotationAdvanced, RotationAborted, RotationAbandoned];
 export type RotationEvent = EventOf<(typeof rotationEvents)[number]>;
 
 /** A member has done what the phase asks; an agent or a person has connected with a certificate of the new CA. */
-export const RotationReceiptRecorded = defineEvent({ type: "RotationReceiptRecorded", v: 1, level: 4, fields: receiptFields });
+export const RotationReceiptRecorded = defineEvent({ type: "RotationReceiptRecorded", fields: receiptFields });

@@ -9,7 +9,6 @@ import { namespaces, versionPattern } from "./subject.ts";
 import { signatureLimits } from "./trust.ts";
 
 const optional = Schema.optionalKey;
-const first = { v: 1, level: 6 } as const;
 const Digest = matching(digestPattern, "sha256: and 64 hex digits");
 const Line = matching(/^\P{C}{1,256}$/u, "1 to 256 characters without control characters");
 
@@ -44,22 +43,20 @@ export const Subject = Schema.Struct({
 export const Signature = text(signatureCharsMax);
 export const Signed = Schema.Struct({ subject: Subject, signatures: listOf(Signature, signatureLimits.signatures) });
 
-export const SignersSet = defineEvent({ ...first, type: "SignersSet", fields: { policy: SignerPolicy } });
-export const SignersRemoved = defineEvent({ ...first, type: "SignersRemoved", fields: {} });
+export const SignersSet = defineEvent({ type: "SignersSet", fields: { policy: SignerPolicy } });
+export const SignersRemoved = defineEvent({ type: "SignersRemoved", fields: {} });
 
 /** `signatures`: all signatures that the subject has now. `signer`: who made the new one; null in a restore. */
 export const SubjectSigned = defineEvent({
-  ...first,
   type: "SubjectSigned",
   fields: { ...Signed.fields, signer: Schema.NullOr(Line) },
 });
 /** An admin lets it run without signatures. */
 export const SubjectExempted = defineEvent({
-  ...first,
   type: "SubjectExempted",
   fields: { subject: Subject, reason: text(512) },
 });
-export const SubjectForgotten = defineEvent({ ...first, type: "SubjectForgotten", fields: {} });
+export const SubjectForgotten = defineEvent({ type: "SubjectForgotten", fields: {} });
 
 export const signersEvents = [SignersSet, SignersRemoved];
 export const signatureEvents = [SubjectSigned, SubjectExempted, SubjectForgotten];

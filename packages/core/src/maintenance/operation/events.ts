@@ -4,13 +4,10 @@ import * as Schema from "effect/Schema";
 import { Reason, Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { operatorsMax } from "../../identity/operator/state.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { diagnostic, hex, Index, jsonSchema, listOf, matching, text, Timestamp, PersonName } from "../../kernel/fields.ts";
 import { privateField, publicField } from "../../kernel/private-fields.ts";
 import { receiptLimits } from "./agent-order.ts";
 import { Policy } from "./policy.ts";
-
-const first = { v: 1, level: levelFor("operations") } as const;
 
 export const OperationId = hex(8, 8);
 export const Digest = hex(16, 16);
@@ -26,7 +23,6 @@ export const operationEnds = ["completed", "cancelled", "rolled-back", "failed",
 export type OperationEnd = (typeof operationEnds)[number];
 
 export const OperationRequested = defineEvent({
-  ...first,
   type: "OperationRequested",
   fields: {
     kind: Word,
@@ -46,42 +42,37 @@ export const OperationRequested = defineEvent({
 });
 /** With `isFirst`, a second person has yet to approve. `issue` is that of the first one's access, unless the request's entry holds this. */
 export const OperationApproved = defineEvent({
-  ...first,
   type: "OperationApproved",
   fields: { digest: Digest, isFirst: Schema.optionalKey(Schema.Literal(true)), issue: Schema.optionalKey(Index) },
 });
-export const OperationPaused = defineEvent({ ...first, type: "OperationPaused", fields: { reason: Reason } });
+export const OperationPaused = defineEvent({ type: "OperationPaused", fields: { reason: Reason } });
 /** Ends a pause. After a failure it opens the operation again, which takes its holds again. */
 export const OperationResumed = defineEvent({
-  ...first,
   type: "OperationResumed",
   fields: { maxUnavailable: Policy.fields.maxUnavailable },
 });
 /** No maintenance window is open before `until`. */
-export const OperationDeferred = defineEvent({ ...first, type: "OperationDeferred", fields: { until: Timestamp } });
-export const OperationSoakBegun = defineEvent({ ...first, type: "OperationSoakBegun", fields: { until: Timestamp } });
+export const OperationDeferred = defineEvent({ type: "OperationDeferred", fields: { until: Timestamp } });
+export const OperationSoakBegun = defineEvent({ type: "OperationSoakBegun", fields: { until: Timestamp } });
 /**
  * With `needsCanary`, no node has proven the change yet, so one target goes ahead and soaks. After that the same wave begins again without
  * it.
  */
 export const OperationWaveBegun = defineEvent({
-  ...first,
   type: "OperationWaveBegun",
   fields: { wave: Index, needsCanary: Schema.optionalKey(Schema.Boolean) },
 });
 /** No further target begins. */
 export const OperationStopped = defineEvent({
-  ...first,
   type: "OperationStopped",
   fields: { as: Schema.Literals(["failed", "cancelled"]), why: Why },
 });
 /** No target is under way any more. The operation releases its nodes to other operations. */
 export const OperationEnded = defineEvent({
-  ...first,
   type: "OperationEnded",
   fields: { as: Schema.Literals(operationEnds), keptUntil: Timestamp },
 });
-export const OperationForgotten = defineEvent({ ...first, type: "OperationForgotten", fields: {} });
+export const OperationForgotten = defineEvent({ type: "OperationForgotten", fields: {} });
 
 export const operationEvents = [
   OperationRequested,
@@ -117,7 +108,6 @@ export const reportFields = {
 
 /** The id of a target is OPERATION/NODE. One entry holds up to 5,000 of these events, so defaults are left out. */
 export const TargetPlanned = defineEvent({
-  ...first,
   type: "TargetPlanned",
   fields: {
     wave: Index,
@@ -134,7 +124,6 @@ export const TargetPlanned = defineEvent({
 });
 /** A step begins. This is committed before the node gets the step's order. `TargetRow` explains the fields. */
 export const TargetStepBegun = defineEvent({
-  ...first,
   type: "TargetStepBegun",
   fields: {
     step: Word,
@@ -148,19 +137,18 @@ export const TargetStepBegun = defineEvent({
     instances: Schema.optionalKey(listOf(text(200), instancesMax)),
   },
 });
-export const TargetReported = defineEvent({ ...first, type: "TargetReported", fields: { stamp: Stamp, ...reportFields } });
-export const TargetPrepared = defineEvent({ ...first, type: "TargetPrepared", fields: {} });
+export const TargetReported = defineEvent({ type: "TargetReported", fields: { stamp: Stamp, ...reportFields } });
+export const TargetPrepared = defineEvent({ type: "TargetPrepared", fields: {} });
 /** The target's step is called off before it has changed the node. The target waits for its turn again. */
-export const TargetInterrupted = defineEvent({ ...first, type: "TargetInterrupted", fields: {} });
+export const TargetInterrupted = defineEvent({ type: "TargetInterrupted", fields: {} });
 /** It has failed before its commit point. Its way back must begin by `until`. */
-export const TargetTurnedBack = defineEvent({ ...first, type: "TargetTurnedBack", fields: { why: Why, until: Timestamp } });
+export const TargetTurnedBack = defineEvent({ type: "TargetTurnedBack", fields: { why: Why, until: Timestamp } });
 export const TargetEnded = defineEvent({
-  ...first,
   type: "TargetEnded",
   fields: { outcome: Schema.Literals(outcomes), why: Why },
 });
-export const TargetRetried = defineEvent({ ...first, type: "TargetRetried", fields: {} });
-export const TargetForgotten = defineEvent({ ...first, type: "TargetForgotten", fields: {} });
+export const TargetRetried = defineEvent({ type: "TargetRetried", fields: {} });
+export const TargetForgotten = defineEvent({ type: "TargetForgotten", fields: {} });
 
 export const targetEvents = [
   TargetPlanned,

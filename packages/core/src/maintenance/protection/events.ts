@@ -5,11 +5,9 @@ import { OperationId } from "../operation/events.ts";
 /** The id is the node's name. A second one moves the end. */
 export const ProtectionBegun = defineEvent({
   type: "ProtectionBegun",
-  v: 1,
-  level: 6,
   fields: { operation: OperationId, until: Timestamp },
 });
-export const ProtectionEnded = defineEvent({ type: "ProtectionEnded", v: 1, level: 6, fields: {} });
+export const ProtectionEnded = defineEvent({ type: "ProtectionEnded", fields: {} });
 
 export const protectionEvents = [ProtectionBegun, ProtectionEnded];
 export type ProtectionEvent = EventOf<(typeof protectionEvents)[number]>;

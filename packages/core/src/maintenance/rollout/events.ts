@@ -10,8 +10,6 @@ import { MaintenanceWindow, WaveSize } from "../operation/policy.ts";
 import { windowFault } from "../operation/windows.ts";
 import { SystemId, SystemReport } from "./protocol.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 /** For the keys of host deployments, whose events hold them too. */
 export const policyFields = { waveSize: WaveSize, window: MaintenanceWindow, windowFault };
 
@@ -19,12 +17,11 @@ export const Direction = Schema.Literals(["forward", "back"]);
 export type Direction = typeof Direction.Type;
 
 /** The id of these is the host deployment's name. A person has applied it as it is at `revision`, and so asked for a rollout. */
-export const RolloutRequested = defineEvent({ ...first, type: "RolloutRequested", fields: { revision: Digest } });
+export const RolloutRequested = defineEvent({ type: "RolloutRequested", fields: { revision: Digest } });
 /** No node needs a change now. */
-export const RolloutSatisfied = defineEvent({ ...first, type: "RolloutSatisfied", fields: { revision: Digest } });
+export const RolloutSatisfied = defineEvent({ type: "RolloutSatisfied", fields: { revision: Digest } });
 /** `system` is the deployment's. With `back` it is the one that nodes leave. */
 export const RolloutStarted = defineEvent({
-  ...first,
   type: "RolloutStarted",
   fields: {
     revision: Digest,
@@ -38,35 +35,31 @@ export const RolloutStarted = defineEvent({
 });
 /** How its operation has ended, kept for longer than the operation's rows. Null: it was resumed. */
 export const RolloutRecorded = defineEvent({
-  ...first,
   type: "RolloutRecorded",
   fields: { operation: OperationId, end: Schema.NullOr(Schema.Literals(operationEnds)), done: Index, why: Why },
 });
-export const RolloutForgotten = defineEvent({ ...first, type: "RolloutForgotten", fields: {} });
+export const RolloutForgotten = defineEvent({ type: "RolloutForgotten", fields: {} });
 
 export const rolloutEvents = [RolloutRequested, RolloutSatisfied, RolloutStarted, RolloutRecorded, RolloutForgotten];
 export type RolloutEvent = EventOf<(typeof rolloutEvents)[number]>;
 
 /** The id of these is the node's name. */
 export const NodeSystemAssigned = defineEvent({
-  ...first,
   type: "NodeSystemAssigned",
   fields: { deployment: text(63), incarnation: Index },
 });
 export const NodeSystemReported = defineEvent({
-  ...first,
   type: "NodeSystemReported",
   fields: { stamp: Stamp, report: SystemReport },
 });
 /** Unconfirmed at `until`, the node goes back by itself. */
-export const NodeTrialBegun = defineEvent({ ...first, type: "NodeTrialBegun", fields: { system: SystemId, until: Timestamp } });
+export const NodeTrialBegun = defineEvent({ type: "NodeTrialBegun", fields: { system: SystemId, until: Timestamp } });
 /** Its part in a rollout has ended. */
 export const NodeSystemSettled = defineEvent({
-  ...first,
   type: "NodeSystemSettled",
   fields: { system: SystemId, operation: OperationId, outcome: Schema.Literals(outcomes) },
 });
-export const NodeSystemReleased = defineEvent({ ...first, type: "NodeSystemReleased", fields: {} });
+export const NodeSystemReleased = defineEvent({ type: "NodeSystemReleased", fields: {} });
 
 export const nodeSystemEvents = [NodeSystemAssigned, NodeSystemReported, NodeTrialBegun, NodeSystemSettled, NodeSystemReleased];
 export type NodeSystemEvent = EventOf<(typeof nodeSystemEvents)[number]>;
@@ -79,8 +72,8 @@ export const Pin = Schema.Struct({
 });
 export type Pin = typeof Pin.Type;
 
-export const NodePinned = defineEvent({ ...first, type: "NodePinned", fields: { pin: Pin } });
-export const NodeUnpinned = defineEvent({ ...first, type: "NodeUnpinned", fields: {} });
+export const NodePinned = defineEvent({ type: "NodePinned", fields: { pin: Pin } });
+export const NodeUnpinned = defineEvent({ type: "NodeUnpinned", fields: {} });
 
 export const pinEvents = [NodePinned, NodeUnpinned];
 export type PinEvent = EventOf<(typeof pinEvents)[number]>;

@@ -2,7 +2,6 @@
 import * as Schema from "effect/Schema";
 import { TokenId } from "../../cluster/agent-token/commands.ts";
 import { Sha256 } from "../../cluster/agent-token/events.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { GroupName, Labels } from "../../kernel/labels.ts";
 import { Reason, Stamp } from "../../cluster/agent/events.ts";
 import { MachineIdentity } from "../hardware/inventory.ts";
@@ -15,7 +14,7 @@ import { SecretPath } from "../../workloads/secret/events.ts";
 const event = <const T extends string, const F extends Readonly<Record<string, Schema.Codec<unknown, unknown>>>>(
   type: T,
   fields: F,
-) => defineEvent({ type, v: 1, level: 5, fields });
+) => defineEvent({ type, fields });
 const Text = Schema.String;
 
 export const BootId = matching(/^[\w.-]{1,64}$/, "1 to 64 letters, digits and . _ -");
@@ -144,7 +143,7 @@ export const MachineRequestMade = event("MachineRequestMade", {
   force: Schema.Boolean,
   wasDrained: Schema.Boolean,
 });
-export const MachineClaimSet = defineEvent({ type: "MachineClaimSet", v: 1, level: 6, fields: { claim: Schema.NullOr(Claim) } });
+export const MachineClaimSet = defineEvent({ type: "MachineClaimSet", fields: { claim: Schema.NullOr(Claim) } });
 export const MachineRequestCancelled = event("MachineRequestCancelled", {});
 /** Its agent is to reboot into the installer, from this boot. */
 export const MachineRebootOrdered = event("MachineRebootOrdered", { boot: Schema.NullOr(text(64)) });
@@ -161,7 +160,6 @@ export const InstallAttemptFailed = event("InstallAttemptFailed", { step: StepNa
 export const MachineAgentCertified = event("MachineAgentCertified", { key: Sha256 });
 export const MachineSystemReported = event("MachineSystemReported", { stamp: Stamp, ...SystemReport.fields });
 
-const ofHardwareTests = { v: 1, level: levelFor("hardwareTests") } as const;
 export const TestResults = listOf(
   Schema.Struct({ part: Schema.Literals(testedParts), passed: Schema.Boolean, text: text(2 * testLimits.textChars) }),
   testLimits.results,
@@ -170,22 +168,19 @@ export const TestResults = listOf(
 export const testProgressFields = { suite: Sha256, part: Schema.Literals(testedParts), percent: between(0, 100) };
 
 /** It has booted an image that can test it, or an operator wants the tests again. Earlier results are void. */
-export const MachineTestsRequested = defineEvent({ ...ofHardwareTests, type: "MachineTestsRequested", fields: {} });
+export const MachineTestsRequested = defineEvent({ type: "MachineTestsRequested", fields: {} });
 /** `boot`: the hash of the installer's key. */
 export const MachineTestProgressed = defineEvent({
-  ...ofHardwareTests,
   type: "MachineTestProgressed",
   fields: { boot: Sha256, ...testProgressFields },
 });
 /** `inventory`: the digest of the hardware that was tested. */
 export const MachineTested = defineEvent({
-  ...ofHardwareTests,
   type: "MachineTested",
   fields: { inventory: Sha256, suite: Sha256, results: TestResults },
 });
 /** An operator lets this hardware in without passed tests. */
 export const MachineAccepted = defineEvent({
-  ...ofHardwareTests,
   type: "MachineAccepted",
   fields: { inventory: Sha256, reason: Reason },
 });

@@ -10,11 +10,9 @@ export const Source = Schema.Literals(["installer", "agent"]);
 
 export const InventoryStored = defineEvent({
   type: "InventoryStored",
-  v: 1,
-  level: 5,
   fields: { facts: MachineInventory, source: Source },
 });
-export const InventoryForgotten = defineEvent({ type: "InventoryForgotten", v: 1, level: 5, fields: {} });
+export const InventoryForgotten = defineEvent({ type: "InventoryForgotten", fields: {} });
 export const inventoryEvents = [InventoryStored, InventoryForgotten];
 export type InventoryEvent = EventOf<(typeof inventoryEvents)[number]>;
 

@@ -9,8 +9,8 @@ import { servicePolicy } from "./runtime.ts";
 
 /** `by` is "role:name". */
 const defineObjectEvents = <A, const N extends string>(name: N, { schema }: Value<A>) => ({
-  declared: defineEvent({ type: `${name}Declared`, v: 1, level: 5, fields: { spec: schema, by: text(200) } }),
-  removed: defineEvent({ type: `${name}Removed`, v: 1, level: 5, fields: {} }),
+  declared: defineEvent({ type: `${name}Declared`, fields: { spec: schema, by: text(200) } }),
+  removed: defineEvent({ type: `${name}Removed`, fields: {} }),
 });
 
 export const declarationEvents = {

@@ -11,7 +11,6 @@ import { Machine } from "../../workloads/placement/report.ts";
 import { VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
 import { factsBytesMax, receiptStates } from "./protocol.ts";
 
-const first = { v: 1, level: 6 } as const;
 const optional = Schema.optionalKey;
 
 export const Why = diagnostic(500);
@@ -51,7 +50,6 @@ const Party = Schema.Struct({ node: NodeName, incarnation: Index, key: text(64),
 
 /** The target has won the auction, and holds the room from now on. The commit writes `auction` and `placement` as events of their own. */
 export const MigrationBegun = defineEvent({
-  ...first,
   type: "MigrationBegun",
   fields: {
     source: Party,
@@ -68,18 +66,17 @@ export const MigrationBegun = defineEvent({
   },
 });
 export const MigrationReported = defineEvent({
-  ...first,
   type: "MigrationReported",
   fields: { role: Role, stamp: Stamp, state: Receipt },
 });
 /** The target waits for the guest, so the source may send it. */
-export const MigrationTransferOrdered = defineEvent({ ...first, type: "MigrationTransferOrdered", fields: {} });
+export const MigrationTransferOrdered = defineEvent({ type: "MigrationTransferOrdered", fields: {} });
 /** The same entry ends the source's placement, makes the target's, and moves the volumes. */
-export const MigrationCommitted = defineEvent({ ...first, type: "MigrationCommitted", fields: {} });
-export const MigrationAborted = defineEvent({ ...first, type: "MigrationAborted", fields: { why: Why } });
+export const MigrationCommitted = defineEvent({ type: "MigrationCommitted", fields: {} });
+export const MigrationAborted = defineEvent({ type: "MigrationAborted", fields: { why: Why } });
 /** That node has left the cluster, or another host has its name, so it will never report `released`. */
-export const MigrationNodeLeft = defineEvent({ ...first, type: "MigrationNodeLeft", fields: { role: Role } });
-export const MigrationForgotten = defineEvent({ ...first, type: "MigrationForgotten", fields: {} });
+export const MigrationNodeLeft = defineEvent({ type: "MigrationNodeLeft", fields: { role: Role } });
+export const MigrationForgotten = defineEvent({ type: "MigrationForgotten", fields: {} });
 
 export const migrationEvents = [
   MigrationBegun,

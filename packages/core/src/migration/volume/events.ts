@@ -6,7 +6,6 @@ import { between, diagnostic, hex, Index, listOf, NodeName, text } from "../../k
 import { Bytes, Name, Resources, VolumeStorage } from "../../workloads/spec/spec.ts";
 import { moveModes, moveRoles, moveStates } from "./protocol.ts";
 
-const first = { v: 1, level: 6 } as const;
 const optional = Schema.optionalKey;
 
 const Why = diagnostic(500);
@@ -47,7 +46,6 @@ const Party = Schema.Struct({ node: NodeName, incarnation: Index, key: text(64) 
 
 /** The target holds room for the volumes from now on, and until the commit for `instance`. */
 export const VolumeMigrationBegun = defineEvent({
-  ...first,
   type: "VolumeMigrationBegun",
   fields: {
     source: Party,
@@ -60,28 +58,26 @@ export const VolumeMigrationBegun = defineEvent({
   },
 });
 export const VolumeMigrationReported = defineEvent({
-  ...first,
   type: "VolumeMigrationReported",
   fields: { role: Role, stamp: Stamp, state: Receipt },
 });
 /** Most is copied. From now on no placement gets the volumes. */
-export const VolumeMigrationStopOrdered = defineEvent({ ...first, type: "VolumeMigrationStopOrdered", fields: {} });
+export const VolumeMigrationStopOrdered = defineEvent({ type: "VolumeMigrationStopOrdered", fields: {} });
 /** Nothing writes to the volumes, except a machine whose disk is mirrored. */
-export const VolumeMigrationSealOrdered = defineEvent({ ...first, type: "VolumeMigrationSealOrdered", fields: {} });
+export const VolumeMigrationSealOrdered = defineEvent({ type: "VolumeMigrationSealOrdered", fields: {} });
 /** The same entry binds the volumes to their copies. */
 export const VolumeMigrationCommitted = defineEvent({
-  ...first,
   type: "VolumeMigrationCommitted",
   fields: { digest: Digest, generation: Index },
 });
-export const VolumeMigrationVerified = defineEvent({ ...first, type: "VolumeMigrationVerified", fields: {} });
+export const VolumeMigrationVerified = defineEvent({ type: "VolumeMigrationVerified", fields: {} });
 /** The full verification has failed. The source is kept until a person deletes it. */
-export const VolumeMigrationDisputed = defineEvent({ ...first, type: "VolumeMigrationDisputed", fields: { why: Why } });
-export const VolumeMigrationDiscardOrdered = defineEvent({ ...first, type: "VolumeMigrationDiscardOrdered", fields: {} });
-export const VolumeMigrationAborted = defineEvent({ ...first, type: "VolumeMigrationAborted", fields: { why: Why } });
+export const VolumeMigrationDisputed = defineEvent({ type: "VolumeMigrationDisputed", fields: { why: Why } });
+export const VolumeMigrationDiscardOrdered = defineEvent({ type: "VolumeMigrationDiscardOrdered", fields: {} });
+export const VolumeMigrationAborted = defineEvent({ type: "VolumeMigrationAborted", fields: { why: Why } });
 /** That node has left the cluster, or another host has its name, so it will never report `released`. */
-export const VolumeMigrationNodeLeft = defineEvent({ ...first, type: "VolumeMigrationNodeLeft", fields: { role: Role } });
-export const VolumeMigrationForgotten = defineEvent({ ...first, type: "VolumeMigrationForgotten", fields: {} });
+export const VolumeMigrationNodeLeft = defineEvent({ type: "VolumeMigrationNodeLeft", fields: { role: Role } });
+export const VolumeMigrationForgotten = defineEvent({ type: "VolumeMigrationForgotten", fields: {} });
 
 export const volumeMigrationEvents = [
   VolumeMigrationBegun,

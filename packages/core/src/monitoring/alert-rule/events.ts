@@ -1,5 +1,4 @@
 import * as Schema from "effect/Schema";
-import { levelFor } from "../../kernel/features.ts";
 import { RuleName, Severity } from "../alert/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, matching } from "../../kernel/fields.ts";
@@ -29,10 +28,8 @@ export const RuleSettings = Schema.Struct({
 });
 export type RuleSettings = typeof RuleSettings.Type;
 
-const first = { v: 1, level: levelFor("alerts") } as const;
-
-export const AlertRuleSet = defineEvent({ ...first, type: "AlertRuleSet", fields: { settings: RuleSettings } });
-export const AlertRuleRemoved = defineEvent({ ...first, type: "AlertRuleRemoved", fields: {} });
+export const AlertRuleSet = defineEvent({ type: "AlertRuleSet", fields: { settings: RuleSettings } });
+export const AlertRuleRemoved = defineEvent({ type: "AlertRuleRemoved", fields: {} });
 
 export const alertRuleEvents = [AlertRuleSet, AlertRuleRemoved];
 export type AlertRuleEvent = EventOf<(typeof alertRuleEvents)[number]>;

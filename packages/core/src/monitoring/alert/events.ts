@@ -1,7 +1,6 @@
 import * as Schema from "effect/Schema";
 import { effects, severities } from "../../kernel/condition.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { between, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { costKinds } from "../../kernel/remedy.ts";
 import { Cause } from "./cause.ts";
@@ -69,11 +68,8 @@ export const HeldMs = Schema.optionalKey(between(0, Number.MAX_SAFE_INTEGER));
 export const Resolution = Schema.Literals(["well", "gone", "rule"]);
 export type Resolution = typeof Resolution.Type;
 
-const first = { v: 1, level: levelFor("alerts") } as const;
-
 /** `noun` is that of the alert's subject. `subjects` is set for an overflow, the alert that many subjects share (names.ts). */
 export const AlertRaised = defineEvent({
-  ...first,
   type: "AlertRaised",
   fields: {
     ...storedStatement,
@@ -84,18 +80,15 @@ export const AlertRaised = defineEvent({
   },
 });
 export const AlertChanged = defineEvent({
-  ...first,
   type: "AlertChanged",
   fields: { ...storedStatement, added: Schema.optionalKey(Subjects), removed: Schema.optionalKey(Subjects) },
 });
-export const AlertResolved = defineEvent({ ...first, type: "AlertResolved", fields: { why: Resolution } });
-export const AlertAcknowledged = defineEvent({ ...first, type: "AlertAcknowledged", fields: { note: Note } });
-export const AlertSilenced = defineEvent({ ...first, type: "AlertSilenced", fields: {} });
-export const AlertUnsilenced = defineEvent({ ...first, type: "AlertUnsilenced", fields: {} });
-export const AlertForgotten = defineEvent({ ...first, type: "AlertForgotten", fields: {} });
+export const AlertResolved = defineEvent({ type: "AlertResolved", fields: { why: Resolution } });
+export const AlertAcknowledged = defineEvent({ type: "AlertAcknowledged", fields: { note: Note } });
+export const AlertSilenced = defineEvent({ type: "AlertSilenced", fields: {} });
+export const AlertUnsilenced = defineEvent({ type: "AlertUnsilenced", fields: {} });
+export const AlertForgotten = defineEvent({ type: "AlertForgotten", fields: {} });
 export const AlertExplained = defineEvent({
-  v: 1,
-  level: levelFor("findings"),
   type: "AlertExplained",
   fields: { cause: Cause },
 });
@@ -114,7 +107,6 @@ export type AlertEvent = EventOf<(typeof alertEvents)[number]>;
 
 /** The id is the pattern. */
 export const SilenceSet = defineEvent({
-  ...first,
   type: "SilenceSet",
   fields: {
     until: Timestamp,
@@ -123,7 +115,7 @@ export const SilenceSet = defineEvent({
     application: Schema.optionalKey(text(128)),
   },
 });
-export const SilenceEnded = defineEvent({ ...first, type: "SilenceEnded", fields: {} });
+export const SilenceEnded = defineEvent({ type: "SilenceEnded", fields: {} });
 
 export const silenceEvents = [SilenceSet, SilenceEnded];
 export type SilenceEvent = EventOf<(typeof silenceEvents)[number]>;

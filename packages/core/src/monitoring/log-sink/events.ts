@@ -1,7 +1,6 @@
 /** Sinks that get the lines of all workloads. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { listOf, matching } from "../../kernel/fields.ts";
 import { Collector, HeaderName } from "../metrics-export/events.ts";
 import { hostPattern, MaxLagMs, SyslogAddress, SyslogTarget } from "../sink/fields.ts";
@@ -33,10 +32,8 @@ export type LogSinkTarget = typeof LogSinkTarget.Type;
 export const LogSinkSpec = Schema.Struct({ target: LogSinkTarget, maxLagMs: MaxLagMs });
 export type LogSinkSpec = typeof LogSinkSpec.Type;
 
-const first = { v: 1, level: levelFor("logSinks") } as const;
-
-export const LogSinkSet = defineEvent({ ...first, type: "LogSinkSet", fields: { spec: LogSinkSpec } });
-export const LogSinkRemoved = defineEvent({ ...first, type: "LogSinkRemoved", fields: {} });
+export const LogSinkSet = defineEvent({ type: "LogSinkSet", fields: { spec: LogSinkSpec } });
+export const LogSinkRemoved = defineEvent({ type: "LogSinkRemoved", fields: {} });
 
 export const logSinkEvents = [LogSinkSet, LogSinkRemoved];
 export type LogSinkEvent = EventOf<(typeof logSinkEvents)[number]>;

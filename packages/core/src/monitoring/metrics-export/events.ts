@@ -26,8 +26,8 @@ export const Collector = Schema.Struct({
 });
 export type Collector = typeof Collector.Type;
 
-export const MetricsExportSet = defineEvent({ type: "MetricsExportSet", v: 1, level: 5, fields: { collector: Collector } });
-export const MetricsExportRemoved = defineEvent({ type: "MetricsExportRemoved", v: 1, level: 5, fields: {} });
+export const MetricsExportSet = defineEvent({ type: "MetricsExportSet", fields: { collector: Collector } });
+export const MetricsExportRemoved = defineEvent({ type: "MetricsExportRemoved", fields: {} });
 
 export const metricsExportEvents = [MetricsExportSet, MetricsExportRemoved];
 export type MetricsExportEvent = EventOf<(typeof metricsExportEvents)[number]>;

@@ -1,6 +1,5 @@
 import * as Schema from "effect/Schema";
 import { Array as List, String as Text, Struct } from "effect/Schema";
-import { levelFor } from "../../kernel/features.ts";
 import { Next, Severity } from "../alert/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, Index, Timestamp } from "../../kernel/fields.ts";
@@ -31,26 +30,23 @@ export type Message = typeof Message.Type;
 /** Empty: none. It holds no credentials, and nothing of what a server or a program has answered but its status. */
 export const Fault = diagnostic(500);
 
-const first = { v: 1, level: levelFor("alerts") } as const;
-
-export const ReceiverSet = defineEvent({ ...first, type: "ReceiverSet", fields: { spec: ReceiverSpec } });
+export const ReceiverSet = defineEvent({ type: "ReceiverSet", fields: { spec: ReceiverSpec } });
 export const ReceiverPaused = defineEvent({
-  ...first,
   type: "ReceiverPaused",
   fields: { why: Schema.Literals(["operator", "restored"]) },
 });
-export const ReceiverResumed = defineEvent({ ...first, type: "ReceiverResumed", fields: {} });
-export const ReceiverRemoved = defineEvent({ ...first, type: "ReceiverRemoved", fields: {} });
-export const ReceiverTestRequested = defineEvent({ ...first, type: "ReceiverTestRequested", fields: {} });
-export const ReceiverTested = defineEvent({ ...first, type: "ReceiverTested", fields: { fault: Fault } });
+export const ReceiverResumed = defineEvent({ type: "ReceiverResumed", fields: {} });
+export const ReceiverRemoved = defineEvent({ type: "ReceiverRemoved", fields: {} });
+export const ReceiverTestRequested = defineEvent({ type: "ReceiverTestRequested", fields: {} });
+export const ReceiverTested = defineEvent({ type: "ReceiverTested", fields: { fault: Fault } });
 /** The outcome of the last attempt or heartbeat. It is recorded only when it differs from the one before. */
-export const ReceiverObserved = defineEvent({ ...first, type: "ReceiverObserved", fields: { fault: Fault } });
+export const ReceiverObserved = defineEvent({ type: "ReceiverObserved", fields: { fault: Fault } });
 /** Committed before the message is sent. The entry's index goes into the idempotency key. */
-export const NotificationOrdered = defineEvent({ ...first, type: "NotificationOrdered", fields: { message: Message } });
+export const NotificationOrdered = defineEvent({ type: "NotificationOrdered", fields: { message: Message } });
 /** `fault`: some of its addresses were refused. */
-export const NotificationDelivered = defineEvent({ ...first, type: "NotificationDelivered", fields: { fault: Fault } });
+export const NotificationDelivered = defineEvent({ type: "NotificationDelivered", fields: { fault: Fault } });
 /** The pending message is given up. What it had to tell goes into the next message. */
-export const NotificationAbandoned = defineEvent({ ...first, type: "NotificationAbandoned", fields: {} });
+export const NotificationAbandoned = defineEvent({ type: "NotificationAbandoned", fields: {} });
 
 export const receiverEvents = [
   ReceiverSet,

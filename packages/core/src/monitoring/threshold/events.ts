@@ -1,6 +1,5 @@
 import * as Schema from "effect/Schema";
 import { defineEvent } from "../../kernel/define.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { matching } from "../../kernel/fields.ts";
 import { thresholds } from "../../cluster/setting/thresholds.ts";
 import { scopePattern } from "./scope.ts";
@@ -16,4 +15,4 @@ export const Shares: Schema.Codec<Shares, unknown> = Schema.Struct(
 );
 
 /** Replaces all thresholds of the scope. If none is left, the row is removed. */
-export const ThresholdsSet = defineEvent({ type: "ThresholdsSet", v: 1, level: levelFor("alerts"), fields: { shares: Shares } });
+export const ThresholdsSet = defineEvent({ type: "ThresholdsSet", fields: { shares: Shares } });

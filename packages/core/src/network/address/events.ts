@@ -1,11 +1,8 @@
 /** The events of an instance's private address. The id is the IP address. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { listOf, NodeName, text } from "../../kernel/fields.ts";
 import { Name } from "../../workloads/spec/spec.ts";
-
-const first = { v: 1, level: levelFor("privateNetwork") } as const;
 
 const place = { placement: text(200), node: NodeName };
 
@@ -18,27 +15,24 @@ const membership = {
 export type Membership = Schema.Struct<typeof membership>["Type"];
 
 export const NetworkAddressGiven = defineEvent({
-  ...first,
   type: "NetworkAddressGiven",
   fields: { ...place, owner: text(200), ...membership },
 });
-export const NetworkAddressGrouped = defineEvent({ ...first, type: "NetworkAddressGrouped", fields: membership });
+export const NetworkAddressGrouped = defineEvent({ type: "NetworkAddressGrouped", fields: membership });
 /** A live migration to this node has begun; with null, it was aborted. */
 export const NetworkAddressExpected = defineEvent({
-  ...first,
   type: "NetworkAddressExpected",
   fields: { node: Schema.NullOr(NodeName) },
 });
-export const NetworkAddressMoved = defineEvent({ ...first, type: "NetworkAddressMoved", fields: place });
+export const NetworkAddressMoved = defineEvent({ type: "NetworkAddressMoved", fields: place });
 /** `isVacated`: its node has reported that the task has ended. */
 export const NetworkAddressReleased = defineEvent({
-  ...first,
   type: "NetworkAddressReleased",
   fields: { isVacated: Schema.Boolean },
 });
 /** Each node that has not heard of the release is `lost` by this entry. */
-export const NetworkAddressAged = defineEvent({ ...first, type: "NetworkAddressAged", fields: {} });
-export const NetworkAddressFreed = defineEvent({ ...first, type: "NetworkAddressFreed", fields: {} });
+export const NetworkAddressAged = defineEvent({ type: "NetworkAddressAged", fields: {} });
+export const NetworkAddressFreed = defineEvent({ type: "NetworkAddressFreed", fields: {} });
 
 export const networkAddressEvents = [
   NetworkAddressGiven,

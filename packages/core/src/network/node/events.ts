@@ -3,13 +3,11 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { between, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { parseIp } from "../../kernel/ip.ts";
 import { Ipv4 } from "../../workloads/spec/spec.ts";
 import { reportLimits } from "../protocol/report.ts";
 
-const first = { v: 1, level: levelFor("privateNetwork") } as const;
 const optional = Schema.optionalKey;
 
 export const blocksMax = 64;
@@ -58,30 +56,27 @@ export const Report = Schema.Union([
 const block = { block: Ipv4, generation: Index };
 const Groups = Schema.Array(text(200));
 
-export const NetworkNodeAdded = defineEvent({ ...first, type: "NetworkNodeAdded", fields: { incarnation: Index, ...block } });
+export const NetworkNodeAdded = defineEvent({ type: "NetworkNodeAdded", fields: { incarnation: Index, ...block } });
 export const NetworkNodeGrouped = defineEvent({
-  ...first,
   type: "NetworkNodeGrouped",
   fields: { added: Groups, removed: Groups },
 });
 export const NetworkNodeReported = defineEvent({
-  ...first,
   type: "NetworkNodeReported",
   fields: { stamp: Stamp, state: Report },
 });
-export const NetworkBlockGiven = defineEvent({ ...first, type: "NetworkBlockGiven", fields: block });
-export const NetworkBlockReturned = defineEvent({ ...first, type: "NetworkBlockReturned", fields: { block: Ipv4 } });
+export const NetworkBlockGiven = defineEvent({ type: "NetworkBlockGiven", fields: block });
+export const NetworkBlockReturned = defineEvent({ type: "NetworkBlockReturned", fields: { block: Ipv4 } });
 /** The node becomes a relay node, or with null ceases to be one. */
 export const NetworkRelayChosen = defineEvent({
-  ...first,
   type: "NetworkRelayChosen",
   fields: { slot: Schema.NullOr(Schema.Literals([0, 1])) },
 });
 /** A direct path of the node is broken, so it may use the relay nodes. */
-export const NetworkDetourOpened = defineEvent({ ...first, type: "NetworkDetourOpened", fields: { until: Timestamp } });
-export const NetworkDetourClosed = defineEvent({ ...first, type: "NetworkDetourClosed", fields: {} });
-export const NetworkKeysOrdered = defineEvent({ ...first, type: "NetworkKeysOrdered", fields: {} });
-export const NetworkNodeRemoved = defineEvent({ ...first, type: "NetworkNodeRemoved", fields: {} });
+export const NetworkDetourOpened = defineEvent({ type: "NetworkDetourOpened", fields: { until: Timestamp } });
+export const NetworkDetourClosed = defineEvent({ type: "NetworkDetourClosed", fields: {} });
+export const NetworkKeysOrdered = defineEvent({ type: "NetworkKeysOrdered", fields: {} });
+export const NetworkNodeRemoved = defineEvent({ type: "NetworkNodeRemoved", fields: {} });
 
 export const networkNodeEvents = [
   NetworkNodeAdded,

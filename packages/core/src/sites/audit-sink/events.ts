@@ -38,13 +38,11 @@ export const progress = {
   fault: Schema.NullOr(text(faultCharsMax)),
 };
 
-const first = { v: 1, level: 6 } as const;
-
-export const AuditSinkSet = defineEvent({ ...first, type: "AuditSinkSet", fields: { spec: SinkSpec } });
-export const AuditSinkRemoved = defineEvent({ ...first, type: "AuditSinkRemoved", fields: {} });
-export const AuditSinkReported = defineEvent({ ...first, type: "AuditSinkReported", fields: progress });
+export const AuditSinkSet = defineEvent({ type: "AuditSinkSet", fields: { spec: SinkSpec } });
+export const AuditSinkRemoved = defineEvent({ type: "AuditSinkRemoved", fields: {} });
+export const AuditSinkReported = defineEvent({ type: "AuditSinkReported", fields: progress });
 /** These entries were compacted before the sink had them. */
-export const AuditSinkSkipped = defineEvent({ ...first, type: "AuditSinkSkipped", fields: { from: Index, to: Index } });
+export const AuditSinkSkipped = defineEvent({ type: "AuditSinkSkipped", fields: { from: Index, to: Index } });
 
 export const sinkEvents = [AuditSinkSet, AuditSinkRemoved, AuditSinkReported, AuditSinkSkipped];
 export type SinkEvent = EventOf<(typeof sinkEvents)[number]>;

@@ -74,17 +74,14 @@ export const Facts = Schema.Struct({
 });
 export type Facts = typeof Facts.Type;
 
-const first = { v: 1, level: 6 } as const;
-
 /** `contact`: the agent's `contactIndex`. Only a report that quotes it counts, so facts from before a silence never count after it. */
-export const NodeFactsRequested = defineEvent({ ...first, type: "NodeFactsRequested", fields: { contact: Index } });
+export const NodeFactsRequested = defineEvent({ type: "NodeFactsRequested", fields: { contact: Index } });
 export const NodeFactsReported = defineEvent({
-  ...first,
   type: "NodeFactsReported",
   fields: { stamp: Stamp, contact: Index, facts: Facts },
 });
 /** The node has gone, or has nothing to report any more. */
-export const NodeFactsDropped = defineEvent({ ...first, type: "NodeFactsDropped", fields: {} });
+export const NodeFactsDropped = defineEvent({ type: "NodeFactsDropped", fields: {} });
 
 export const factsEvents = [NodeFactsRequested, NodeFactsReported, NodeFactsDropped];
 export type FactsEvent = EventOf<(typeof factsEvents)[number]>;

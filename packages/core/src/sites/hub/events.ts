@@ -3,8 +3,6 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Address, diagnostic, hex, listOf, matching } from "../../kernel/fields.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 const HubCa = matching(
   /^(?:-----BEGIN CERTIFICATE-----[\w+/=\n]{100,4000}-----END CERTIFICATE-----\n){1,2}$/,
   "one or two certificates",
@@ -14,10 +12,10 @@ export const hubFields = { addresses: listOf(Address, 16).check(Schema.isMinLeng
 /** `fault` is empty after a success. `pins` are of the site's CAs that the hub has then. */
 export const deliveryFields = { fault: diagnostic(400), pins: listOf(hex(32, 32), 2), ca: HubCa };
 
-export const HubConnected = defineEvent({ ...first, type: "HubConnected", fields: hubFields });
+export const HubConnected = defineEvent({ type: "HubConnected", fields: hubFields });
 /** Written when the outcome changes, or when the hub announces another CA. */
-export const HubDeliveryRecorded = defineEvent({ ...first, type: "HubDeliveryRecorded", fields: deliveryFields });
-export const HubDisconnected = defineEvent({ ...first, type: "HubDisconnected", fields: {} });
+export const HubDeliveryRecorded = defineEvent({ type: "HubDeliveryRecorded", fields: deliveryFields });
+export const HubDisconnected = defineEvent({ type: "HubDisconnected", fields: {} });
 
 export const hubEvents = [HubConnected, HubDeliveryRecorded, HubDisconnected];
 export type HubEvent = EventOf<(typeof hubEvents)[number]>;

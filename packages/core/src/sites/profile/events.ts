@@ -17,7 +17,5 @@ export type Adoption = typeof Adoption.Type;
 /** `isRestored`: it comes from a backup, and its signatures were not checked. */
 export const SiteProfileAdopted = defineEvent({
   type: "SiteProfileAdopted",
-  v: 1,
-  level: 6,
   fields: { adoption: Adoption, isRestored: Schema.optionalKey(Schema.Literal(true)) },
 });

@@ -6,8 +6,6 @@ import { confirmedVolumesMax } from "../../storage/consent/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { SourceSpec } from "./spec.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 /** How many changes, faults and notes an event lists, and how long each text may be. The entry's other events are complete. */
 export const listedMax = 100;
 export const faultsMax = 20;
@@ -56,53 +54,46 @@ export const StatusState = Schema.Literals(["pending", "success", "failure", "su
 export type StatusState = typeof StatusState.Type;
 
 /** The entry's actor is its sponsor from now on, with the certificate of this `issue`. */
-export const GitSourceSet = defineEvent({ ...first, type: "GitSourceSet", fields: { spec: SourceSpec, issue: Index } });
+export const GitSourceSet = defineEvent({ type: "GitSourceSet", fields: { spec: SourceSpec, issue: Index } });
 /** It is suspended until a person resumes it. `commit`: the one that was applied when the backup was made. */
 export const GitSourceRestored = defineEvent({
-  ...first,
   type: "GitSourceRestored",
   fields: { spec: SourceSpec, commit: Schema.NullOr(CommitId) },
 });
-export const GitSourceRemoved = defineEvent({ ...first, type: "GitSourceRemoved", fields: {} });
+export const GitSourceRemoved = defineEvent({ type: "GitSourceRemoved", fields: {} });
 export const GitSourceSuspended = defineEvent({
-  ...first,
   type: "GitSourceSuspended",
   fields: { reason: text(300), until: Schema.NullOr(Timestamp) },
 });
-export const GitSourceResumed = defineEvent({ ...first, type: "GitSourceResumed", fields: {} });
+export const GitSourceResumed = defineEvent({ type: "GitSourceResumed", fields: {} });
 
-export const GitFetchFailed = defineEvent({ ...first, type: "GitFetchFailed", fields: { fault: text(lineCharsMax) } });
-export const GitFetchRecovered = defineEvent({ ...first, type: "GitFetchRecovered", fields: {} });
+export const GitFetchFailed = defineEvent({ type: "GitFetchFailed", fields: { fault: text(lineCharsMax) } });
+export const GitFetchRecovered = defineEvent({ type: "GitFetchRecovered", fields: {} });
 
 /** Nothing was changed. It is tried again, since the cluster or a registry may change. */
-export const GitCommitRefused = defineEvent({ ...first, type: "GitCommitRefused", fields: { commit: Commit, faults: Faults } });
+export const GitCommitRefused = defineEvent({ type: "GitCommitRefused", fields: { commit: Commit, faults: Faults } });
 /** Nothing was changed: the plan waits for an approval that quotes `digest`. */
 export const GitCommitGated = defineEvent({
-  ...first,
   type: "GitCommitGated",
   fields: { commit: Commit, pins: Pins, plan: Summary, reasons: Lines, digest: PlanDigest },
 });
 /** It follows `GitCommitGated` in the same entry. The approval must name each of these volumes, whereas the reasons describe only some. */
 export const GitVolumesAtStake = defineEvent({
-  v: 1,
-  level: 7,
   type: "GitVolumesAtStake",
   fields: { volumes: listOf(text(128), confirmedVolumesMax) },
 });
 /** It precedes `GitCommitApplied` in the same entry: the override files that the source's Compose projects are read with from now on. */
 export const GitFilesMerged = defineEvent({
-  v: 1,
   level: levelFor("mergedComposeFiles"),
   type: "GitFilesMerged",
   fields: { files: MergedFiles },
 });
-export const GitCommitApproved = defineEvent({ ...first, type: "GitCommitApproved", fields: { digest: PlanDigest } });
+export const GitCommitApproved = defineEvent({ type: "GitCommitApproved", fields: { digest: PlanDigest } });
 /**
  * The entry's other events are its changes. The same commit is applied again to correct drift, and after a change of the source.
  * `deployments`: for each service, that of its release. `workloads`: those whose health counts for the commit.
  */
 export const GitCommitApplied = defineEvent({
-  ...first,
   type: "GitCommitApplied",
   fields: {
     commit: Commit,
@@ -113,14 +104,12 @@ export const GitCommitApplied = defineEvent({
   },
 });
 export const GitCommitEvaluated = defineEvent({
-  ...first,
   type: "GitCommitEvaluated",
   fields: { health: Health, reason: text(lineCharsMax) },
 });
 
 /** The receipt of the oldest status that was due. With `isDone` it is not sent again. `fault` is empty if it has arrived. */
 export const GitStatusReported = defineEvent({
-  ...first,
   type: "GitStatusReported",
   fields: { commit: CommitId, state: StatusState, isDone: Schema.Boolean, fault: text(lineCharsMax) },
 });

@@ -12,13 +12,11 @@ export const OnDrift = Schema.Literals(["refuse", "record"]);
 export const Ownership = Schema.Struct({ owner: text(128), tenant: Schema.NullOr(Name), onDrift: OnDrift });
 export type Ownership = typeof Ownership.Type;
 
-const first = { v: 1, level: 6 } as const;
-
 /** The owner has applied the object, so this also ends its drift. */
-export const OwnerSet = defineEvent({ ...first, type: "OwnerSet", fields: Ownership.fields });
-export const OwnerRemoved = defineEvent({ ...first, type: "OwnerRemoved", fields: {} });
+export const OwnerSet = defineEvent({ type: "OwnerSet", fields: Ownership.fields });
+export const OwnerRemoved = defineEvent({ type: "OwnerRemoved", fields: {} });
 /** Another has changed the object in this entry, whose actor is the author. */
-export const DriftRecorded = defineEvent({ ...first, type: "DriftRecorded", fields: { command: text(64) } });
+export const DriftRecorded = defineEvent({ type: "DriftRecorded", fields: { command: text(64) } });
 
 export const ownershipEvents = [OwnerSet, OwnerRemoved, DriftRecorded];
 export type OwnershipEvent = EventOf<(typeof ownershipEvents)[number]>;

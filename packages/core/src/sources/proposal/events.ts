@@ -20,8 +20,6 @@ const ProposalRevision = privateField("text", hex(16, 16));
 /** The entry's actor is the author. */
 export const ProposalSubmitted = defineEvent({
   type: "ProposalSubmitted",
-  v: 1,
-  level: 8,
   fields: {
     reason: ProposalReason,
     expires: Timestamp,
@@ -40,14 +38,12 @@ export const ProposalSubmitted = defineEvent({
 /** The entry's actor has approved, and its other events are the plan's. It repeats the author, so that this one entry names both. */
 export const ProposalApproved = defineEvent({
   type: "ProposalApproved",
-  v: 1,
-  level: 8,
   fields: { author: Schema.String, revision: ProposalRevision },
 });
 
-export const ProposalRejected = defineEvent({ type: "ProposalRejected", v: 1, level: 8, fields: { reason: ProposalReason } });
-export const ProposalExpired = defineEvent({ type: "ProposalExpired", v: 1, level: 8, fields: {} });
-export const ProposalForgotten = defineEvent({ type: "ProposalForgotten", v: 1, level: 8, fields: {} });
+export const ProposalRejected = defineEvent({ type: "ProposalRejected", fields: { reason: ProposalReason } });
+export const ProposalExpired = defineEvent({ type: "ProposalExpired", fields: {} });
+export const ProposalForgotten = defineEvent({ type: "ProposalForgotten", fields: {} });
 
 export const proposalEvents = [ProposalSubmitted, ProposalApproved, ProposalRejected, ProposalExpired, ProposalForgotten];
 export type ProposalEvent = EventOf<(typeof proposalEvents)[number]>;

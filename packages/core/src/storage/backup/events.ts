@@ -4,9 +4,6 @@ import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts
 import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
 import { Backup, SetId, Snapshot } from "../job/shapes.ts";
 import { Location, Schedule } from "../../workloads/spec/backup.ts";
-import { levelFor } from "../../kernel/features.ts";
-
-const first = { v: 1, level: 4 } as const;
 
 export const Next = Schema.Struct({ schedule: Schedule, at: Timestamp });
 
@@ -15,13 +12,11 @@ export const Next = Schema.Struct({ schedule: Schedule, at: Timestamp });
  * The kind `drill` is of feature level 7.
  */
 export const VolumeScheduleAdvanced = defineEvent({
-  ...first,
   type: "VolumeScheduleAdvanced",
   fields: { kind: Schema.Literals(["backup", "snapshot", "drill"]), next: Schema.NullOr(Next) },
 });
-export const VolumeBackedUp = defineEvent({ ...first, type: "VolumeBackedUp", fields: { location: Location, backup: Backup } });
+export const VolumeBackedUp = defineEvent({ type: "VolumeBackedUp", fields: { location: Location, backup: Backup } });
 export const VolumeBackupsListed = defineEvent({
-  ...first,
   type: "VolumeBackupsListed",
   fields: {
     location: Location,
@@ -32,35 +27,28 @@ export const VolumeBackupsListed = defineEvent({
     includesShared: Schema.optionalKey(Schema.Boolean),
   },
 });
-export const VolumeBackupsVerified = defineEvent({ ...first, type: "VolumeBackupsVerified", fields: { percent: Index } });
+export const VolumeBackupsVerified = defineEvent({ type: "VolumeBackupsVerified", fields: { percent: Index } });
 export const VolumeSnapshotsListed = defineEvent({
-  ...first,
   type: "VolumeSnapshotsListed",
   fields: { node: Schema.NullOr(NodeName), snapshots: listOf(Snapshot, snapshotsMax) },
 });
 /** A job has opened the repository with the password in the secret of this path. Null: the password is no secret's. */
 export const VolumeRepositoryOpened = defineEvent({
   type: "VolumeRepositoryOpened",
-  v: 1,
-  level: 7,
   fields: { location: Location, secret: Schema.NullOr(text(1_024)) },
 });
 /** The volume is deleted, and the catalog is void for any other application that gets its id. Null: the volume is there again. */
 export const VolumeBackupsKeptFor = defineEvent({
   type: "VolumeBackupsKeptFor",
-  v: 1,
-  level: levelFor("dataOwners"),
   fields: { application: Schema.NullOr(text(64)) },
 });
 /** These sets had a job for this volume of `per_node`, and have no part of it. */
 export const VolumeSetsMissed = defineEvent({
   type: "VolumeSetsMissed",
-  v: 1,
-  level: levelFor("dataOwners"),
   fields: { sets: listOf(SetId, backupsListedMax) },
 });
 /** Its workload is purged, or its id has another owner. The repository stays as it is. */
-export const VolumeBackupsForgotten = defineEvent({ ...first, type: "VolumeBackupsForgotten", fields: {} });
+export const VolumeBackupsForgotten = defineEvent({ type: "VolumeBackupsForgotten", fields: {} });
 
 export const volumeBackupEvents = [
   VolumeScheduleAdvanced,

@@ -5,7 +5,6 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, NodeName, text } from "../../kernel/fields.ts";
 import { copiesMax, copyStates, diskStates, linkStates } from "./order.ts";
 
-const sixth = { v: 1, level: 6 } as const;
 const node = NodeName;
 const Host = { incarnation: Index, address: IpAddress };
 
@@ -30,49 +29,41 @@ export const DrbdReport = Schema.Struct({
 
 /** The volume's only copy is about to get peers. The host is the primary's. */
 export const DrbdConfigured = defineEvent({
-  ...sixth,
   type: "DrbdConfigured",
   fields: { ...Host, port: between(1, 65_535), limits: SyncLimits },
 });
 export const DrbdCopyAdded = defineEvent({
-  ...sixth,
   type: "DrbdCopyAdded",
   fields: { node, ...Host, slot: between(0, copiesMax - 1), limits: SyncLimits },
 });
 export const DrbdCopyMarked = defineEvent({
-  ...sixth,
   type: "DrbdCopyMarked",
   fields: { node, state: Schema.Literals(copyStates) },
 });
-export const DrbdCopyReaddressed = defineEvent({ ...sixth, type: "DrbdCopyReaddressed", fields: { node, address: IpAddress } });
+export const DrbdCopyReaddressed = defineEvent({ type: "DrbdCopyReaddressed", fields: { node, address: IpAddress } });
 export const DrbdCopyReported = defineEvent({
-  ...sixth,
   type: "DrbdCopyReported",
   fields: { node, stamp: Stamp, state: DrbdReport },
 });
-export const DrbdVerificationOrdered = defineEvent({ ...sixth, type: "DrbdVerificationOrdered", fields: { node } });
+export const DrbdVerificationOrdered = defineEvent({ type: "DrbdVerificationOrdered", fields: { node } });
 /** Its trial is over. */
-export const DrbdCopyAdopted = defineEvent({ ...sixth, type: "DrbdCopyAdopted", fields: { node } });
+export const DrbdCopyAdopted = defineEvent({ type: "DrbdCopyAdopted", fields: { node } });
 /** It is deleted or given up. `isLost`: it counted, and nobody has asked for that; its node has left. */
 export const DrbdCopyRemoved = defineEvent({
-  ...sixth,
   type: "DrbdCopyRemoved",
   fields: { node, isLost: Schema.optionalKey(Schema.Literal(true)) },
 });
 export const DrbdHandoverOrdered = defineEvent({
-  ...sixth,
   type: "DrbdHandoverOrdered",
   fields: { to: node, isChosen: Schema.Boolean },
 });
-export const DrbdHandoverAbandoned = defineEvent({ ...sixth, type: "DrbdHandoverAbandoned", fields: {} });
+export const DrbdHandoverAbandoned = defineEvent({ type: "DrbdHandoverAbandoned", fields: {} });
 /** The node is the primary from now on. `isForced`: its copy was not current. */
 export const DrbdPromoted = defineEvent({
-  ...sixth,
   type: "DrbdPromoted",
   fields: { node, generation: Index, isForced: Schema.Boolean },
 });
 export const DrbdSecondPrimaryChanged = defineEvent({
-  ...sixth,
   type: "DrbdSecondPrimaryChanged",
   fields: { node: Schema.NullOr(node) },
 });

@@ -35,9 +35,6 @@ import {
   VolumeId,
   CarriedSecret,
 } from "./shapes.ts";
-import { levelFor } from "../../kernel/features.ts";
-
-const first = { v: 1, level: 4 } as const;
 
 const storageFields = {
   driver: VolumeDriver,
@@ -97,7 +94,6 @@ export type Terms = typeof Terms.Type;
 
 /** `dueAt` is the due time of a scheduled job, and null for any other. */
 export const VolumeJobRequested = defineEvent({
-  ...first,
   type: "VolumeJobRequested",
   fields: {
     task: JobTask,
@@ -114,35 +110,31 @@ export const VolumeJobRequested = defineEvent({
   },
 });
 /** No node that was asked can take it. */
-export const VolumeJobDelayed = defineEvent({ ...first, type: "VolumeJobDelayed", fields: { why: Fault } });
-export const VolumeJobOrdered = defineEvent({ ...first, type: "VolumeJobOrdered", fields: { terms: Terms } });
+export const VolumeJobDelayed = defineEvent({ type: "VolumeJobDelayed", fields: { why: Fault } });
+export const VolumeJobOrdered = defineEvent({ type: "VolumeJobOrdered", fields: { terms: Terms } });
 export const VolumeJobProgressed = defineEvent({
-  ...first,
   type: "VolumeJobProgressed",
   fields: { stamp: Stamp, progress: Progress },
 });
 /** The data to restore is verified and ready. The instance is stopped now. */
-export const VolumeJobStaged = defineEvent({ ...first, type: "VolumeJobStaged", fields: {} });
+export const VolumeJobStaged = defineEvent({ type: "VolumeJobStaged", fields: {} });
 /** The instance has stopped, so the node may replace the volume's data with the staged data. */
-export const VolumeJobSwapOrdered = defineEvent({ ...first, type: "VolumeJobSwapOrdered", fields: { generation: Index } });
+export const VolumeJobSwapOrdered = defineEvent({ type: "VolumeJobSwapOrdered", fields: { generation: Index } });
 /** The job's node waits at this step for the other jobs of its set. */
-export const VolumeJobReached = defineEvent({ type: "VolumeJobReached", v: 1, level: 7, fields: { step: CaptureStep } });
+export const VolumeJobReached = defineEvent({ type: "VolumeJobReached", fields: { step: CaptureStep } });
 /** The job's set has passed this step. */
-export const VolumeJobPassed = defineEvent({ type: "VolumeJobPassed", v: 1, level: 7, fields: { step: SetStep } });
+export const VolumeJobPassed = defineEvent({ type: "VolumeJobPassed", fields: { step: SetStep } });
 /** These hosts are proven to be off, so the job may remove their locks from the repository. */
 export const VolumeJobDeadHostsNamed = defineEvent({
   type: "VolumeJobDeadHostsNamed",
-  v: 1,
-  level: levelFor("lockReleases"),
   fields: { hosts: listOf(DeadHost, deadHostsMax) },
 });
-export const VolumeJobCancelOrdered = defineEvent({ ...first, type: "VolumeJobCancelOrdered", fields: {} });
+export const VolumeJobCancelOrdered = defineEvent({ type: "VolumeJobCancelOrdered", fields: {} });
 export const VolumeJobEnded = defineEvent({
-  ...first,
   type: "VolumeJobEnded",
   fields: { state: Schema.Literals(["succeeded", "failed", "cancelled"]), outcome: Outcome },
 });
-export const VolumeJobForgotten = defineEvent({ ...first, type: "VolumeJobForgotten", fields: {} });
+export const VolumeJobForgotten = defineEvent({ type: "VolumeJobForgotten", fields: {} });
 
 export const volumeJobEvents = [
   VolumeJobRequested,

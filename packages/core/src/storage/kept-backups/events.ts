@@ -13,7 +13,6 @@ export const keptBackupsFields = {
 /** A volume that had been renamed is deleted, and these were its backups. */
 export const BackupsKeptUnderName = defineEvent({
   type: "BackupsKeptUnderName",
-  v: 1,
   level: levelFor("volumeTimelines"),
   fields: keptBackupsFields,
 });

@@ -6,7 +6,7 @@ import { Location, SecretReference } from "../../workloads/spec/backup.ts";
 import { setVolumesMax } from "../job/limits.ts";
 import { VolumeId } from "../job/shapes.ts";
 
-const first = { v: 1, level: levelFor("ownRepositories") } as const;
+const first = { level: levelFor("ownRepositories") } as const;
 
 export const RepositoryRecord = Schema.Struct({
   /** That of `[volume_backup]`. The record says nothing about another address. */

@@ -4,11 +4,8 @@ import { Timestamp } from "../../kernel/fields.ts";
 import { Name, Template } from "../../workloads/spec/spec.ts";
 import { Disks, VmCapture } from "../job/shapes.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 /** Each of the disks has a snapshot of this name and time in its catalog. `isTemplate` is of feature level 7. */
 export const VmSnapshotTaken = defineEvent({
-  ...first,
   type: "VmSnapshotTaken",
   fields: {
     takenAt: Timestamp,
@@ -20,10 +17,10 @@ export const VmSnapshotTaken = defineEvent({
   },
 });
 /** From now on some of the disks may be reverted, and others not. */
-export const VmRevertBegun = defineEvent({ ...first, type: "VmRevertBegun", fields: {} });
+export const VmRevertBegun = defineEvent({ type: "VmRevertBegun", fields: {} });
 /** All disks are of one moment again. */
-export const VmRevertEnded = defineEvent({ ...first, type: "VmRevertEnded", fields: {} });
-export const VmSnapshotForgotten = defineEvent({ ...first, type: "VmSnapshotForgotten", fields: {} });
+export const VmRevertEnded = defineEvent({ type: "VmRevertEnded", fields: {} });
+export const VmSnapshotForgotten = defineEvent({ type: "VmSnapshotForgotten", fields: {} });
 
 export const vmSnapshotEvents = [VmSnapshotTaken, VmRevertBegun, VmRevertEnded, VmSnapshotForgotten];
 export type VmSnapshotEvent = EventOf<(typeof vmSnapshotEvents)[number]>;

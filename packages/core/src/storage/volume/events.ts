@@ -7,32 +7,28 @@ import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, VolumeStorage 
 import { snapshotNamePattern } from "../job/limits.ts";
 import { drbdEvents } from "../drbd/events.ts";
 
-const first = { v: 1, level: 3 } as const;
-
 export const Binding = Schema.Struct({ node: NodeName, driver: VolumeDriver, sizeBytes: Bytes, tenant: Schema.NullOr(Name) });
 export type Binding = typeof Binding.Type;
 
-export const VolumeBound = defineEvent({ ...first, type: "VolumeBound", fields: Binding.fields });
+export const VolumeBound = defineEvent({ type: "VolumeBound", fields: Binding.fields });
 /** Follows the event that makes a volume, unless a restore brings its row back. No data from before this entry is the volume's. */
 export const VolumeBegun = defineEvent({
-  v: 1,
   level: levelFor("guardedVolumes"),
   type: "VolumeBegun",
   fields: { generation: Index },
 });
 /** Backups from before `begunAt` are those of a deleted volume of this id. Null: a person has restored a backup into it, so all count. */
 export const VolumeDated = defineEvent({
-  v: 1,
   level: levelFor("guardedVolumes"),
   type: "VolumeDated",
   fields: { begunAt: Schema.NullOr(Timestamp) },
 });
 /** An instance has run with it. From now on a node that lacks its data does not make it again. */
-export const VolumeUsed = defineEvent({ ...first, type: "VolumeUsed", fields: {} });
-export const VolumeDeletionOrdered = defineEvent({ ...first, type: "VolumeDeletionOrdered", fields: {} });
-export const VolumeDeleted = defineEvent({ ...first, type: "VolumeDeleted", fields: {} });
+export const VolumeUsed = defineEvent({ type: "VolumeUsed", fields: {} });
+export const VolumeDeletionOrdered = defineEvent({ type: "VolumeDeletionOrdered", fields: {} });
+export const VolumeDeleted = defineEvent({ type: "VolumeDeleted", fields: {} });
 /** The row goes and no data is touched: it was never used, or was to be deleted and its node is gone. */
-export const VolumeReleased = defineEvent({ ...first, type: "VolumeReleased", fields: {} });
+export const VolumeReleased = defineEvent({ type: "VolumeReleased", fields: {} });
 
 /** The replica's copy of the data, complete up to the time `asOf`. `source` is the incarnation of the primary's agent. */
 export const Copy = Schema.Struct({ asOf: Timestamp, bytes: Index, source: Index });
@@ -41,51 +37,43 @@ export const Fault = text(500);
 export const Folders = listOf(text(4_096), 8);
 
 /** Another node has won the volume's instance. Only a shared volume moves in this way, and one that had no node. */
-export const VolumeMoved = defineEvent({ ...first, type: "VolumeMoved", fields: { node: NodeName } });
+export const VolumeMoved = defineEvent({ type: "VolumeMoved", fields: { node: NodeName } });
 export const VolumeReplicaAssigned = defineEvent({
-  ...first,
   type: "VolumeReplicaAssigned",
   fields: { node: NodeName, incarnation: Index },
 });
 /** `unwanted`: no other replica follows. */
-export const VolumeReplicaDropped = defineEvent({ ...first, type: "VolumeReplicaDropped", fields: { unwanted: Schema.Boolean } });
-export const VolumeCopied = defineEvent({ ...first, type: "VolumeCopied", fields: Copy.fields });
-export const VolumeCopyFailed = defineEvent({ ...first, type: "VolumeCopyFailed", fields: { fault: Fault } });
+export const VolumeReplicaDropped = defineEvent({ type: "VolumeReplicaDropped", fields: { unwanted: Schema.Boolean } });
+export const VolumeCopied = defineEvent({ type: "VolumeCopied", fields: Copy.fields });
+export const VolumeCopyFailed = defineEvent({ type: "VolumeCopyFailed", fields: { fault: Fault } });
 export const VolumePromotionOrdered = defineEvent({
-  ...first,
   type: "VolumePromotionOrdered",
   fields: { lossMs: Index, generation: Index },
 });
 /** `isFailover`: the volume has `failover`, which needs level 8. */
 export const VolumePromoted = defineEvent({
-  ...first,
   type: "VolumePromoted",
   fields: { isFailover: Schema.optionalKey(Schema.Boolean) },
 });
 export const VolumePromotionAbandoned = defineEvent({
-  ...first,
   type: "VolumePromotionAbandoned",
   fields: { fault: Schema.NullOr(Fault) },
 });
 export const VolumeLeftoversReported = defineEvent({
-  ...first,
   type: "VolumeLeftoversReported",
   fields: { node: NodeName, folders: Folders },
 });
 /** A restore is about to replace its data on this node. */
-export const VolumeRestored = defineEvent({ v: 1, level: 4, type: "VolumeRestored", fields: { node: NodeName } });
-
-const fourth = { v: 1, level: 4 } as const;
+export const VolumeRestored = defineEvent({ type: "VolumeRestored", fields: { node: NodeName } });
 
 export const Location = Schema.Struct({ location: VolumeLocation, options: Schema.optionalKey(MountOptions) });
 /** Follows `VolumeBound` for a volume with a location. It is written again only when the mount options change. */
-export const VolumeLocated = defineEvent({ ...fourth, type: "VolumeLocated", fields: Location.fields });
-export const VolumeGrown = defineEvent({ ...fourth, type: "VolumeGrown", fields: { sizeBytes: Bytes } });
+export const VolumeLocated = defineEvent({ type: "VolumeLocated", fields: Location.fields });
+export const VolumeGrown = defineEvent({ type: "VolumeGrown", fields: { sizeBytes: Bytes } });
 /** This workload is its writer from now on. */
-export const VolumeAdopted = defineEvent({ ...fourth, type: "VolumeAdopted", fields: { workload: Name } });
+export const VolumeAdopted = defineEvent({ type: "VolumeAdopted", fields: { workload: Name } });
 /** The workloads that may have instances which read it. */
 export const VolumeReadersChanged = defineEvent({
-  ...fourth,
   type: "VolumeReadersChanged",
   fields: { readers: Schema.Array(Name) },
 });
@@ -93,7 +81,6 @@ export const VolumeReadersChanged = defineEvent({
 export const PromotionEpoch = Schema.Struct({ generation: Index, index: Index });
 /** The node was promoted in a part of the log that a recovery has lost. */
 export const VolumeReclaimed = defineEvent({
-  ...fourth,
   type: "VolumeReclaimed",
   fields: { node: NodeName, epoch: PromotionEpoch },
 });
@@ -103,13 +90,9 @@ export const VolumeReclaimed = defineEvent({
  * the node's agent, becomes the `source` of its copy: that is the host which must be proven off before a promotion.
  */
 export const VolumeMigrated = defineEvent({
-  v: 1,
-  level: 6,
   type: "VolumeMigrated",
   fields: { node: NodeName, incarnation: Schema.optional(Index) },
 });
-
-const sixth = { v: 1, level: 6 } as const;
 
 /** A snapshot of a standalone volume. */
 export const Origin = Schema.Struct({ volume: Name, snapshot: matching(snapshotNamePattern, "a snapshot's name") });
@@ -117,67 +100,57 @@ export type Origin = typeof Origin.Type;
 
 /** A standalone volume. It has no node until `VolumeMoved`: the requested one, or else that of its first user. */
 export const VolumeCreated = defineEvent({
-  ...sixth,
   type: "VolumeCreated",
   fields: { driver: VolumeDriver, sizeBytes: Bytes, tenant: Schema.NullOr(Name), requestedNode: Schema.NullOr(NodeName) },
 });
 /** Follows `VolumeCreated` for a volume that is made from a snapshot. `blank`: that holds nothing, so nothing is copied. */
 export const VolumeOriginSet = defineEvent({
-  ...sixth,
   type: "VolumeOriginSet",
   fields: { ...Origin.fields, blank: Schema.Boolean },
 });
 /** `VolumeGrown` follows when its node has the room. Its present size takes the order back. */
-export const VolumeGrowOrdered = defineEvent({ ...sixth, type: "VolumeGrowOrdered", fields: { sizeBytes: Bytes } });
+export const VolumeGrowOrdered = defineEvent({ type: "VolumeGrowOrdered", fields: { sizeBytes: Bytes } });
 export const InstanceName = matching(/^[a-z][a-z0-9-]{0,39}\.\d{1,4}$/, "an instance, such as db.0");
 /** Each placement of this instance is to have it as a disk. */
-export const VolumeAttachOrdered = defineEvent({ ...sixth, type: "VolumeAttachOrdered", fields: { instance: InstanceName } });
+export const VolumeAttachOrdered = defineEvent({ type: "VolumeAttachOrdered", fields: { instance: InstanceName } });
 /** A placement that has it keeps it until `PlacementDiskReleased`, or its end. */
-export const VolumeDetachOrdered = defineEvent({ ...sixth, type: "VolumeDetachOrdered", fields: {} });
+export const VolumeDetachOrdered = defineEvent({ type: "VolumeDetachOrdered", fields: {} });
 /** The node of the instance lacks its driver, so the order to attach it is void. */
-export const VolumeAttachRefused = defineEvent({ ...sixth, type: "VolumeAttachRefused", fields: { why: Fault } });
+export const VolumeAttachRefused = defineEvent({ type: "VolumeAttachRefused", fields: { why: Fault } });
 /** Why it does not get its node, or is not plugged in. Null: that is over. */
-export const VolumeDelayed = defineEvent({ ...sixth, type: "VolumeDelayed", fields: { why: Schema.NullOr(Fault) } });
+export const VolumeDelayed = defineEvent({ type: "VolumeDelayed", fields: { why: Schema.NullOr(Fault) } });
 /** The last workload that used a standalone volume is purged. */
-export const VolumeDisowned = defineEvent({ ...sixth, type: "VolumeDisowned", fields: {} });
+export const VolumeDisowned = defineEvent({ type: "VolumeDisowned", fields: {} });
 /** A migration has copied it to this storage. Specs may go on naming the former one. */
-export const VolumeRebound = defineEvent({ ...sixth, type: "VolumeRebound", fields: { storage: VolumeStorage } });
+export const VolumeRebound = defineEvent({ type: "VolumeRebound", fields: { storage: VolumeStorage } });
 /** A migration of this shared volume is aborted. Its source may have closed the data, and may never be back to open it. */
-export const VolumeReopened = defineEvent({ ...sixth, type: "VolumeReopened", fields: { migration: text(64) } });
+export const VolumeReopened = defineEvent({ type: "VolumeReopened", fields: { migration: text(64) } });
 
 /**
  * The service that had it is removed, and only this application gets the data back unasked. Null: it has gone to another owner.
  * `shortName`: the name that the service had there, if that was not its id.
  */
 export const VolumeKeptFor = defineEvent({
-  v: 1,
-  level: 7,
   type: "VolumeKeptFor",
   fields: { application: Schema.NullOr(Name), shortName: Schema.optionalKey(Name) },
 });
 
 /** Its application gets another name. The services know that too, but only until they are removed. */
 export const VolumeOwnerRenamed = defineEvent({
-  v: 1,
-  level: levelFor("ownerNames"),
   type: "VolumeOwnerRenamed",
   fields: { from: Name, to: Name },
 });
 
 /** A rename of its application or its service takes this full name from it. A restore gives the rename's time in `until`. */
 export const VolumeRenamed = defineEvent({
-  v: 1,
-  level: levelFor("ownerNames"),
   type: "VolumeRenamed",
   fields: { formerName: text(255), until: Schema.optionalKey(Timestamp) },
 });
 
 /** It is this application's volume of that name, whichever services mount it. `VolumeKeptFor` with null ends that. */
-export const VolumeNamed = defineEvent({ v: 1, level: 7, type: "VolumeNamed", fields: { application: Name, shortName: Name } });
+export const VolumeNamed = defineEvent({ type: "VolumeNamed", fields: { application: Name, shortName: Name } });
 /** The nodes that may have users of an application's volume on shared storage. */
 export const VolumeMountsChanged = defineEvent({
-  v: 1,
-  level: 7,
   type: "VolumeMountsChanged",
   fields: { nodes: Schema.Array(NodeName) },
 });
@@ -185,8 +158,6 @@ export const VolumeMountsChanged = defineEvent({
 /** A process has had the volume at `path`, and its working folder at `folder`. It is written once. */
 export const VolumePathsRecorded = defineEvent({
   type: "VolumePathsRecorded",
-  v: 1,
-  level: 7,
   fields: { path: text(4_096), folder: text(4_096) },
 });
 

@@ -23,12 +23,10 @@ export type Tag = typeof Tag.Type;
 
 export const ArtifactTagged = defineEvent({
   type: "ArtifactTagged",
-  v: 1,
-  level: 3,
   fields: { ...Tag.fields, bytes: ArtifactBytes },
 });
 /** The artifact ends with its last tag. */
-export const ArtifactUntagged = defineEvent({ type: "ArtifactUntagged", v: 1, level: 3, fields: TagName.fields });
+export const ArtifactUntagged = defineEvent({ type: "ArtifactUntagged", fields: TagName.fields });
 
 export const artifactEvents = [ArtifactTagged, ArtifactUntagged];
 export type ArtifactEvent = EventOf<(typeof artifactEvents)[number]>;

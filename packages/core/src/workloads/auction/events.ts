@@ -4,7 +4,6 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, NodeName } from "../../kernel/fields.ts";
 import { Resources } from "../spec/spec.ts";
 
-const first = { v: 1, level: 3 } as const;
 const Reading = Schema.NullOr(Schema.Int);
 const Score = between(1, 1_000);
 /** The `LoadTerm` of bid/load.ts. */
@@ -37,11 +36,11 @@ export const wonFields = {
 };
 
 /** `bids` are the ten best, in rank. The first has won, and its placement is in the same entry. */
-export const AuctionWon = defineEvent({ type: "AuctionWon", ...first, fields: wonFields });
+export const AuctionWon = defineEvent({ type: "AuctionWon", fields: wonFields });
 /** Nobody could take an instance. It is not written again while the reasons stay the same. */
-export const AuctionFailed = defineEvent({ type: "AuctionFailed", ...first, fields: auction });
+export const AuctionFailed = defineEvent({ type: "AuctionFailed", fields: auction });
 /** The workload waits no longer. */
-export const AuctionClosed = defineEvent({ type: "AuctionClosed", ...first, fields: {} });
+export const AuctionClosed = defineEvent({ type: "AuctionClosed", fields: {} });
 
 export const auctionEvents = [AuctionWon, AuctionFailed, AuctionClosed];
 export type AuctionEvent = EventOf<(typeof auctionEvents)[number]>;

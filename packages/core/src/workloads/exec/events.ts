@@ -22,8 +22,8 @@ export const opening = {
 /** `code` is null when the stream ended before the command. */
 export const closing = { code: Schema.NullOr(between(0, 255)), session: opening.session };
 
-export const AccessOpened = defineEvent({ type: "AccessOpened", v: 1, level: 3, fields: opening });
-export const AccessClosed = defineEvent({ type: "AccessClosed", v: 1, level: 3, fields: { by: opening.by, ...closing } });
+export const AccessOpened = defineEvent({ type: "AccessOpened", fields: opening });
+export const AccessClosed = defineEvent({ type: "AccessClosed", fields: { by: opening.by, ...closing } });
 
 export const accessEvents = [AccessOpened, AccessClosed];
 export type AccessEvent = EventOf<(typeof accessEvents)[number]>;

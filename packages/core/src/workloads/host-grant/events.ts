@@ -7,8 +7,8 @@ export const HostGrant = Schema.Struct({ access: listOf(Schema.Literals(hostAcce
 export type HostGrant = typeof HostGrant.Type;
 
 /** The id is an application's name, and `access` all that it has from now on. */
-export const HostGrantSet = defineEvent({ type: "HostGrantSet", v: 1, level: 7, fields: HostGrant.fields });
-export const HostGrantRemoved = defineEvent({ type: "HostGrantRemoved", v: 1, level: 7, fields: {} });
+export const HostGrantSet = defineEvent({ type: "HostGrantSet", fields: HostGrant.fields });
+export const HostGrantRemoved = defineEvent({ type: "HostGrantRemoved", fields: {} });
 
 export const hostGrantEvents = [HostGrantSet, HostGrantRemoved];
 export type HostGrantEvent = EventOf<(typeof hostGrantEvents)[number]>;

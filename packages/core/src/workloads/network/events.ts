@@ -3,8 +3,6 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Ipv4, Name } from "../spec/spec.ts";
 import { nicFields, segmentFields } from "./nic.ts";
 
-const first = { v: 1, level: 6 } as const;
-
 export const VmNetwork = Schema.Struct({
   ...segmentFields,
   /** The addresses that the cluster gives out, both ends included. */
@@ -12,8 +10,8 @@ export const VmNetwork = Schema.Struct({
 });
 export type VmNetwork = typeof VmNetwork.Type;
 
-export const VmNetworkSet = defineEvent({ ...first, type: "VmNetworkSet", fields: { network: VmNetwork } });
-export const VmNetworkRemoved = defineEvent({ ...first, type: "VmNetworkRemoved", fields: {} });
+export const VmNetworkSet = defineEvent({ type: "VmNetworkSet", fields: { network: VmNetwork } });
+export const VmNetworkRemoved = defineEvent({ type: "VmNetworkRemoved", fields: {} });
 
 export const networkEvents = [VmNetworkSet, VmNetworkRemoved];
 export type NetworkEvent = EventOf<(typeof networkEvents)[number]>;
@@ -22,15 +20,15 @@ export const NicAllocation = Schema.Struct(nicFields);
 export type NicAllocation = typeof NicAllocation.Type;
 
 /** The id is the instance's name, "WORKLOAD.SLOT". */
-export const NicAllocated = defineEvent({ ...first, type: "NicAllocated", fields: { nic: NicAllocation } });
-export const NicReleased = defineEvent({ ...first, type: "NicReleased", fields: {} });
+export const NicAllocated = defineEvent({ type: "NicAllocated", fields: { nic: NicAllocation } });
+export const NicReleased = defineEvent({ type: "NicReleased", fields: {} });
 
 export const nicEvents = [NicAllocated, NicReleased];
 export type NicEvent = EventOf<(typeof nicEvents)[number]>;
 
 /** The id is the IP address. `tenant`: whose instance has given it up. */
-export const AddressHeld = defineEvent({ ...first, type: "VmAddressHeld", fields: { tenant: Schema.NullOr(Name) } });
-export const AddressHoldEnded = defineEvent({ ...first, type: "VmAddressHoldEnded", fields: {} });
+export const AddressHeld = defineEvent({ type: "VmAddressHeld", fields: { tenant: Schema.NullOr(Name) } });
+export const AddressHoldEnded = defineEvent({ type: "VmAddressHoldEnded", fields: {} });
 
 export const holdEvents = [AddressHeld, AddressHoldEnded];
 export type HoldEvent = EventOf<(typeof holdEvents)[number]>;

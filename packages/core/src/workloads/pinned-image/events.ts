@@ -2,8 +2,6 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { text } from "../../kernel/fields.ts";
 
-const first = { v: 1, level: 7 } as const;
-
 export const pinnedImageFields = {
   /** "host/repository@sha256:…". */
   reference: text(512),
@@ -13,9 +11,9 @@ export const pinnedImageFields = {
   droppedFor: Schema.NullOr(Schema.Struct({ kind: Schema.Literals(["workload", "service", "rollback"]), name: text(128) })),
 };
 
-export const PinnedImageRecorded = defineEvent({ ...first, type: "PinnedImageRecorded", fields: pinnedImageFields });
+export const PinnedImageRecorded = defineEvent({ type: "PinnedImageRecorded", fields: pinnedImageFields });
 /** It is neither kept nor dropped any more. */
-export const PinnedImageForgotten = defineEvent({ ...first, type: "PinnedImageForgotten", fields: {} });
+export const PinnedImageForgotten = defineEvent({ type: "PinnedImageForgotten", fields: {} });
 
 export const pinnedImageEvents = [PinnedImageRecorded, PinnedImageForgotten];
 export type PinnedImageEvent = EventOf<(typeof pinnedImageEvents)[number]>;

@@ -11,7 +11,6 @@ import { furtherNicsMax } from "../spec/bounds.ts";
 import { FoundAddress, Nic } from "../network/nic.ts";
 import { levelFor } from "../../kernel/features.ts";
 
-const first = { v: 1, level: 3 } as const;
 const optional = Schema.optionalKey;
 
 /** `Plug` explains the numbers. `unplug`: it is to be taken out, with `force` although the guest has it mounted. */
@@ -76,70 +75,59 @@ export const madeFields = {
   /** The user id of its process, and the application that has it: see process-user.ts. Level 9. */
   processUser: optional(Schema.Struct({ id: Index, application: optional(Name), isBorrowed: optional(Schema.Literal(true)) })),
 };
-export const PlacementMade = defineEvent({ ...first, type: "PlacementMade", fields: madeFields });
+export const PlacementMade = defineEvent({ type: "PlacementMade", fields: madeFields });
 
 export const StopReason = Schema.Literals(["unwanted", "updated", "moved", "replaced", "preempted"]);
 export type StopReason = typeof StopReason.Type;
 
 export const PlacementReported = defineEvent({
-  ...first,
   type: "PlacementReported",
   fields: { stamp: Stamp, state: PlacementReport },
 });
 /** `by`: the workload that preempts it. */
 export const PlacementStopOrdered = defineEvent({
-  ...first,
   type: "PlacementStopOrdered",
   fields: { reason: StopReason, by: optional(Name) },
 });
-export const PlacementRestartOrdered = defineEvent({ ...first, type: "PlacementRestartOrdered", fields: { run: Index } });
+export const PlacementRestartOrdered = defineEvent({ type: "PlacementRestartOrdered", fields: { run: Index } });
 /** A secret in its files was changed at `at`. Its node rewrites them, and signals it. */
 export const PlacementSecretsChanged = defineEvent({
   type: "PlacementSecretsChanged",
-  v: 1,
-  level: 4,
   fields: { at: Timestamp, signal: ReloadSignal },
 });
 /** The leader has accepted the address that the node has found for a bridged machine. Null: it has none any more. */
 export const PlacementAddressFound = defineEvent({
   type: "PlacementAddressFound",
-  v: 1,
-  level: 6,
   fields: { found: Schema.NullOr(FoundAddress) },
 });
 /** Its node is to load these files of the workload's next revision, while it runs on. */
 export const PlacementPreloadOrdered = defineEvent({
   type: "PlacementPreloadOrdered",
-  v: 1,
-  level: 6,
   fields: { revision: Index, artifacts: Schema.Array(Digest), image: optional(ContainerImage) },
 });
-export const PlacementMoveRequested = defineEvent({ ...first, type: "PlacementMoveRequested", fields: {} });
+export const PlacementMoveRequested = defineEvent({ type: "PlacementMoveRequested", fields: {} });
 /** It has finished, and its instance is to run again. */
-export const PlacementRetired = defineEvent({ ...first, type: "PlacementRetired", fields: {} });
+export const PlacementRetired = defineEvent({ type: "PlacementRetired", fields: {} });
 /** Its node was shut down or replaced, and holds no lease. `because`: an operator's statement that the host is off. */
-export const PlacementAbandoned = defineEvent({ ...first, type: "PlacementAbandoned", fields: { because: optional(text(500)) } });
+export const PlacementAbandoned = defineEvent({ type: "PlacementAbandoned", fields: { because: optional(text(500)) } });
 /** The fence of its node is proven. */
-export const PlacementFenced = defineEvent({ ...first, type: "PlacementFenced", fields: {} });
-export const PlacementForgotten = defineEvent({ ...first, type: "PlacementForgotten", fields: {} });
-
-const sixth = { v: 1, level: 6 } as const;
+export const PlacementFenced = defineEvent({ type: "PlacementFenced", fields: {} });
+export const PlacementForgotten = defineEvent({ type: "PlacementForgotten", fields: {} });
 
 /** Its guest has migrated, and runs on as another placement. It has stopped for good, without a receipt. */
-export const PlacementMigrated = defineEvent({ ...sixth, type: "PlacementMigrated", fields: { to: NodeName } });
+export const PlacementMigrated = defineEvent({ type: "PlacementMigrated", fields: { to: NodeName } });
 /** Its guest runs on where it was. `failures` counts those that bring its node's drain closer to stopping it. */
 export const PlacementMigrationFailed = defineEvent({
-  ...sixth,
   type: "PlacementMigrationFailed",
   fields: { why: text(500), failures: Index },
 });
 
 /** Its node is to plug the volume into the machine, or to take it out. It replaces an earlier order for that volume. */
-export const PlacementDiskOrdered = defineEvent({ ...sixth, type: "PlacementDiskOrdered", fields: diskFields });
+export const PlacementDiskOrdered = defineEvent({ type: "PlacementDiskOrdered", fields: diskFields });
 /** Its node has closed the volume. */
-export const PlacementDiskReleased = defineEvent({ ...sixth, type: "PlacementDiskReleased", fields: { volume: Name } });
+export const PlacementDiskReleased = defineEvent({ type: "PlacementDiskReleased", fields: { volume: Name } });
 /** Its machine goes on with the disk's copy on this storage. */
-export const PlacementVolumeRebound = defineEvent({ ...sixth, type: "PlacementVolumeRebound", fields: Rebound.fields });
+export const PlacementVolumeRebound = defineEvent({ type: "PlacementVolumeRebound", fields: Rebound.fields });
 
 /**
  * Its template is that of the workload's newest revision again, or its node can make it so. So it counts as that revision and run, without a
@@ -147,21 +135,17 @@ export const PlacementVolumeRebound = defineEvent({ ...sixth, type: "PlacementVo
  */
 export const PlacementCarriedOver = defineEvent({
   type: "PlacementCarriedOver",
-  v: 1,
-  level: 7,
   fields: { revision: Index, run: Index },
 });
 
 /** It runs on with its revision, and counts as this run. The workload's `revisions` later ones take effect with its next restart. */
 export const PlacementUpdateDeferred = defineEvent({
   type: "PlacementUpdateDeferred",
-  v: 1,
-  level: 7,
   fields: { revisions: Index, run: Index },
 });
 
 /** It has crashed, or was stopped without being ready, and its log ended with these lines. They replace those of an earlier failure. */
-export const PlacementLinesKept = defineEvent({ type: "PlacementLinesKept", v: 1, level: 7, fields: { lines: LastLines } });
+export const PlacementLinesKept = defineEvent({ type: "PlacementLinesKept", fields: { lines: LastLines } });
 
 const Admission = Schema.Struct({
   /** The instances that its lists of peers name. */
@@ -173,12 +157,11 @@ const Admission = Schema.Struct({
 export type Admission = typeof Admission.Type;
 
 /** Of a service with `[peers]`: its program may start. The event is repeated when the group changes, and restarts nothing. */
-export const PlacementAdmitted = defineEvent({ type: "PlacementAdmitted", v: 1, level: 7, fields: { admission: Admission } });
+export const PlacementAdmitted = defineEvent({ type: "PlacementAdmitted", fields: { admission: Admission } });
 
 /** It has ended, and no later placement is to get its own files, so its node deletes them. */
 export const PlacementFilesReleased = defineEvent({
   type: "PlacementFilesReleased",
-  v: 1,
   level: levelFor("keptRootDisks"),
   fields: {},
 });

@@ -33,8 +33,8 @@ export const Pool = Schema.Struct({
 });
 export type Pool = typeof Pool.Type;
 
-export const PoolSet = defineEvent({ type: "PoolSet", v: 1, level: 3, fields: { pool: Pool } });
-export const PoolRemoved = defineEvent({ type: "PoolRemoved", v: 1, level: 3, fields: {} });
+export const PoolSet = defineEvent({ type: "PoolSet", fields: { pool: Pool } });
+export const PoolRemoved = defineEvent({ type: "PoolRemoved", fields: {} });
 
 export const poolEvents = [PoolSet, PoolRemoved];
 export type PoolEvent = EventOf<(typeof poolEvents)[number]>;

@@ -5,7 +5,6 @@ import { Index, listOf, text } from "../../kernel/fields.ts";
 import { peersMax } from "../spec/peers.ts";
 import { Name } from "../spec/spec.ts";
 
-const first = { v: 1, level: 7 } as const;
 const optional = Schema.optionalKey;
 
 /** membership.ts explains them. */
@@ -23,8 +22,8 @@ export type Peer = typeof Peer.Type;
 
 export const RosterFields = Schema.Struct({ tenant: optional(Name), peers: listOf(Peer, peersMax) });
 
-export const RosterSet = defineEvent({ ...first, type: "RosterSet", fields: { roster: RosterFields } });
-export const RosterRemoved = defineEvent({ ...first, type: "RosterRemoved", fields: {} });
+export const RosterSet = defineEvent({ type: "RosterSet", fields: { roster: RosterFields } });
+export const RosterRemoved = defineEvent({ type: "RosterRemoved", fields: {} });
 
 export const rosterEvents = [RosterSet, RosterRemoved];
 export type RosterEvent = EventOf<(typeof rosterEvents)[number]>;

@@ -31,8 +31,8 @@ export const SecretStore = Schema.Struct({
 });
 export type SecretStore = typeof SecretStore.Type;
 
-export const SecretStoreSet = defineEvent({ type: "SecretStoreSet", v: 1, level: 4, fields: { store: SecretStore } });
-export const SecretStoreRemoved = defineEvent({ type: "SecretStoreRemoved", v: 1, level: 4, fields: {} });
+export const SecretStoreSet = defineEvent({ type: "SecretStoreSet", fields: { store: SecretStore } });
+export const SecretStoreRemoved = defineEvent({ type: "SecretStoreRemoved", fields: {} });
 
 export const secretStoreEvents = [SecretStoreSet, SecretStoreRemoved];
 export type SecretStoreEvent = EventOf<(typeof secretStoreEvents)[number]>;

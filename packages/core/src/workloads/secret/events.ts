@@ -5,8 +5,6 @@ import { levelFor } from "../../kernel/features.ts";
 import { hex, Index, listOf, matching, Timestamp } from "../../kernel/fields.ts";
 import { Name } from "../spec/spec.ts";
 
-const first = { v: 1, level: 4 } as const;
-
 export const SecretPath = Schema.String.check(
   Schema.makeFilter((path: string) =>
     parseSecretReference(path)?.path === path
@@ -26,47 +24,42 @@ export type EarlierValue = typeof EarlierValue.Type;
 /** `earlier` replaces the row's earlier values. Feature level 8. */
 export const resealedFields = { sealed: Sealed, earlier: Schema.optionalKey(listOf(EarlierValue, earlierValuesMax)) };
 
-export const SecretSet = defineEvent({ ...first, type: "SecretSet", fields: { sealed: Sealed } });
+export const SecretSet = defineEvent({ type: "SecretSet", fields: { sealed: Sealed } });
 /** The same value under another key. */
-export const SecretResealed = defineEvent({ ...first, type: "SecretResealed", fields: resealedFields });
+export const SecretResealed = defineEvent({ type: "SecretResealed", fields: resealedFields });
 /** Its workloads have been restarted or signalled, in the order of their names: all, or those up to `upTo`. */
 export const SecretAnnounced = defineEvent({
-  ...first,
   type: "SecretAnnounced",
   fields: { revision: Index, upTo: Schema.optionalKey(Name) },
 });
 /** The row stays for its history. */
-export const SecretRemoved = defineEvent({ ...first, type: "SecretRemoved", fields: {} });
-export const SecretForgotten = defineEvent({ ...first, type: "SecretForgotten", fields: {} });
-
-const seventh = { v: 1, level: 7 } as const;
+export const SecretRemoved = defineEvent({ type: "SecretRemoved", fields: {} });
+export const SecretForgotten = defineEvent({ type: "SecretForgotten", fields: {} });
 
 /** The `SecretSet` that follows in this entry belongs to the new releases of these services. It restarts nobody, and the value before it is kept. */
-export const SecretStaged = defineEvent({ ...seventh, type: "SecretStaged", fields: { services: listOf(Name, 64) } });
+export const SecretStaged = defineEvent({ type: "SecretStaged", fields: { services: listOf(Name, 64) } });
 /** The staged value stays, and the one before it is dropped. */
-export const SecretReleased = defineEvent({ ...seventh, type: "SecretReleased", fields: {} });
+export const SecretReleased = defineEvent({ type: "SecretReleased", fields: {} });
 /** Its releases were taken back, so it has the value from before them again. The earlier releases have that value, and do not restart. */
-export const SecretReverted = defineEvent({ ...seventh, type: "SecretReverted", fields: {} });
+export const SecretReverted = defineEvent({ type: "SecretReverted", fields: {} });
 
 /** The files of the secret's project now have the value with this fingerprint. Only a `SecretSet` changes the secret's own value. */
 export const SecretOffered = defineEvent({
-  ...seventh,
   type: "SecretOffered",
   fields: { fingerprint: matching(/^[A-Za-z0-9+/=]{16}$/, "a fingerprint") },
 });
 
 /** The value that the next event replaces stays in the row, because snapshots of volumes may hold it. */
-export const SecretValueKept = defineEvent({ type: "SecretValueKept", v: 1, level: levelFor("secretsWithData"), fields: {} });
+export const SecretValueKept = defineEvent({ type: "SecretValueKept", fields: {} });
 
 /** The `SecretSet` before it in this entry has brought the value that restored data has. */
 export const SecretCameWithData = defineEvent({
   type: "SecretCameWithData",
-  v: 1,
   level: levelFor("allSecretsWithData"),
   fields: {},
 });
 
-const ofProject = { v: 1, level: levelFor("projectValues") } as const;
+const ofProject = { level: levelFor("projectValues") } as const;
 
 /** The secret keeps its value, and takes this one with the deployment that lists it as changed. */
 export const SecretProposed = defineEvent({ ...ofProject, type: "SecretProposed", fields: { sealed: Sealed } });
@@ -74,7 +67,7 @@ export const SecretProposed = defineEvent({ ...ofProject, type: "SecretProposed"
 export const SecretAdopted = defineEvent({ ...ofProject, type: "SecretAdopted", fields: { application: Name } });
 
 /** The actor is given the value of this revision, once the event is committed. */
-export const SecretRead = defineEvent({ type: "SecretRead", v: 1, level: levelFor("secretReads"), fields: { revision: Index } });
+export const SecretRead = defineEvent({ type: "SecretRead", level: levelFor("secretReads"), fields: { revision: Index } });
 
 export const secretEvents = [
   SecretSet,

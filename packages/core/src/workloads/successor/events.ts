@@ -6,7 +6,6 @@ import { Index, NodeName, text } from "../../kernel/fields.ts";
 import { madeFields } from "../placement/events.ts";
 import { ContainerImage, Digest, Name, VolumeStorage } from "../spec/spec.ts";
 
-const first = { v: 1, level: 7 } as const;
 const optional = Schema.optionalKey;
 
 /** What a node must have before it can start an instance. `secrets` are references, such as `db@3#password`, and never values. */
@@ -33,7 +32,6 @@ export const LoadFault = Schema.NullOr(text(500));
 
 /** The node can take the instance once the placement `replaces` has stopped, and holds the room. It replaces an earlier choice. */
 export const SuccessorChosen = defineEvent({
-  ...first,
   type: "SuccessorChosen",
   fields: {
     replaces: text(128),
@@ -49,9 +47,9 @@ export const SuccessorChosen = defineEvent({
     inputs: optional(Inputs),
   },
 });
-export const SuccessorReported = defineEvent({ ...first, type: "SuccessorReported", fields: { stamp: Stamp, fault: LoadFault } });
+export const SuccessorReported = defineEvent({ type: "SuccessorReported", fields: { stamp: Stamp, fault: LoadFault } });
 /** The instance has its next placement, or this choice no longer holds. */
-export const SuccessorReleased = defineEvent({ ...first, type: "SuccessorReleased", fields: {} });
+export const SuccessorReleased = defineEvent({ type: "SuccessorReleased", fields: {} });
 
 export const successorEvents = [SuccessorChosen, SuccessorReported, SuccessorReleased];
 export type SuccessorEvent = EventOf<(typeof successorEvents)[number]>;

@@ -55,8 +55,8 @@ export const Tenant = Schema.Struct({
 });
 export type Tenant = typeof Tenant.Type;
 
-export const TenantSet = defineEvent({ type: "TenantSet", v: 1, level: 3, fields: { tenant: Tenant } });
-export const TenantRemoved = defineEvent({ type: "TenantRemoved", v: 1, level: 3, fields: {} });
+export const TenantSet = defineEvent({ type: "TenantSet", fields: { tenant: Tenant } });
+export const TenantRemoved = defineEvent({ type: "TenantRemoved", fields: {} });
 
 export const tenantEvents = [TenantSet, TenantRemoved];
 export type TenantEvent = EventOf<(typeof tenantEvents)[number]>;

@@ -4,36 +4,31 @@ import { Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
 import { Name, Template, WorkloadSpec } from "../spec/spec.ts";
 import { levelFor } from "../../kernel/features.ts";
 
-const first = { v: 1, level: 3 } as const;
-
 /** A new workload is wanted running. */
-export const WorkloadDeclared = defineEvent({ ...first, type: "WorkloadDeclared", fields: { spec: WorkloadSpec } });
-export const WorkloadStarted = defineEvent({ ...first, type: "WorkloadStarted", fields: {} });
-export const WorkloadStopped = defineEvent({ ...first, type: "WorkloadStopped", fields: {} });
+export const WorkloadDeclared = defineEvent({ type: "WorkloadDeclared", fields: { spec: WorkloadSpec } });
+export const WorkloadStarted = defineEvent({ type: "WorkloadStarted", fields: {} });
+export const WorkloadStopped = defineEvent({ type: "WorkloadStopped", fields: {} });
 export const WorkloadRestarted = defineEvent({
-  ...first,
   type: "WorkloadRestarted",
   /** `forSecret`: a secret that its instances get has changed. Level 9. */
   fields: { forSecret: Schema.optionalKey(Schema.Literal(true)) },
 });
-export const WorkloadRemoved = defineEvent({ ...first, type: "WorkloadRemoved", fields: {} });
-export const WorkloadRecovered = defineEvent({ ...first, type: "WorkloadRecovered", fields: {} });
+export const WorkloadRemoved = defineEvent({ type: "WorkloadRemoved", fields: {} });
+export const WorkloadRecovered = defineEvent({ type: "WorkloadRecovered", fields: {} });
 /** There is no way back: when nothing of it runs, its volumes and its row are deleted. */
-export const WorkloadPurgeOrdered = defineEvent({ ...first, type: "WorkloadPurgeOrdered", fields: {} });
-export const WorkloadPurged = defineEvent({ ...first, type: "WorkloadPurged", fields: {} });
+export const WorkloadPurgeOrdered = defineEvent({ type: "WorkloadPurgeOrdered", fields: {} });
+export const WorkloadPurged = defineEvent({ type: "WorkloadPurged", fields: {} });
 /** It has been removed for long enough to be purged, but has volumes. */
-export const WorkloadRetained = defineEvent({ ...first, type: "WorkloadRetained", fields: {} });
+export const WorkloadRetained = defineEvent({ type: "WorkloadRetained", fields: {} });
 /** No placement runs these any more. */
 export const WorkloadRevisionsDropped = defineEvent({
-  ...first,
   type: "WorkloadRevisionsDropped",
   fields: { revisions: Schema.Array(Index) },
 });
-export const WorkloadScheduled = defineEvent({ ...first, type: "WorkloadScheduled", fields: { next: Timestamp } });
-export const WorkloadRunDue = defineEvent({ ...first, type: "WorkloadRunDue", fields: { dueAt: Timestamp, next: Timestamp } });
+export const WorkloadScheduled = defineEvent({ type: "WorkloadScheduled", fields: { next: Timestamp } });
+export const WorkloadRunDue = defineEvent({ type: "WorkloadRunDue", fields: { dueAt: Timestamp, next: Timestamp } });
 /** Every instance of a job has finished. */
 export const WorkloadRunEnded = defineEvent({
-  ...first,
   type: "WorkloadRunEnded",
   fields: { outcome: Schema.Literals(["succeeded", "failed"]) },
 });
@@ -47,20 +42,16 @@ const order = { deployments: listOf(text(40), 32), at: Timestamp, position: Inde
 const Staged = Schema.Struct({ ...order, spec: Schema.NullOr(WorkloadSpec) });
 export type Staged = typeof Staged.Type;
 
-export const WorkloadStaged = defineEvent({ type: "WorkloadStaged", v: 1, level: 6, fields: { staged: Schema.NullOr(Staged) } });
+export const WorkloadStaged = defineEvent({ type: "WorkloadStaged", fields: { staged: Schema.NullOr(Staged) } });
 /** What was staged follows in this entry. `previous`: the spec that a rollback of these deployments brings back. */
 export const WorkloadReleased = defineEvent({
   type: "WorkloadReleased",
-  v: 1,
-  level: 6,
   fields: { ...order, previous: Schema.NullOr(WorkloadSpec) },
 });
 
 /** An application's job has another name or application, in its spec and in those that wait beside it. No run starts. */
 export const WorkloadRenamed = defineEvent({
   type: "WorkloadRenamed",
-  v: 1,
-  level: 7,
   fields: { application: Name, shortName: Schema.optionalKey(Name) },
 });
 export const stoppedSlotsMax = 1_000;
@@ -70,29 +61,24 @@ export const StoppedSlots = listOf(text(64), stoppedSlotsMax);
 /** From now on these instances, and no others, are stopped one by one. */
 export const WorkloadSlotsStopped = defineEvent({
   type: "WorkloadSlotsStopped",
-  v: 1,
-  level: 7,
   fields: { slots: StoppedSlots },
 });
 /** A scheduled job of an application has no due times while the application, or a service that the job uses, is stopped. */
-export const WorkloadSchedulePaused = defineEvent({ type: "WorkloadSchedulePaused", v: 1, level: 7, fields: {} });
-export const WorkloadScheduleResumed = defineEvent({ type: "WorkloadScheduleResumed", v: 1, level: 7, fields: {} });
+export const WorkloadSchedulePaused = defineEvent({ type: "WorkloadSchedulePaused", fields: {} });
+export const WorkloadScheduleResumed = defineEvent({ type: "WorkloadScheduleResumed", fields: {} });
 
 /** Another application takes its id. What happened before is not shown to somebody who has access only to that application. */
-export const WorkloadHandedOver = defineEvent({ type: "WorkloadHandedOver", v: 1, level: levelFor("accessScopes"), fields: {} });
+export const WorkloadHandedOver = defineEvent({ type: "WorkloadHandedOver", fields: {} });
 
 /** A rename takes this full name from a job that has not made all its volumes yet. A restore gives the rename's time in `until`. */
 export const WorkloadFormerNameRecorded = defineEvent({
   type: "WorkloadFormerNameRecorded",
-  v: 1,
-  level: levelFor("ownerNames"),
   fields: { formerName: text(255), until: Schema.optionalKey(Timestamp) },
 });
 
 /** The template at this place is worded differently, and gives the same texts. A number is a revision. No run starts. */
 export const WorkloadReworded = defineEvent({
   type: "WorkloadReworded",
-  v: 1,
   level: levelFor("rewording"),
   fields: { place: Schema.Union([Index, Schema.Literals(["staged", "previous"])]), template: Template },
 });
