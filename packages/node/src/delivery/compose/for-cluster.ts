@@ -30,7 +30,7 @@ export function convertForCluster(target: Target, described: ServiceImages): Imp
   const { input, cluster } = target;
   const { volumes, isTenant, isEnforcing } = cluster;
   const supports = (feature: Feature): boolean => levelSupports(cluster.featureLevel, feature);
-  const routes = cluster.specs.size > 0 ? cluster.routes : undefined;
+  const routes = cluster.routes.size > 0 ? cluster.routes : undefined;
   const earlierServices = target.restartsAll === true ? [] : listEarlierServices(cluster);
   const network = { supports, isEnforcing, routes, earlierServices, hostNetworkRemedy: findHostNetworkRemedy(target) };
   const running = new Map(Array.from(cluster.specs, ([name, { template }]) => [name, template]));

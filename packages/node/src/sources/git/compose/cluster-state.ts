@@ -5,6 +5,7 @@ import { computeSides } from "@aether/core/internal/delivery/application/sides";
 import { services } from "@aether/core/internal/delivery/application/state";
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
 import type { World } from "@aether/core/internal/kernel/world";
+import { wantedRelease } from "@aether/core/internal/sources/object/application";
 import { isStandalone } from "@aether/core/internal/workloads/spec/storage";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { usedBytesOf } from "@aether/core/internal/storage/volume/usage";
@@ -32,9 +33,9 @@ export function readClusterState(world: World, application: Application): Cluste
   for (const name of names) {
     for (const service of world.by(services, "application", name).filter(({ row }) => row.tenant === tenant)) {
       const release = computeSides(world, service).running[0]?.release;
-      if (release === undefined) continue;
-      specs.set(nameOf(service.id), release.spec);
-      routes.set(nameOf(service.id), release.routes);
+      if (release !== undefined) specs.set(nameOf(service.id), release.spec);
+      // The routes of a deployment under way are agreed to, so the next commit does not wait for them.
+      routes.set(nameOf(service.id), wantedRelease(world, service)?.routes ?? []);
     }
     for (const { id, row } of jobsOf(world, { application: name, tenant })) specs.set(nameOf(id), row.spec);
   }
