@@ -79,7 +79,12 @@ export function toProjectValues(stored: readonly StoredSecret[]): ProjectValues 
   const own = following.filter(({ name, goesWithRelease }) => goesWithRelease === true || holdsOtherVariables(name));
   if (own.length === 0) return {};
   const changed = own.filter(({ outcome, goesWithRelease }) => outcome === "changed" && goesWithRelease === true);
-  return { projectSecrets: own.map(({ name }) => name), changedSecrets: changed.map(({ name }) => name) };
+  const newSecrets = own.flatMap(({ name: path, sealed }) => (sealed === undefined ? [] : { path, sealed }));
+  return {
+    projectSecrets: own.map(({ name }) => name),
+    changedSecrets: changed.map(({ name }) => name),
+    ...(newSecrets.length > 0 && { newSecrets }),
+  };
 }
 
 /** No workload gets that secret, so a change of it is no change of the deployment. */

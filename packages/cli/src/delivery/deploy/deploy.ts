@@ -87,7 +87,7 @@ export const run: Run = async (call, shell) => {
     const storesSecrets = !isDry && "storeSecrets" in blueprint;
     const uploaded = storesSecrets ? await requireAgents().then(upload) : undefined;
     const stored = storesSecrets ? await blueprint.storeSecrets(connection.api, {}) : compared;
-    const secrets = stored?.filter((secret) => !holdsOtherVariables(secret.name));
+    const secrets = stored?.flatMap(({ sealed: _sealed, ...secret }) => (holdsOtherVariables(secret.name) ? [] : secret));
     const decided = { ...answered, ...toProjectValues(stored ?? []) };
     const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant, copy.generatedSecrets);
     if (!storesSecrets) await requireAgents();
@@ -222,7 +222,6 @@ async function buildRequest(blueprint: Blueprint, { connection, call, shell }: F
     services,
     ...(jobs.length > 0 && { jobs }),
     ...(blueprint.renames && { renames: blueprint.renames }),
-    ...(blueprint.offered && { offered: blueprint.offered }),
     replace: call.switched("replace"),
     force: call.switched("force"),
     dryRun,

@@ -69,6 +69,8 @@ describe("a cluster of 0.8.0 with a running instance", { timeout: 300_000 }, () 
   const composeFile = join(operator.folder, "wiki/compose.yaml");
   /** The instance's pid, argument and variable. */
   const readState = async (): Promise<string> => (await operator.run("exec", "shop/till", "--", "cat", "state")).stdout.trim();
+  const author = ["-c", "user.name=ann", "-c", "user.email=ann@example.com"];
+  const git = (...words: readonly string[]) => execFileSync("git", ["-C", join(operator.folder, "blog"), ...author, ...words]);
   let state = "";
 
   async function expectNoRelease(command: typeof before, line: string): Promise<void> {
@@ -79,9 +81,16 @@ describe("a cluster of 0.8.0 with a running instance", { timeout: 300_000 }, () 
 
   it("is sealed by the upgrade, and keeps its pid", async () => {
     await before(`cluster bootstrap --config ${operator.file}`);
-    mkdirSync(join(operator.folder, "wiki"));
-    written("wiki/.env", "CACHE_AUTH=turbot\nMAIL_LOGIN=plaice\nDB_PASSWORD=herring\n");
-    await before(`deploy ${written("wiki/compose.yaml", composeText)} --wait`);
+    for (const project of ["wiki", "blog"]) {
+      mkdirSync(join(operator.folder, project));
+      written(`${project}/.env`, "CACHE_AUTH=turbot\nMAIL_LOGIN=plaice\nDB_PASSWORD=herring\n");
+      written(`${project}/compose.yaml`, `name: ${project}\n${composeText}`);
+    }
+    await before(`deploy ${composeFile} --wait`);
+    git("init", "-q", "-b", "main");
+    git("add", ".");
+    git("commit", "-qm", "Add the blog");
+    await before(`git add ${join(operator.folder, "blog")} --path compose.yaml`);
     for (const value of ["haddock", "halibut"]) await before(deployShop(value));
     state = await readState();
     expect(state).toMatch(/^\d+ --key=halibut smtp:\/\/halibut$/);
@@ -98,7 +107,9 @@ describe("a cluster of 0.8.0 with a running instance", { timeout: 300_000 }, () 
     await expectNoRelease(today, `deploy ${composeFile} --dry-run`);
     await today(`apply ${composeFile} --yes`);
     await expectNoRelease(today, `deploy ${composeFile}`);
-    expect(await today("workload show wiki/web -o json")).toMatch(/"MODE": "fast"/);
+    git("commit", "--allow-empty", "-qm", "Change nothing");
+    await today("git sync blog");
+    for (const name of ["wiki/web", "blog/web"]) expect(await today(`workload show ${name} -o json`)).toMatch(/"MODE": "fast"/);
     expect(await today("app list -o json")).not.toContain("web-r2");
 
     await today(`secret set shop/KEY @${written("key", "halibut")}`);

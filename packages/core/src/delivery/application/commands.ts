@@ -11,7 +11,7 @@ import { SecretPath } from "../../workloads/secret/events.ts";
 import { projectSecretsMax } from "../../workloads/secret/names.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 import { Renames } from "../rename/commands.ts";
-import { Offer } from "../../workloads/secret/commands.ts";
+import { NewSecret } from "../../workloads/secret/commands.ts";
 import { Sealed } from "../../workloads/secret/events.ts";
 
 const optional = Schema.optionalKey;
@@ -23,6 +23,8 @@ export const projectValueFields = {
   projectSecrets: optional(listOf(SecretPath, projectSecretsMax)),
   /** Those whose value changes. The services that name one get a release, with which it takes the value that was proposed. */
   changedSecrets: optional(listOf(SecretPath, projectSecretsMax)),
+  /** Those that do not exist yet. They are only compared, so that a plan can tell a new wording from a change. */
+  newSecrets: optional(listOf(NewSecret, projectSecretsMax)),
 };
 export type ProjectValues = Schema.Struct.Type<typeof projectValueFields>;
 
@@ -34,8 +36,6 @@ export const deployFields = {
   jobs: optional(listOf(DeclaredJob, jobsMax)),
   /** Feature level 7. They are carried out first, in the same entry. */
   renames: optional(Renames),
-  /** Feature level 9. They are only compared, so that a plan can tell a new wording from a change before any secret is set. */
-  offered: optional(listOf(Offer, 1_000)),
   /** Rolls back the application's deployments that are under way. */
   replace: optional(Schema.Boolean),
   /** Releases also what has not changed. */

@@ -108,7 +108,7 @@ interface Comparison {
 export const deployRule = DeployApplication.decidedBy((world, given, context) => {
   const admitted = admitBlueprint(world, context, given);
   if ("rejected" in admitted) return admitted;
-  const wording = new BlueprintWording({ world, unseal: context.unseal, offered: given.offered });
+  const wording = new BlueprintWording({ world, unseal: context.unseal, newSecrets: given.newSecrets });
   const command = {
     ...admitted,
     services: admitted.services.map((each) => inWording(world, wording, each, findReleaseCause(admitted, each) !== undefined)),

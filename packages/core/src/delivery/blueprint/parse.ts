@@ -23,7 +23,6 @@ import { shareVolumes } from "./volumes.ts";
 import { checkMounts } from "./mount-faults.ts";
 import { findNetworkSharingFault } from "../release/shared-networks.ts";
 import { toSpec } from "../../workloads/file/to-spec.ts";
-import type { Offer } from "../../workloads/secret/commands.ts";
 
 export interface Blueprint {
   readonly name: string;
@@ -34,8 +33,6 @@ export interface Blueprint {
   readonly services: readonly ParsedService[];
   readonly jobs?: readonly ParsedJob[];
   readonly renames?: Renames;
-  /** Of a Compose project: the new values of its secrets. */
-  readonly offered?: readonly Offer[];
   readonly warnings: readonly string[];
 }
 

@@ -17,7 +17,6 @@ import type { Renames } from "../rename/commands.ts";
 import { splitMounts } from "./volumes.ts";
 import { mountsApplicationVolume } from "../../workloads/spec/storage.ts";
 import { findDataFolder } from "../../workloads/spec/node-folders.ts";
-import type { Blueprint } from "./parse.ts";
 
 /** A blueprint with its artifacts and images pinned: what `DeployApplication` takes. */
 export interface DeclaredApplication extends CopyDeclaration {
@@ -27,7 +26,6 @@ export interface DeclaredApplication extends CopyDeclaration {
   readonly jobs?: readonly DeclaredJob[];
   /** Only in what a file declares. The cluster's own form has none. */
   readonly renames?: Renames;
-  readonly offered?: Blueprint["offered"];
 }
 
 /** Without `name`. What a stage has overridden is written as the services' own. */

@@ -170,8 +170,8 @@ function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
  */
 function attemptDeclarations(attempt: Attempt, world: World, objects: readonly DeclaredObject[], request: PlanRequest): void {
   const { actor } = attempt.context;
-  const { projectSecrets = [], changedSecrets = [] } = request;
-  const values = { projectSecrets, changedSecrets };
+  const { projectSecrets = [], changedSecrets = [], newSecrets = [] } = request;
+  const values = { projectSecrets, changedSecrets, newSecrets };
   const options = { world: attempt.draft, actor, replace: request.replace === true, prune: request.prune === true, values };
   let pending = withProvidersFirst(objects.filter(({ spec }) => spec !== undefined));
   for (let pass = 1; pending.length > 0; pass++) {

@@ -198,7 +198,6 @@ function declareApplication(document: Document, blueprint: Blueprint): Part {
       ...(stage !== undefined && { stage }),
       ...copy,
       ...(blueprint.renames && { renames: blueprint.renames }),
-      ...(blueprint.offered && { offered: blueprint.offered }),
       services: services.map((service) => {
         const settings = { ...service.settings, ...(service.scaling && { scaling: pins.policy(service.scaling) }) };
         return declaredService({ ...service, settings }, specOf(service.workload));

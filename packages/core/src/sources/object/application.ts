@@ -27,7 +27,7 @@ import { withoutVolumeIds } from "../../delivery/application/volume-binding.ts";
 import { Renames } from "../../delivery/rename/commands.ts";
 import { findRenamedAway } from "../../delivery/rename/former-names.ts";
 
-const declaredKeys = ["tenant", "stage", "services", "jobs", "renames", "offered", ...Object.keys(CopyDeclaration.fields)];
+const declaredKeys = ["tenant", "stage", "services", "jobs", "renames", ...Object.keys(CopyDeclaration.fields)];
 
 export const applicationKind: ObjectKind<DeclaredApplication> = {
   kind: "application",

@@ -11,6 +11,7 @@ import { Sealed, SecretRemoved, SecretSet } from "./events.ts";
 import { listHoldingVolumes } from "./holders.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { type SecretRow, sealedAt } from "./state.ts";
+import { isSealedSecret } from "../spec/sealed-values.ts";
 
 const Desired = Schema.Struct({ sealed: Schema.NullOr(Sealed) });
 
@@ -40,6 +41,8 @@ export const secretBackup: BackupCodec<SecretRow> = {
     const keyId = now?.sealed?.keyId;
     const locksBackups = (next: Sealed | null): string | undefined =>
       world === undefined || isSameJson(next, now?.sealed) ? undefined : repositoryPasswordRefusal(world, id, next)?.message;
+    // Nobody has set it, and the releases that name it stay for a rollback.
+    if (wanted === undefined && isSealedSecret(id)) return [];
     if (wanted === undefined) return keyId === undefined ? [] : (locksBackups(null) ?? [SecretRemoved.of(id, {})]);
     return decoded(Desired, wanted, ({ sealed }) => {
       const refusal = locksBackups(sealed);

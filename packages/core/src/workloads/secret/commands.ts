@@ -16,9 +16,9 @@ export const OfferSecret = defineCommand({
   type: "OfferSecret",
   fields: { sealed: Sealed, dryRun: Schema.Boolean, forRelease: Schema.optionalKey(Schema.Boolean) },
 });
-/** A value that somebody is about to offer, as the offer's dry run has answered it. */
-export const Offer = Schema.Struct({ path: SecretPath, sealed: Sealed });
-export type Offer = typeof Offer.Type;
+/** A secret that an offer is about to create, as the offer's dry run has answered it. */
+export const NewSecret = Schema.Struct({ path: SecretPath, sealed: Sealed });
+export type NewSecret = typeof NewSecret.Type;
 
 /** Feature level 9. It only records the reading: the member that has submitted it gives the value out. */
 export const ReadSecret = defineCommand({ ...byPeople, type: "ReadSecret", fields: { revision: Index } });

@@ -8,6 +8,7 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { RemoveSecret } from "./commands.ts";
 import { owningTenant, projectSecretsMax } from "./names.ts";
+import { Sealed } from "./events.ts";
 
 const Change = Schema.Struct({ revision: Count, action: Schema.Literals(["set", "removed"]), by: Schema.String, at: Count });
 
@@ -58,6 +59,8 @@ const offerAnswer = {
   cameWithData: Schema.optionalKey(Schema.Literal(true)),
   /** The offer is unchanged, and the secret has another value. From 0.9.0 on. */
   isOverridden: Schema.optionalKey(Schema.Literal(true)),
+  /** Of a dry run that would create the secret for a release: the value, for the `newSecrets` of a plan. From 0.9.0 on. */
+  sealed: Schema.optionalKey(Sealed),
 };
 const Offered = Schema.Struct({ name: Schema.String, ...offerAnswer });
 export type OfferAnswer = Omit<typeof Offered.Type, "name">;

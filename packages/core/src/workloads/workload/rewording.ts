@@ -12,7 +12,7 @@ import { mayHoldClearValues, namesSealedSecret } from "../spec/sealed-values.ts"
 import type { Workload } from "../placement/instances.ts";
 import { placements } from "../placement/state.ts";
 import { volumesOfWorkload } from "../placement/volume-users.ts";
-import type { Offer } from "../secret/commands.ts";
+import type { NewSecret } from "../secret/commands.ts";
 import { SecretAnnounced } from "../secret/events.ts";
 import { secrets } from "../secret/state.ts";
 import { specFaults } from "../spec/rules.ts";
@@ -38,8 +38,7 @@ export interface SpecPlace {
 
 export interface Comparer extends Pick<DecideContext, "unseal"> {
   readonly world: World;
-  /** Values that the caller is about to give to secrets. */
-  readonly offered?: readonly Offer[] | undefined;
+  readonly newSecrets?: readonly NewSecret[] | undefined;
 }
 
 export const listPlacesOfWorkload = ({ id, row }: Workload): readonly SpecPlace[] =>
@@ -78,15 +77,15 @@ function givesSameText(
 
 type Side = "wanted" | "stored";
 
-function readSecret({ world, offered, unseal }: Comparer, tenant: string | undefined, inner: string, side: Side) {
+function readSecret({ world, newSecrets, unseal }: Comparer, tenant: string | undefined, inner: string, side: Side) {
   const reference = parseSecretReference(inner);
   if (reference === null || reference.version !== undefined) return undefined;
   const path = inTenant(reference.path, tenant);
   const row = world.get(secrets, path)?.row;
-  const coming = offered?.find((offer) => offer.path === path)?.sealed;
   // The instances run with another value than a secret that is just changing.
-  if (side === "stored" && (coming !== undefined || row?.untoldAfter !== null)) return undefined;
-  const sealed = coming ?? row?.sealed;
+  if (side === "stored" && row?.untoldAfter !== null) return undefined;
+  const coming = side === "wanted" ? newSecrets?.find((each) => each.path === path) : undefined;
+  const sealed = coming?.sealed ?? row?.sealed;
   return sealed == null ? undefined : unseal?.({ ...reference, path }, sealed);
 }
 

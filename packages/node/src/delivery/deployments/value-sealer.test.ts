@@ -30,6 +30,7 @@ import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import { unsealFor } from "../../workloads/secrets/compare.ts";
 import { deriveSealingKey, seal, unseal } from "../../workloads/secrets/seal.ts";
 import { listSealings } from "./value-sealer.ts";
+import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
 
 const key = deriveSealingKey(deriveCaKey("the secret", "home"));
 const volume = 'volumes = [{ name = "data", path = "/data", size = "1GiB" }]';
@@ -165,6 +166,8 @@ describe("the upgrade to level 9", () => {
     expect(bench.rows).toContain("haddock");
     expect(bench.sealAll().rows).not.toContain("haddock");
     expect(bench.texts).toContain("--key=haddock");
+    const lacking = Array.from(bench.world.all(secrets), ({ id, row }) => secretBackup.restore(id, row, undefined, bench.world));
+    expect(lacking.flat()).toEqual([]);
   });
 
   it("ignores a step that an earlier leader has planned for other rows", () => {
@@ -193,7 +196,7 @@ describe("the upgrade to level 9", () => {
     bench.must(SetTenant.of("acme", { tenant: { quota: {}, vlan: null } }));
     bench.run(project("haddock", { top: 'tenant = "acme"' }));
     for (let at = 0; at < secretsMax.tenant; at++) bench.set(`tenants/acme/s${at}`, "x");
-    expect(bench.finalize().finding).toContain("a tenant has at most 2500 secrets");
+    expect(bench.finalize().finding).toContain(`a tenant has at most ${secretsMax.tenant} secrets`);
     for (const name of ["s0", "s1"]) bench.must(RemoveSecret.of(`tenants/acme/${name}`, { force: false }));
     expect([listUnsealed(bench.sealAll().world), bench.texts.includes("--key=haddock")]).toEqual([[], true]);
   });
@@ -222,6 +225,18 @@ describe("the first deployment afterwards", () => {
     expect(bench.world.get(workloads, "report")?.row.spec.template.environment).toEqual({ KEY: fromEnv });
     expect(bench.world.get(secrets, "wiki/KEY")?.row.untoldAfter).toBeNull();
     expect(bench.plan(project(fromEnv))).toEqual([]);
+  });
+
+  it("is planned before its secrets are set", () => {
+    const bench = earlierCluster(project("haddock")).finalize();
+    const planWith = (value: string) => {
+      const newSecrets = [{ path: "wiki/KEY", sealed: seal(key, "wiki/KEY", Buffer.from(value)) }];
+      return bench.planned(project(fromEnv), { secrets: ["wiki/KEY"], newSecrets }).plan;
+    };
+    const plans = ["haddock", "halibut"].map(planWith);
+    expect(plans.map(({ changes }) => changes[0]?.deployments)).toEqual([undefined, ["web.2"]]);
+    bench.set("wiki/KEY", "haddock");
+    expect(bench.planned(project(fromEnv)).plan.revision).toBe(plans[0]?.revision);
   });
 
   it("releases if a value or anything else has changed", () => {

@@ -9,7 +9,7 @@ import { ciphertextRefusal } from "@aether/core/internal/workloads/secret/cipher
 import { OfferSecret, ReadSecret, SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import { noSecret } from "@aether/core/internal/workloads/secret/decide";
 import type { Sealed } from "@aether/core/internal/workloads/secret/events";
-import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { purposeOf, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { pathFor, secretRoutes, type OfferAnswer, type Resealed } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
@@ -92,7 +92,11 @@ async function offer(d: Deps, asked: Asked, { name, base64, dryRun = false, forR
     asked,
     OfferSecret.unparsed(path, { sealed, dryRun, ...(forRelease && { forRelease }) }),
   );
-  return "rejected" in written ? written : { ...written, answer: written.answer as OfferAnswer };
+  if ("rejected" in written) return written;
+  const answer = written.answer as OfferAnswer;
+  // The same value always gives the same bytes, so the caller could compare them with the log. The members' own secrets allow no such guess.
+  const isForPlan = dryRun && forRelease === true && answer.outcome === "created" && purposeOf(path) === undefined;
+  return { ...written, answer: { ...answer, ...(isForPlan && { sealed }) } };
 }
 
 /** The reading is committed before the value leaves. It has no request key, because a replayed answer would record nothing. */
