@@ -77,12 +77,10 @@ export async function storeSecrets(
 export function toProjectValues(stored: readonly StoredSecret[]): ProjectValues {
   const following = stored.filter(({ outcome, isOverridden }) => outcome !== "kept" && isOverridden !== true);
   const own = following.filter(({ name, goesWithRelease }) => goesWithRelease === true || holdsOtherVariables(name));
-  if (own.length === 0) return {};
   const changed = own.filter(({ outcome, goesWithRelease }) => outcome === "changed" && goesWithRelease === true);
-  const newSecrets = own.flatMap(({ name: path, sealed }) => (sealed === undefined ? [] : { path, sealed }));
+  const newSecrets = stored.flatMap(({ name: path, sealed }) => (sealed === undefined || holdsOtherVariables(path) ? [] : { path, sealed }));
   return {
-    projectSecrets: own.map(({ name }) => name),
-    changedSecrets: changed.map(({ name }) => name),
+    ...(own.length > 0 && { projectSecrets: own.map(({ name }) => name), changedSecrets: changed.map(({ name }) => name) }),
     ...(newSecrets.length > 0 && { newSecrets }),
   };
 }

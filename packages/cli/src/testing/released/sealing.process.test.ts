@@ -1,6 +1,6 @@
 /** What 0.8.0 has stored in clear leaves the rows and new backups with the upgrade, and nothing restarts for that. */
-import { execFileSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { globSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
@@ -17,10 +17,11 @@ const patiently = { timeout: 60_000, interval: 1_000 };
 /** The bytes of all files of a new backup. They have both parts of every row of a workload or service. */
 async function readNewBackup(operator: Operator): Promise<string> {
   const { commit } = await operator.json<BackupTaken>("backup", "trigger");
-  const find = ["-type", "d", "-name", "objects", "-printf", "%h\n"];
-  const repositories = execFileSync("find", [join(operator.clusterFolder, "nodes"), ...find], { encoding: "utf8" });
-  const read = (folder: string) => execFileSync("git", ["--git-dir", folder, "archive", commit], { maxBuffer: 2 ** 28 });
-  return repositories.trim().split("\n").map(read).join("");
+  const copies = globSync(join(operator.clusterFolder, "nodes/*/data/backup.git"));
+  // A follower may not have the commit yet.
+  const archives = copies.map((copy) => spawnSync("git", ["--git-dir", copy, "archive", commit], { maxBuffer: 2 ** 28 }).stdout);
+  expect(archives.join("")).toContain("manifest.json");
+  return archives.join("");
 }
 
 describe("the recorded cluster of 0.8.0", { timeout: 300_000 }, () => {
@@ -32,7 +33,7 @@ describe("the recorded cluster of 0.8.0", { timeout: 300_000 }, () => {
     const old = await cluster.json<BackupTaken>("backup", "trigger");
     await cluster.succeed("cluster", "upgrade", "--finalize", "--yes");
     await expect.poll(() => readNewBackup(cluster), patiently).not.toContain("halibut");
-    expect((await cluster.succeed("export")).stdout).toMatch(/SMTP_CREDENTIALS = "\$\{secrets:wiki\/sealed\/db-\w+#v1\}"/);
+    expect((await cluster.succeed("export", "application/wiki")).stdout).toMatch(/SMTP_CREDENTIALS = "\$\{secrets:wiki\/sealed\/db-\w+#v1\}"/);
 
     await cluster.succeed("backup", "restore", old.commit, "--yes");
     await expect.poll(() => readNewBackup(cluster), patiently).not.toContain("halibut");
@@ -41,7 +42,7 @@ describe("the recorded cluster of 0.8.0", { timeout: 300_000 }, () => {
 
 /** A local cluster has no engine. So a process with the converter's label stands in for the project that has an instance. */
 const blueprintText = (value: string): string => `name = "shop"
-deployment = { healthy_for = "0s", observe = "0s" }
+deployment = { strategy = "rolling", healthy_for = "0s", hold = "0s", observe = "0s", evaluate_every = "200ms", min_requests = 0 }
 [[services]]
 name = "till"
 command = ["sh", "-c", "echo $$ $0 $MAIL >state; exec sleep 600", "--key=${value}"]
@@ -65,35 +66,26 @@ const composeText = `services:
 
 describe("a cluster of 0.8.0 with a running instance", { timeout: 300_000 }, () => {
   const { operator, before, today, written } = earlierCluster(previousFixture);
-  const deployShop = (value: string): string => `deploy ${written("shop.toml", blueprintText(value))}`;
+  const deployShop = (value: string): string => `deploy ${written("shop.toml", blueprintText(value))} --wait`;
   const composeFile = join(operator.folder, "wiki/compose.yaml");
   /** The instance's pid, argument and variable. */
   const readState = async (): Promise<string> => (await operator.run("exec", "shop/till", "--", "cat", "state")).stdout.trim();
-  const author = ["-c", "user.name=ann", "-c", "user.email=ann@example.com"];
-  const git = (...words: readonly string[]) => execFileSync("git", ["-C", join(operator.folder, "blog"), ...author, ...words]);
   let state = "";
 
   async function expectNoRelease(command: typeof before, line: string): Promise<void> {
     const output = await command(`${line} -o json`);
-    const { services } = JSON.parse(output.slice(0, output.indexOf("\n}") + 2)) as DeployPlan;
-    expect(services.map(({ action }) => action)).toEqual(["none"]);
+    const { services } = JSON.parse(output.slice(0, output.indexOf("\n"))) as DeployPlan;
+    expect(services.map(({ deployment }) => deployment)).toEqual([null]);
   }
 
   it("is sealed by the upgrade, and keeps its pid", async () => {
     await before(`cluster bootstrap --config ${operator.file}`);
-    for (const project of ["wiki", "blog"]) {
-      mkdirSync(join(operator.folder, project));
-      written(`${project}/.env`, "CACHE_AUTH=turbot\nMAIL_LOGIN=plaice\nDB_PASSWORD=herring\n");
-      written(`${project}/compose.yaml`, `name: ${project}\n${composeText}`);
-    }
-    await before(`deploy ${composeFile} --wait`);
-    git("init", "-q", "-b", "main");
-    git("add", ".");
-    git("commit", "-qm", "Add the blog");
-    await before(`git add ${join(operator.folder, "blog")} --path compose.yaml`);
+    mkdirSync(join(operator.folder, "wiki"));
+    written("wiki/.env", "CACHE_AUTH=turbot\nMAIL_LOGIN=plaice\nDB_PASSWORD=herring\n");
+    await before(`deploy ${written("wiki/compose.yaml", composeText)} --wait`);
     for (const value of ["haddock", "halibut"]) await before(deployShop(value));
+    await expect.poll(readState, patiently).toMatch(/^\d+ --key=halibut smtp:\/\/halibut$/);
     state = await readState();
-    expect(state).toMatch(/^\d+ --key=halibut smtp:\/\/halibut$/);
 
     const bundle = await makeTestBundle(operator.folder, version);
     expect(await today(`cluster upgrade --yes --to ${bundle.file}`)).toContain("move into a secret");
@@ -107,9 +99,7 @@ describe("a cluster of 0.8.0 with a running instance", { timeout: 300_000 }, () 
     await expectNoRelease(today, `deploy ${composeFile} --dry-run`);
     await today(`apply ${composeFile} --yes`);
     await expectNoRelease(today, `deploy ${composeFile}`);
-    git("commit", "--allow-empty", "-qm", "Change nothing");
-    await today("git sync blog");
-    for (const name of ["wiki/web", "blog/web"]) expect(await today(`workload show ${name} -o json`)).toMatch(/"MODE": "fast"/);
+    expect(await today("workload show wiki/web -o json")).toMatch(/"MODE": ?"fast"/);
     expect(await today("app list -o json")).not.toContain("web-r2");
 
     await today(`secret set shop/KEY @${written("key", "halibut")}`);

@@ -23,7 +23,7 @@ export const projectValueFields = {
   projectSecrets: optional(listOf(SecretPath, projectSecretsMax)),
   /** Those whose value changes. The services that name one get a release, with which it takes the value that was proposed. */
   changedSecrets: optional(listOf(SecretPath, projectSecretsMax)),
-  /** Those that do not exist yet. They are only compared, so that a plan can tell a new wording from a change. */
+  /** The values that secrets are about to get. They are only compared, so that a plan can tell a new wording from a change. */
   newSecrets: optional(listOf(NewSecret, projectSecretsMax)),
 };
 export type ProjectValues = Schema.Struct.Type<typeof projectValueFields>;

@@ -16,7 +16,7 @@ export const OfferSecret = defineCommand({
   type: "OfferSecret",
   fields: { sealed: Sealed, dryRun: Schema.Boolean, forRelease: Schema.optionalKey(Schema.Boolean) },
 });
-/** A secret that an offer is about to create, as the offer's dry run has answered it. */
+/** A value that an offer is about to give to a secret, as the offer's dry run has answered it. */
 export const NewSecret = Schema.Struct({ path: SecretPath, sealed: Sealed });
 export type NewSecret = typeof NewSecret.Type;
 

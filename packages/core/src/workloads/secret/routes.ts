@@ -59,7 +59,7 @@ const offerAnswer = {
   cameWithData: Schema.optionalKey(Schema.Literal(true)),
   /** The offer is unchanged, and the secret has another value. From 0.9.0 on. */
   isOverridden: Schema.optionalKey(Schema.Literal(true)),
-  /** Of a dry run that would create the secret for a release: the value, for the `newSecrets` of a plan. From 0.9.0 on. */
+  /** Of a dry run of several offers: a new value, for the `newSecrets` of a plan. From 0.9.0 on. */
   sealed: Schema.optionalKey(Sealed),
 };
 const Offered = Schema.Struct({ name: Schema.String, ...offerAnswer });

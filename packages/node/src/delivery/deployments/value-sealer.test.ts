@@ -31,6 +31,9 @@ import { unsealFor } from "../../workloads/secrets/compare.ts";
 import { deriveSealingKey, seal, unseal } from "../../workloads/secrets/seal.ts";
 import { listSealings } from "./value-sealer.ts";
 import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
+import { SetGitSource } from "@aether/core/internal/sources/git-source/commands";
+import { commitCommand, outcomeOf, plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
+import { DeploymentForgotten } from "@aether/core/internal/delivery/deployment/events";
 
 const key = deriveSealingKey(deriveCaKey("the secret", "home"));
 const volume = 'volumes = [{ name = "data", path = "/data", size = "1GiB" }]';
@@ -237,6 +240,21 @@ describe("the first deployment afterwards", () => {
     expect(plans.map(({ changes }) => changes[0]?.deployments)).toEqual([undefined, ["web.2"]]);
     bench.set("wiki/KEY", "haddock");
     expect(bench.planned(project(fromEnv)).plan.revision).toBe(plans[0]?.revision);
+  });
+
+  it("by a git source takes the commit's secrets with it", () => {
+    const bench = earlierCluster();
+    bench.must(SetGitSource.of("fleet", { spec: plainSpec }));
+    bench.must(...commitCommand(bench.world, "Add the wiki", project("haddock")));
+    bench.settle();
+    // The bench has cancelled that deployment, which would hold the next commit up.
+    bench.apply([DeploymentForgotten.of("web.1", {})]);
+    const before = bench.finalize().runs.filter((run) => run.startsWith("web"));
+    const secret = { path: "wiki/KEY", sealed: seal(key, "wiki/KEY", Buffer.from("haddock")), project: "wiki" };
+    const done = bench.try(...commitCommand(bench.world, "Change the README", project(fromEnv), { secrets: [secret] }));
+    expect(outcomeOf(done)).toBe("GitCommitApplied");
+    expect(bench.runs.filter((run) => run.startsWith("web"))).toEqual(before);
+    expect([bench.stable.template.environment["MODE"], bench.world.get(secrets, "wiki/KEY")?.row.untoldAfter]).toEqual(["fast", null]);
   });
 
   it("releases if a value or anything else has changed", () => {

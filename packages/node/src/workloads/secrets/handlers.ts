@@ -47,13 +47,20 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     const sealed = await sealValue(d, path, request.payload.base64);
     return "rejected" in sealed ? sealed : submitCommand(d, request, SetSecret.unparsed(path, { sealed }));
   }),
-  handle(routes.offer, (d, request) => offer(d, request, { name: request.params.name, ...request.payload })),
+  handle(routes.offer, async (d, request) => {
+    const offered = await offer(d, request, { name: request.params.name, ...request.payload });
+    return "rejected" in offered ? offered : offered.written;
+  }),
   handle(routes.offerMany, async (d, { caller, payload: { secrets: offers, dryRun = false } }) => {
     // An offer that is repeated changes nothing, so none needs the request's key.
     const asked = { caller, requestKey: null, ifMatch: null };
     const answers = await inBatches(offers, async (each) => {
-      const written = await offer(d, asked, { ...each, dryRun });
-      return "rejected" in written ? naming(each.name, written) : { name: each.name, ...written.answer };
+      const offered = await offer(d, asked, { ...each, dryRun });
+      if ("rejected" in offered) return naming(each.name, offered);
+      const { answer } = offered.written;
+      // The same value always gives the same bytes, which the caller could compare with the log. The members' own secrets allow no such guess.
+      const isForPlan = dryRun && ["created", "changed"].includes(answer.outcome) && purposeOf(each.name) === undefined;
+      return { name: each.name, ...answer, ...(isForPlan && { sealed: offered.sealed }) };
     });
     return "rejected" in answers ? answers : { secrets: answers };
   }),
@@ -92,11 +99,7 @@ async function offer(d: Deps, asked: Asked, { name, base64, dryRun = false, forR
     asked,
     OfferSecret.unparsed(path, { sealed, dryRun, ...(forRelease && { forRelease }) }),
   );
-  if ("rejected" in written) return written;
-  const answer = written.answer as OfferAnswer;
-  // The same value always gives the same bytes, so the caller could compare them with the log. The members' own secrets allow no such guess.
-  const isForPlan = dryRun && forRelease === true && answer.outcome === "created" && purposeOf(path) === undefined;
-  return { ...written, answer: { ...answer, ...(isForPlan && { sealed }) } };
+  return "rejected" in written ? written : { written: { ...written, answer: written.answer as OfferAnswer }, sealed };
 }
 
 /** The reading is committed before the value leaves. It has no request key, because a replayed answer would record nothing. */
