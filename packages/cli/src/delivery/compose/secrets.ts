@@ -78,7 +78,9 @@ export function toProjectValues(stored: readonly StoredSecret[]): ProjectValues 
   const following = stored.filter(({ outcome, isOverridden }) => outcome !== "kept" && isOverridden !== true);
   const own = following.filter(({ name, goesWithRelease }) => goesWithRelease === true || holdsOtherVariables(name));
   const changed = own.filter(({ outcome, goesWithRelease }) => outcome === "changed" && goesWithRelease === true);
-  const newSecrets = stored.flatMap(({ name: path, sealed }) => (sealed === undefined || holdsOtherVariables(path) ? [] : { path, sealed }));
+  const newSecrets = stored.flatMap(({ name: path, sealed }) =>
+    sealed === undefined || holdsOtherVariables(path) ? [] : { path, sealed },
+  );
   return {
     ...(own.length > 0 && { projectSecrets: own.map(({ name }) => name), changedSecrets: changed.map(({ name }) => name) }),
     ...(newSecrets.length > 0 && { newSecrets }),

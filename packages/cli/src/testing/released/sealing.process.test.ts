@@ -33,7 +33,9 @@ describe("the recorded cluster of 0.8.0", { timeout: 300_000 }, () => {
     const old = await cluster.json<BackupTaken>("backup", "trigger");
     await cluster.succeed("cluster", "upgrade", "--finalize", "--yes");
     await expect.poll(() => readNewBackup(cluster), patiently).not.toContain("halibut");
-    expect((await cluster.succeed("export", "application/wiki")).stdout).toMatch(/SMTP_CREDENTIALS = "\$\{secrets:wiki\/sealed\/db-\w+#v1\}"/);
+    expect((await cluster.succeed("export", "application/wiki")).stdout).toMatch(
+      /SMTP_CREDENTIALS = "\$\{secrets:wiki\/sealed\/db-\w+#v1\}"/,
+    );
 
     await cluster.succeed("backup", "restore", old.commit, "--yes");
     await expect.poll(() => readNewBackup(cluster), patiently).not.toContain("halibut");

@@ -254,7 +254,10 @@ describe("the first deployment afterwards", () => {
     const done = bench.try(...commitCommand(bench.world, "Change the README", project(fromEnv), { secrets: [secret] }));
     expect(outcomeOf(done)).toBe("GitCommitApplied");
     expect(bench.runs.filter((run) => run.startsWith("web"))).toEqual(before);
-    expect([bench.stable.template.environment["MODE"], bench.world.get(secrets, "wiki/KEY")?.row.untoldAfter]).toEqual(["fast", null]);
+    expect([bench.stable.template.environment["MODE"], bench.world.get(secrets, "wiki/KEY")?.row.untoldAfter]).toEqual([
+      "fast",
+      null,
+    ]);
   });
 
   it("releases if a value or anything else has changed", () => {
