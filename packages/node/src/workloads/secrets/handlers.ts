@@ -9,7 +9,7 @@ import { ciphertextRefusal } from "@aether/core/internal/workloads/secret/cipher
 import { OfferSecret, ReadSecret, SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import { noSecret } from "@aether/core/internal/workloads/secret/decide";
 import type { Sealed } from "@aether/core/internal/workloads/secret/events";
-import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { purposeOf, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { pathFor, secretRoutes, type OfferAnswer, type Resealed } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
@@ -47,13 +47,20 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     const sealed = await sealValue(d, path, request.payload.base64);
     return "rejected" in sealed ? sealed : submitCommand(d, request, SetSecret.unparsed(path, { sealed }));
   }),
-  handle(routes.offer, (d, request) => offer(d, request, { name: request.params.name, ...request.payload })),
+  handle(routes.offer, async (d, request) => {
+    const offered = await offer(d, request, { name: request.params.name, ...request.payload });
+    return "rejected" in offered ? offered : offered.written;
+  }),
   handle(routes.offerMany, async (d, { caller, payload: { secrets: offers, dryRun = false } }) => {
     // An offer that is repeated changes nothing, so none needs the request's key.
     const asked = { caller, requestKey: null, ifMatch: null };
     const answers = await inBatches(offers, async (each) => {
-      const written = await offer(d, asked, { ...each, dryRun });
-      return "rejected" in written ? naming(each.name, written) : { name: each.name, ...written.answer };
+      const offered = await offer(d, asked, { ...each, dryRun });
+      if ("rejected" in offered) return naming(each.name, offered);
+      const { answer } = offered.written;
+      // The same value always gives the same bytes, which the caller could compare with the log. The members' own secrets allow no such guess.
+      const isForPlan = dryRun && ["created", "changed"].includes(answer.outcome) && purposeOf(each.name) === undefined;
+      return { name: each.name, ...answer, ...(isForPlan && { sealed: offered.sealed }) };
     });
     return "rejected" in answers ? answers : { secrets: answers };
   }),
@@ -92,7 +99,7 @@ async function offer(d: Deps, asked: Asked, { name, base64, dryRun = false, forR
     asked,
     OfferSecret.unparsed(path, { sealed, dryRun, ...(forRelease && { forRelease }) }),
   );
-  return "rejected" in written ? written : { ...written, answer: written.answer as OfferAnswer };
+  return "rejected" in written ? written : { written: { ...written, answer: written.answer as OfferAnswer }, sealed };
 }
 
 /** The reading is committed before the value leaves. It has no request key, because a replayed answer would record nothing. */
