@@ -134,6 +134,19 @@ export const rentedSuites: readonly Suite[] = [
     covers: [...domains("storage"), "packages/core/src/workloads/secret", "packages/cli/src/cluster/rebuild"],
   },
   {
+    name: "rented-tenants",
+    about: "a cluster file of only a name and three addresses keeps a stranger and one tenant away from another tenant",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/tenants.process.test.ts"],
+    covers: [
+      ...domains("network"),
+      "packages/core/src/config",
+      "packages/core/src/workloads/tenant",
+      "packages/node/src/agent/workloads",
+    ],
+  },
+  {
     name: "way-home",
     about: "only the printed first remedies are followed from bad states, on own hosts and in a cloud",
     cost: "alone",
