@@ -116,7 +116,7 @@ describe.skipIf(rentedObstacle() !== null)("tenants of a cluster with the shorte
     expect((await spy(`cat ${path.trim()} && echo opened`)).join("")).not.toContain("opened");
     expect((await runAs("rival", "volume", "show", databaseVolume)).code).toBe(exit.notFound);
     for (const keys of [
-      'volumes = [{ name = "db-data", from = "db.0", path = "/loot", read_only = true }]',
+      'volumes = [{ name = "db-data", from = "db.0", path = "/loot", size = "5GiB", access = "read-only" }]',
       `mounts = [{ source = "${dirname(path.trim())}", path = "/loot", read_only = true }]`,
     ]) {
       const thief = rented.writeFile(
@@ -149,10 +149,10 @@ describe.skipIf(rentedObstacle() !== null)("tenants of a cluster with the shorte
     );
     await rented.aether(`cluster apply ${rented.operator.file} --yes`);
     const { id } = await rented.operator.json<{ id: string }>("app", "backup", "create", "notes");
-    for (const line of ["app backup list notes", `volume restore spy.n1.loot --backup ${id} --yes`]) {
-      const { code, printed } = await runAs("rival", ...line.split(" "));
-      expect(code, printed).toBeOneOf([exit.notFound, exit.rejected]);
-    }
+    expect((await runAs("rival", "app", "backup", "list", "notes")).code).toBeOneOf([exit.notFound, exit.rejected]);
+    const { code, printed } = await runAs("rival", "volume", "restore", "spy.n1.loot", "--backup", id, "--yes");
+    expect(code, printed).not.toBe(exit.done);
+    expect((await spy("ls /loot")).join("")).not.toContain("cluster");
   });
 
   it("the shop has served its visitor all the while", async () => {
