@@ -270,6 +270,7 @@ export const featureTable = {
   // Release 0.9.0
   oneBackupPolicy: { level: 9, title: "backup policies that are merged key by key" },
   scopeQuotas: { level: 9, title: "quotas of cores, memory and disk in a grant" },
+  noNewPrivileges: { level: 9, agents: true, title: "containers that gain no new privileges" },
   browserSignOut: { level: 9, title: "sign-outs that end all sessions of a browser" },
   wholeSetLabels: { level: 9, agents: true, title: "parts of an application's backup that name all volumes of nodes" },
 

@@ -71,6 +71,12 @@ it("ulimits and groups are carried over", () => {
   });
 });
 
+it.each(["no-new-privileges", "no-new-privileges:true", "no-new-privileges=true"])("%s is carried over", (option) => {
+  const { web, told } = convert(`security_opt: ["${option}", "apparmor=docker-default"]`);
+  expect(web?.template.container?.noNewPrivileges).toBe(true);
+  expect(told).not.toMatch(/security_opt|privileges|apparmor/);
+});
+
 const reserving = (request: string): string =>
   `deploy: { resources: { reservations: { devices: [{ capabilities: [gpu], ${request} }] } } }`;
 
@@ -96,6 +102,7 @@ it.each([
   ["ulimits: { files: 1 }", "", ":2: services.web.ulimits: there is no limit files"],
   ["ulimits: { nofile: { soft: -1, hard: 5 } }", "", "above the hard one"],
   ["group_add: [keep-groups]", "", ":2: services.web.group_add"],
+  ["security_opt: [seccomp=strict.json]", "", "seccomp=strict.json cannot be carried over"],
   ["gpus: [{ driver: other }]", "", "write its CDI name"],
   ["deploy: { mode: global, replicas: 2 }", "", ":2: services.web.deploy.replicas"],
   ["deploy: { mode: global }, volumes: [data:/a]", "volumes: [data:/b:ro]", "cannot be carried over to each node"],

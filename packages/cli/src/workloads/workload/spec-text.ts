@@ -55,6 +55,7 @@ function containerText(container: NonNullable<Template["container"]>): string {
   return [
     workingDir === undefined ? [] : `in ${workingDir}`,
     readOnlyRoot ? "read-only" : [],
+    container.noNewPrivileges ? "no new privileges" : [],
     listHostAccess({ container }),
     dropCapabilities.map((name) => `without ${name}`),
     capabilities.map((name) => `with ${name}`),

@@ -99,7 +99,7 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   findKeptPart,
 };
 
-/** A person has protected the service, stopped it, or closed it to visitors, for a reason that the backup cannot know, such as the repair of its data. */
+/** A person has protected the service, stopped it, or closed it to visitors, for a reason that the backup cannot know. */
 function findKeptPart(world: World, { id, row }: Pick<Service, "id" | "row">, wanted: unknown): KeptPart {
   if (!isRecord(wanted) || wanted["removing"] === true || !Schema.is(Stops)(wanted)) return { goal: wanted, reasons: [] };
   const name = fullNameOf(world, id);

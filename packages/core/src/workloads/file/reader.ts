@@ -208,6 +208,7 @@ function namesSecretInCommand(written: unknown, keys: Readonly<Record<string, Ke
   if (!isTable(written)) return false;
   return Object.entries(keys).some(([name, key]) => {
     if ("keys" in key) return namesSecretInCommand(written[name], key.keys);
-    return key.isCommand === true && [written[name]].flat().some((word) => /(?<!\$)\$\{secrets:/.test(String(word)));
+    const words = key.isCommand === true ? [written[name]].flat() : [];
+    return words.some((word) => typeof word === "string" && /(?<!\$)\$\{secrets:/.test(word));
   });
 }

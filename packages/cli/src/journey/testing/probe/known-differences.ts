@@ -34,7 +34,6 @@ export const knownDifferences: readonly KnownDifference[] = [
   known("packet size", /^content \S+mtu: 1500 -> 1280/, "an MTU of 1280"),
   known("keys that are left out", /^first process: no/, "init is left out"),
   known("keys that are left out", /^(?:terminal: yes|variable TERM: xterm)/, "tty is left out"),
-  known("keys that are left out", /^NoNewPrivs: 1/, "security_opt is left out"),
   known("keys that are left out", /^sysctl kernel.domainname:/, "domainname is left out"),
   known("keys that are left out", /^search domains:/, "dns_search is left out"),
 ];

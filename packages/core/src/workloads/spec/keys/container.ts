@@ -122,6 +122,12 @@ export const containerKeys = {
     tenants: free,
     feature: "processSettings",
   },
+  no_new_privileges: {
+    ...key(is.truth, "true", "`false`", "No program in it gains rights by its setuid bit or its file's capabilities."),
+    stored: field("template.container.noNewPrivileges", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    feature: "noNewPrivileges",
+  },
   /** A CDI file can also mount the node's folders and run its programs, so a tenant's grant of devices does not cover these. */
   cdi_devices: {
     ...key(

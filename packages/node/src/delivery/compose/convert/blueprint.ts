@@ -40,6 +40,7 @@ import type { Destination } from "./stored-volumes.ts";
 import { Storage } from "./storage.ts";
 import { convertHostAccess, hasHostNetwork, onHostPorts } from "./host-access.ts";
 import { convertResources, fillResources } from "./resources.ts";
+import { convertSecurityOptions } from "./security-options.ts";
 import { showNothing } from "./files.ts";
 import { convertCdiDevices } from "./cdi-devices.ts";
 import { convertProcessSettings } from "./process-settings.ts";
@@ -107,6 +108,7 @@ export function convertProject(
       ...convertHostAccess(c, take, service),
       ...convertEnvironment(c, take, nameOf(key)),
       ...convertPrivileges(c, take),
+      ...convertSecurityOptions(c, take),
       ...convertCdiDevices(c, take),
       ...convertProcessSettings(c, take, service, destination),
       ...own,

@@ -32,7 +32,6 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.platform": "below feature level 7, each node takes the image of its own platform",
   "service.dns service.dns_opt service.dns_search service.extra_hosts service.external_links":
     "it asks the cluster's resolver, then the node's: put the names into DNS",
-  "service.security_opt": "the engine's usual profiles hold; cap_drop and read_only are carried over",
   "service.pids_limit limits.pids": "it has at most 8192 processes",
   "service.memswap_limit service.mem_swappiness service.oom_kill_disable service.oom_score_adj reservations.*":
     "it has no swap, and goes last while it keeps to its mem_reservation",
@@ -77,6 +76,7 @@ export const serviceKeys = [
   "mem_reservation",
   "ulimits",
   "group_add",
+  "security_opt",
   "gpus",
   ...[...byKey.keys()].flatMap((key) => /^service\.(.*)/.exec(key)?.[1] ?? []),
 ];

@@ -74,6 +74,7 @@ function containerOptions(task: Task): readonly string[] {
     ...(workingDir === undefined ? [] : [`--workdir=${workingDir}`]),
     ...(readOnlyRoot ? ["--read-only"] : []),
     ...(container.privileged ? ["--privileged"] : []),
+    ...(container.noNewPrivileges ? ["--security-opt=no-new-privileges"] : []),
     // SELinux keeps a container from the engine's socket.
     ...(container.engineSocket === undefined ? [] : ["--security-opt=label=disable"]),
     ...dropCapabilities.map((name) => `--cap-drop=${name}`),

@@ -133,6 +133,7 @@ function buildPrivileges(task: Task): object {
   const kept = dropped.includes("ALL") ? [] : [...usualCapabilities, "SYS_CHROOT"].filter((name) => !dropped.includes(name));
   return {
     ...(template.container?.privileged === true && { Privileged: true }),
+    ...(template.container?.noNewPrivileges === true && { SecurityOpt: ["no-new-privileges"] }),
     CapDrop: ["ALL"],
     CapAdd: [...new Set([...kept, ...capabilities, ...listDefaultCapabilities(task)])],
     Sysctls: sysctls,
