@@ -10,9 +10,9 @@ const otherLevels = /^(?:agentFeature|firstFeature|compression|gzip|smallMem)Lev
 
 export const noBareLevelsRule = {
   create(context) {
-    // Tests and the simulator play clusters of given levels, and the adapters keep released constants.
+    // Tests and the simulator play clusters of given levels, and the migrations know the levels of old releases.
     const path = /.*\/packages\/([a-z]+\/(?:src|page)\/.*)/.exec(context.filename)?.[1];
-    if (path === undefined || /\.test\.|\/testing[/.]|^sim\//.test(path)) return {};
+    if (path === undefined || /\.test\.|\/testing[/.]|^sim\/|\/old-data\//.test(path)) return {};
     const report = (node, fault) => context.report({ node, message: `${fault}: ${advice}` });
     const checkName = (node) => {
       if (/[lL]evel\d/.test(node.name) && !releasedNames.has(node.name)) report(node, `${node.name} is named after a level`);

@@ -19,6 +19,7 @@ import { restorationNouns } from "./cluster/restoration/restoration.ts";
 import type { SecretGrant } from "./kernel/domain.ts";
 import { sortNouns } from "./kernel/noun-order.ts";
 import { makeRegistry, type Registry } from "./kernel/registry.ts";
+import { migrations } from "./old-data/migrations.ts";
 import { withDrainsFollowed } from "./maintenance/operation/follow-receipt.ts";
 import type { DomainWithKinds } from "./maintenance/operation/kind.ts";
 import { operationNouns } from "./maintenance/operation/nouns.ts";
@@ -77,5 +78,6 @@ const restoring = restorationNouns(nouns.filter((noun) => noun.backup !== undefi
 
 export const registry: Registry = {
   ...makeRegistry([...nouns, ...restoring].map((noun) => withGuards(guards, getRegistry, noun))),
+  migrations,
   secretGrants,
 };

@@ -1,9 +1,9 @@
 /** A World over Maps with nothing behind it: for tests of rules, controllers and whatever reads rows. */
 import type { DomainEvent, EventContext } from "./event.ts";
 import { MemoryWorld } from "./memory-world.ts";
+import { rewrittenRows } from "./migration.ts";
 import type { Noun } from "./noun.ts";
 import type { Registry } from "./registry.ts";
-import { rewoundRows } from "./time-rewind.ts";
 import { forwardingWorld, type World } from "./world.ts";
 
 export interface PlainWorld extends World {
@@ -43,7 +43,7 @@ export function makePlainWorld(registry: Registry): PlainWorld {
         const event = registry.upcast(raw);
         applyOne(event, full);
         for (const more of nounOf(event).expand?.(event, world) ?? []) applyOne(registry.upcast(more), full);
-        for (const { noun, stored } of rewoundRows(event, world, registry.nouns)) world.put(noun, stored);
+        for (const { noun, stored } of rewrittenRows(event, world, registry)) world.put(noun, stored);
       }
     },
   };

@@ -1,5 +1,6 @@
 import type { CommandType } from "./command.ts";
 import { nameAtLevel, type DomainEvent } from "./event.ts";
+import type { Migration } from "./migration.ts";
 import type { EventType, Noun } from "./noun.ts";
 import type { SecretGrant } from "./domain.ts";
 
@@ -8,6 +9,8 @@ export interface Registry {
   readonly nouns: readonly Noun[];
   /** Of all domains. A registry of only some nouns has none. */
   readonly secretGrants?: readonly SecretGrant[];
+  /** In the order in which they run. A registry of only some nouns has none. */
+  readonly migrations?: readonly Migration[];
   noun(name: string): Noun | undefined;
   nounOf(eventType: string): Noun | undefined;
   event(type: string): EventType | undefined;

@@ -11,6 +11,7 @@ import {
   parseThing,
   type WantedThing,
 } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { migrateWanted } from "@aether/core/internal/kernel/migration";
 import type { BackupCodec } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { Folders } from "../git/folders.ts";
@@ -69,12 +70,16 @@ export class BackupReader {
     return readManifest(this.repository, await this.treeOf(commit));
   }
 
-  /** The desired state of every thing in the commit, upcast to this registry's versions, in no particular order. */
+  /** The desired state of every thing in the commit, in today's form, in no particular order. */
   async *things(commit: Oid): AsyncIterable<WantedThing> {
-    for await (const { thing } of this.wanted(commit)) yield thing;
+    const manifest = await this.manifest(commit);
+    for await (const { thing } of this.wanted(commit)) yield this.migrated(thing, manifest);
   }
 
-  /** Whole rows. For a noun without observed state the backup stores no version, index or time: the row gets 1, and those of the commit. */
+  /**
+   * Whole rows, as they were: no migration has run on them, so that the log can be replayed on them. For a noun without observed state the
+   * backup stores no version, index or time: the row gets 1, and those of the commit.
+   */
   async *rows(commit: Oid): AsyncIterable<BackedUpRow> {
     const { index, at } = await this.manifest(commit);
     for await (const { thing, codec, path, folders } of this.wanted(commit)) {
@@ -151,7 +156,12 @@ export class BackupReader {
 
   private async thingIn(path: string, oid: Oid | null, side: Side | null): Promise<WantedThing | null> {
     if (oid === null || side === null) return null;
-    return this.upcast(parseThing(this.registry, path, await readBlobText(this.repository, oid)), side.manifest).thing;
+    const { thing } = this.upcast(parseThing(this.registry, path, await readBlobText(this.repository, oid)), side.manifest);
+    return this.migrated(thing, side.manifest);
+  }
+
+  private migrated(thing: WantedThing, { level }: Manifest): WantedThing {
+    return { ...thing, wanted: migrateWanted(this.registry, thing.noun, thing.wanted, level) };
   }
 
   /** Upcasts a thing from the codec version that the manifest names for its noun (in `facets`) to this registry's. */

@@ -3,7 +3,7 @@ import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/eve
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { rewoundRows } from "@aether/core/internal/kernel/time-rewind";
+import { rewrittenRows } from "@aether/core/internal/kernel/migration";
 
 /** A later event needs state that the backup does not hold. */
 export class TooLittle extends Error {
@@ -26,7 +26,7 @@ export class ScratchWorld extends MemoryWorld {
     for (const event of events) {
       const noun = this.nounOf(event);
       this.evolve(noun, event, context);
-      for (const rewound of rewoundRows(event, this, this.registry.nouns)) this.put(rewound.noun, rewound.stored);
+      for (const other of rewrittenRows(event, this, this.registry)) this.put(other.noun, other.stored);
       if (noun.expand === undefined) continue;
       const more = this.expanded(noun.expand(event, this)[Symbol.iterator](), event);
       for (const each of more) this.evolve(this.nounOf(each), each, context);

@@ -9,6 +9,7 @@ import {
   parseThing,
   type WantedThing,
 } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { migrateWanted } from "@aether/core/internal/kernel/migration";
 import type { BackupCodec } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { FileEntry } from "../git/folders.ts";
@@ -145,7 +146,8 @@ class Check {
     const codec = this.registry.noun(noun)?.backup as BackupCodec;
     this.counts.set(noun, (this.counts.get(noun) ?? 0) + 1);
     const v = this.manifest?.facets[noun];
-    if (v !== undefined) this.onThing({ noun, id, wanted: upcastWanted(codec, v, wanted) });
+    if (this.manifest === null || v === undefined) return;
+    this.onThing({ noun, id, wanted: migrateWanted(this.registry, noun, upcastWanted(codec, v, wanted), this.manifest.level) });
   }
 
   /** Checks that desired and observed files come in pairs, and that the manifest and the commit's message agree with the files. */

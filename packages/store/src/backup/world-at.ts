@@ -4,8 +4,9 @@
  */
 import { manifestPath, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
-import { theCluster, type TimesAhead } from "@aether/core/internal/cluster/cluster/state";
+import { featureLevelOf, theCluster, type TimesAhead } from "@aether/core/internal/cluster/cluster/state";
 import { searchTimeOf } from "@aether/core/internal/cluster/cluster/search-time";
+import { migratedRows } from "@aether/core/internal/kernel/migration";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -191,7 +192,10 @@ async function expectOwn({ store }: WorldAtParts, { index, chain, cluster }: Man
   if (own?.clusterId !== cluster.id && before !== true) throw new Unfit(`it is of cluster ${cluster.id}`);
 }
 
-/** Applies entries after `from` up to `to`. Gives the time of the last, `at` when there is none. Rejects with {@link Unfit}. */
+/**
+ * Applies entries after `from` up to `to`, and then the migrations that the cluster has run since. Gives the time of the last entry, `at`
+ * when there is none. Rejects with {@link Unfit}.
+ */
 async function replay(parts: WorldAtParts, world: ScratchWorld, from: number, to: number, at: number): Promise<number> {
   const { store, registry, pace = noPace } = parts;
   const steps = new Steps(pace);
@@ -207,6 +211,8 @@ async function replay(parts: WorldAtParts, world: ScratchWorld, from: number, to
     }
     ({ next } = page);
   }
+  const raise = { from: featureLevelOf(world), level: featureLevelOf(store.world) };
+  for (const { noun, stored } of migratedRows(raise, world, registry)) world.put(noun, stored);
   return last;
 }
 

@@ -6,7 +6,8 @@ import { createHash } from "node:crypto";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { isRewind, rewoundRows } from "@aether/core/internal/kernel/time-rewind";
+import { raiseEventType, rewrittenRows } from "@aether/core/internal/kernel/migration";
+import { isRewind } from "@aether/core/internal/kernel/time-rewind";
 import { Broken, invariant } from "@aether/raft/internal/errors";
 import { Kind } from "@aether/raft/internal/types";
 import type { Entry, EntryId, Membership } from "@aether/raft/internal/types";
@@ -90,7 +91,7 @@ export class AppliedState {
       changed.add(thing);
       checkpoint ||= this.isCheckpoint(event);
       if (noun.expand !== undefined) expanded = this.expand(noun.expand(event, this.rows), context, changed, expanded);
-      if (isRewind(event)) this.rewind(event, changed);
+      if (isRewind(event) || event.type === raiseEventType) this.rewrite(event, changed);
     }
     if (request !== null) this.sessions.remember(request, index);
     if (checkpoint) this.checkpoints = [...this.checkpoints, this.digest()].slice(-checkpointsMax);
@@ -117,9 +118,8 @@ export class AppliedState {
   }
 
   /** The things' histories do not name this entry, because it is no event of theirs. */
-  private rewind(event: DomainEvent, changed: Set<string>): void {
-    for (const { noun, stored } of rewoundRows(event, this.rows, this.registry.nouns))
-      changed.add(this.rows.replace(noun, stored));
+  private rewrite(event: DomainEvent, changed: Set<string>): void {
+    for (const { noun, stored } of rewrittenRows(event, this.rows, this.registry)) changed.add(this.rows.replace(noun, stored));
   }
 
   /** The same on every member at the same index, however it came there. Costs one hash per row changed since the last call. */

@@ -15,6 +15,7 @@ import {
   type EntryPayload,
   type RecordedRequest,
 } from "@aether/core/internal/kernel/event";
+import { rewrittenRows } from "@aether/core/internal/kernel/migration";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { asWritten, namesOf, type Registry } from "@aether/core/internal/kernel/registry";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
@@ -299,12 +300,11 @@ export class Decider {
     this.flight.add(pending);
   }
 
-  /** Whether the event changes other rows than its own, as those of a restore and of a rewind do. */
+  /** Whether the event changes other rows than its own, as a restore, a rewind and a migration do. */
   private expandsToOthers(event: DomainEvent): boolean {
     if (isRewind(event)) return true;
-    const { expand } = nounOf(this.parts.registry, event);
-    if (expand === undefined) return false;
-    const [first] = expand(event, this.overlay);
+    const { registry } = this.parts;
+    const [first] = nounOf(registry, event).expand?.(event, this.overlay) ?? rewrittenRows(event, this.overlay, registry);
     return first !== undefined;
   }
 
@@ -377,7 +377,7 @@ const deposed = reject(
 
 const expandingNow = reject(
   "not_ready",
-  "a restore is being applied, and nothing else is decided until it is",
+  "a restore or a migration is being applied, and nothing else is decided until it is",
   "try again shortly",
 );
 

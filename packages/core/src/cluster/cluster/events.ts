@@ -14,6 +14,7 @@ import {
   text,
   Timestamp,
 } from "../../kernel/fields.ts";
+import { raiseEventType } from "../../kernel/migration.ts";
 import { rewindEventType } from "../../kernel/time-rewind.ts";
 
 /** The cluster exists. `nextMember` is the first number that no first voter has. */
@@ -87,7 +88,7 @@ export const ClusterRecovered = defineEvent({
  * proposes it has heard from every member that its build knows it.
  */
 export const FeatureLevelRaised = defineEvent({
-  type: "FeatureLevelRaised",
+  type: raiseEventType,
   fields: {
     from: MemberId,
     level: MemberId,

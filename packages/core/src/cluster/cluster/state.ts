@@ -1,8 +1,8 @@
 /** The cluster itself: one row, whose id is its name. */
-import { countingFirst } from "../../config/network-settings.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Provider } from "../../kernel/grammar.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
+import { marksOfBeginning, marksOfRaise, type LevelMarks } from "../../old-data/level-marks.ts";
 import type { ClusterEvent, ClusterInitialised, ClusterRecovered, LogTimeRewound } from "./events.ts";
 import { levelSupports, type Feature } from "../../kernel/features.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -46,7 +46,7 @@ export interface Recovery {
   readonly chain: string;
 }
 
-export interface ClusterRow {
+export interface ClusterRow extends LevelMarks {
   readonly clusterId: string;
   readonly name: string;
   /** Members that the operator wants. */
@@ -54,14 +54,6 @@ export interface ClusterRow {
   readonly provider: Provider;
   /** Event types of a higher level are not written yet. */
   readonly featureLevel: number;
-  /** The level that the cluster began with, which chooses some defaults. Absent if that was below 8. */
-  readonly firstLevel?: number;
-  /** Index of the entry that raised it to level 6; not there in a cluster that began with that. */
-  readonly level6Index?: number;
-  /** Index of the entry that raised it above level 6. There from level 8 on, where git sources may need it. */
-  readonly dataProtectionIndex?: number;
-  /** Index of the entry that raised it to level 8; not there in a cluster that began with that. */
-  readonly accessScopesIndex?: number;
   /** The next member number to mint. Numbers only grow. */
   readonly nextMember: number;
   readonly state: "forming" | "ready";
@@ -165,20 +157,7 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
     case "LogTimeRewound":
       return { ...row, timesAhead: withRewind(row.timesAhead ?? [], event, context.index) };
     case "FeatureLevelRaised":
-      return {
-        ...row,
-        featureLevel: event.level,
-        ...(!levelSupports(row.featureLevel, "tenantIsolation") &&
-          levelSupports(event.level, "tenantIsolation") && { level6Index: context.index }),
-        ...(!levelSupports(row.featureLevel, "accessScopes") &&
-          levelSupports(event.level, "accessScopes") && { accessScopesIndex: context.index }),
-        ...(levelSupports(row.featureLevel, "gitSources") &&
-          !levelSupports(row.featureLevel, "dataProtection") &&
-          levelSupports(event.level, "pruneServing") && { dataProtectionIndex: context.index }),
-        ...(event.dataProtectionIndex !== undefined && { dataProtectionIndex: event.dataProtectionIndex }),
-        ...(!levelSupports(row.featureLevel, "privateNetwork") &&
-          levelSupports(event.level, "privateNetwork") && { configuration: countingFirst(row.configuration) }),
-      };
+      return { ...row, featureLevel: event.level, ...marksOfRaise(row, event, context.index) };
     case "ClusterRecovered":
       return recovered(row, event);
     default:
@@ -199,7 +178,7 @@ const initialised = (event: typeof ClusterInitialised.Type): ClusterRow => ({
   size: event.size,
   provider: event.provider,
   featureLevel: event.featureLevel,
-  ...(levelSupports(event.featureLevel, "retention") && { firstLevel: event.featureLevel }),
+  ...marksOfBeginning(event.featureLevel),
   nextMember: event.nextMember,
   state: "forming",
   artifacts: null,

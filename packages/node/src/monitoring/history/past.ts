@@ -9,7 +9,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { rewoundRows } from "@aether/core/internal/kernel/time-rewind";
+import { rewrittenRows } from "@aether/core/internal/kernel/migration";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import type { Moment, Moments } from "@aether/core/internal/monitoring/overview/shapes";
 import { nounOf } from "@aether/store/internal/events/applied-state";
@@ -277,7 +277,7 @@ function* applyEvents(world: MemoryWorld, registry: Registry, events: readonly D
       evolve(registry.upcast(implied));
       yield;
     }
-    for (const { noun, stored } of rewoundRows(event, world, registry.nouns)) {
+    for (const { noun, stored } of rewrittenRows(event, world, registry)) {
       world.put(noun, stored);
       yield;
     }

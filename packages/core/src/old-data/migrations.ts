@@ -1,0 +1,8 @@
+/**
+ * The steps that bring the rows and backups of every release to today's form, oldest first (docs/internals/cluster/upgrades.md). Each writes
+ * an old meaning down as an ordinary setting. Add new steps at the end.
+ */
+import type { Migration } from "../kernel/migration.ts";
+import { writeDownPruning } from "./source-pruning.ts";
+
+export const migrations: readonly Migration[] = [writeDownPruning];
