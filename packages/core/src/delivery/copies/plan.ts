@@ -13,6 +13,8 @@ import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { refuseFeature } from "../../kernel/features.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import type { Sealed } from "../../workloads/secret/events.ts";
+import { sealedAt, secrets } from "../../workloads/secret/state.ts";
 import type { DeployApplication } from "../application/commands.ts";
 import { services, type ServiceRow } from "../application/state.ts";
 import type { DeclaredJob } from "../release/job.ts";
@@ -63,8 +65,9 @@ export function planCopy(
   if ("rejected" in lifetime) return lifetime;
 
   const { confirm = [] } = command;
-  const sharings = findSharings(world, wanted, others).filter(({ key }) => !confirm.includes(key));
-  const sharedBefore = new Set(findSharings(world, running, others).map(({ key }) => key));
+  const open = (path: string, sealed: Sealed | undefined) => sealed && context.unseal?.({ path }, sealed);
+  const sharings = findSharings(world, wanted, others, (path) => open(path, findComingValue(world, command, path))).filter(({ key }) => !confirm.includes(key));
+  const sharedBefore = new Set(findSharings(world, running, others, (path) => open(path, sealedAt(world, path))).map(({ key }) => key));
   const { kept = [], added = [] } = Object.groupBy(sharings, ({ key }) => (sharedBefore.has(key) ? "kept" : "added"));
   const moves = findMoves(world, running, wanted).map((move) => askAboutMove(command.id, move));
   const questions = [
@@ -83,6 +86,11 @@ export function planCopy(
     warnings: [...warnings, ...lifetime.warnings, ...warnOfNewValues(world, command)],
     events: [...outdated.map((id) => ServiceOriginSet.of(id, origin)), ...lifetime.events],
   };
+}
+
+function findComingValue(world: World, { changedSecrets = [], newSecrets = [] }: Deploy, path: string): Sealed | undefined {
+  const proposed = changedSecrets.includes(path) ? world.get(secrets, path)?.row.proposed : undefined;
+  return newSecrets.find((secret) => secret.path === path)?.sealed ?? proposed ?? sealedAt(world, path);
 }
 
 /** A stage with its own name is deployed as in 0.6.0, and is recorded as a copy by its first deployment after the upgrade. */

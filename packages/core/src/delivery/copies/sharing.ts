@@ -1,6 +1,7 @@
 /** What one copy of a blueprint has in common with the others. Each finding has a key, KIND:NAME, by which people agree to it. */
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
+import { projectFolder } from "../../workloads/secret/names.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { anyHost, isHttp } from "../routing/plan.ts";
@@ -17,16 +18,20 @@ export interface Sharing {
   readonly others: readonly string[];
 }
 
+type ValueOf = (path: string) => string | undefined;
+
 /** `identity` is the same for the same thing, whichever tenant names it. */
 interface Resource extends Pick<Sharing, "kind" | "name"> {
   readonly identity: string;
 }
 
-export function findSharings(world: World, copy: Copy, others: readonly Copy[]): readonly Sharing[] {
+/** `valueOf` gives the text of a secret, if the caller may know it. */
+export function findSharings(world: World, copy: Copy, others: readonly Copy[], valueOf: ValueOf): readonly Sharing[] {
+  if (others.length === 0) return [];
   const own = new Set(copy.parts.map(({ id }) => id));
   const isOwnService = ({ kind, identity }: Resource): boolean => kind === "service" && own.has(identity);
   const used = copy.parts.flatMap((part) => listResources(world, part)).filter((resource) => !isOwnService(resource));
-  const hosts = listMentionedHosts(copy);
+  const hosts = listMentionedHosts(copy, valueOf);
   const found = others.flatMap((other) => {
     const theirs = new Set(other.parts.flatMap((part) => listResources(world, part)).map(identify));
     const common = used.filter((resource) => theirs.has(identify(resource)));
@@ -69,8 +74,10 @@ const hostsOf = ({ routes }: Part): readonly string[] =>
  * The words with a dot in the copy's commands, variables and files, and the hosts that it redirects to. A job that calls
  * https://shop.example.com/cron needs no `uses` to reach production.
  */
-function listMentionedHosts({ parts }: Copy): ReadonlySet<string> {
-  const texts = parts.flatMap(({ spec: { template }, routes }) => [
+function listMentionedHosts({ name, parts }: Copy, valueOf: ValueOf): ReadonlySet<string> {
+  const texts = parts.flatMap(({ spec: { template, tenant }, routes }) => [
+    // The values of a project's `.env` are secrets in its own folder.
+    ...secretPathsOf(template, tenant).flatMap((path) => (path.startsWith(inTenant(projectFolder(name), tenant)) ? (valueOf(path) ?? []) : [])),
     ...template.command,
     ...(template.init?.command ?? []),
     ...Object.values(template.environment),
