@@ -3,6 +3,7 @@ import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { RevertService } from "@aether/core/internal/delivery/application/commands";
 import { RollBackDeployment } from "@aether/core/internal/delivery/deployment/commands";
 import { clientOf, once } from "../../base/context/api.ts";
+import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { readAllStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
@@ -42,7 +43,8 @@ export const run: Run = (call, shell) =>
         `name one of ${services.map(nameCell(all, ({ name }) => name)).join(", ")}`,
       );
     const reverted = to === undefined ? releasedLast(services) : services;
-    const release = to === undefined ? { together: reverted.map(({ name }) => name) } : { to };
+    const together = (await clusterSupports(api, "projectValues")) ? { together: reverted.map(({ name }) => name) } : {};
+    const release = to === undefined ? together : { to };
     const reverts = reverted.map(({ name }) => RevertService.unparsed(name, release));
     const consent = await confirmStakes(shell, await readAllStakes(api, reverts), confirmedVolumes(call));
     const ids = [];

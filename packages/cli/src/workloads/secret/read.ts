@@ -37,11 +37,13 @@ export const env: Run = (call, shell) =>
     const variableOf = (name: string) =>
       [prefix, inTenant(prefix, tenant)].flatMap((each) => (name.startsWith(each) ? name.slice(each.length) : []))[0];
     const { secrets } = await clientOf(api).secrets.list({ query: { tenant } });
-    // A value that nothing uses is only kept for a rollback.
-    const own = secrets.filter(({ name, usedBy }) => {
+    const all = secrets.filter(({ name }) => {
       const variable = variableOf(name);
-      return variable === otherVariablesName || (variable !== undefined && usedBy.length > 0 && isVariable(variable, service));
+      return variable !== undefined && (variable === otherVariablesName || isVariable(variable, service));
     });
+    // While the project runs, a value that nothing uses is only kept for a rollback.
+    const isRunning = all.some(({ usedBy }) => usedBy.length > 0);
+    const own = all.filter(({ name, usedBy }) => !isRunning || usedBy.length > 0 || variableOf(name) === otherVariablesName);
     if (own.length === 0)
       throw new Failure(exit.notFound, printable(`${service ?? application} has no stored variable`), "see: aether secret list");
     const variables: Record<string, string> = {};

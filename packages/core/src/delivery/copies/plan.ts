@@ -66,8 +66,12 @@ export function planCopy(
 
   const { confirm = [] } = command;
   const open = (path: string, sealed: Sealed | undefined) => sealed && context.unseal?.({ path }, sealed);
-  const sharings = findSharings(world, wanted, others, (path) => open(path, findComingValue(world, command, path))).filter(({ key }) => !confirm.includes(key));
-  const sharedBefore = new Set(findSharings(world, running, others, (path) => open(path, sealedAt(world, path))).map(({ key }) => key));
+  const sharings = findSharings(world, wanted, others, (path) => open(path, findComingValue(world, command, path))).filter(
+    ({ key }) => !confirm.includes(key),
+  );
+  const sharedBefore = new Set(
+    findSharings(world, running, others, (path) => open(path, sealedAt(world, path))).map(({ key }) => key),
+  );
   const { kept = [], added = [] } = Object.groupBy(sharings, ({ key }) => (sharedBefore.has(key) ? "kept" : "added"));
   const moves = findMoves(world, running, wanted).map((move) => askAboutMove(command.id, move));
   const questions = [

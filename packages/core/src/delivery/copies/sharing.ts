@@ -77,7 +77,9 @@ const hostsOf = ({ routes }: Part): readonly string[] =>
 function listMentionedHosts({ name, parts }: Copy, valueOf: ValueOf): ReadonlySet<string> {
   const texts = parts.flatMap(({ spec: { template, tenant }, routes }) => [
     // The values of a project's `.env` are secrets in its own folder.
-    ...secretPathsOf(template, tenant).flatMap((path) => (path.startsWith(inTenant(projectFolder(name), tenant)) ? (valueOf(path) ?? []) : [])),
+    ...secretPathsOf(template, tenant).flatMap((path) =>
+      path.startsWith(inTenant(projectFolder(name), tenant)) ? (valueOf(path) ?? []) : [],
+    ),
     ...template.command,
     ...(template.init?.command ?? []),
     ...Object.values(template.environment),

@@ -21,7 +21,8 @@ it.for([
   ["bank", 22_499, "near its limit of 25000 secrets"],
 ] as const)("beside the secrets of %s, a scope adds one to %i, and then only changes its own", ([folder, count, text]) => {
   const bench = new ScopeBench();
-  for (const event of times(count, (number) => SecretSet.of(`${folder}/${number}`, { sealed: sealedSample("A") }))) bench.apply([event]);
+  for (const event of times(count, (number) => SecretSet.of(`${folder}/${number}`, { sealed: sealedSample("A") })))
+    bench.apply([event]);
   expect(bench.setSecret("shop/last", ci)).toMatchObject(isAccepted);
   expect(bench.setSecret("shop-pr-1/more", ci)).toMatchObject(refusedFor(text));
   expect(bench.try({ type: "OfferSecret", id: "shop/more", sealed: sealedSample("A"), dryRun: false }, ci)).toMatchObject(

@@ -68,7 +68,8 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     return { events: [SecretResealed.of(id, { sealed, ...(earlier && { earlier }) })] };
   }),
   ReconcileSecret.decidedBy((world, { id }, { at }) => {
-    if (isLeftOver(grants, world, id)) return { events: [SecretRemoved.of(id, {})] };
+    // No row stays, because a git source would take it for a removal by hand if the variable comes back.
+    if (isLeftOver(grants, world, id)) return { events: [SecretRemoved.of(id, {}), SecretForgotten.of(id, {})] };
     const secret = world.get(secrets, id);
     if (secret === undefined || at < (dueOf(secret.row) ?? Infinity)) return { events: [] };
     const { sealed, changes, untoldAfter } = secret.row;

@@ -17,6 +17,10 @@ export interface ProjectSecret {
 /** Without those that have no value here, such as external ones. */
 export function listProjectSecrets(imported: Imported): readonly ProjectSecret[] {
   const { secrets, values, variables, blueprint } = imported;
+  const files = JSON.stringify([...blueprint.services, ...(blueprint.jobs ?? [])].map(({ workload }) => workload.file));
+  // A value of another stage has no release here.
+  const isReleased = (name: string): boolean =>
+    name.startsWith(projectFolder(blueprint.name)) && files.includes(`\${secrets:${name}}`);
   return secrets.flatMap(({ name, file, variable = "" }): ProjectSecret[] => {
     const database = findDatabase(imported, name);
     if (file !== undefined) return [{ name, source: { kind: "file", path: file }, goesWithRelease: false, database }];
@@ -25,7 +29,7 @@ export function listProjectSecrets(imported: Imported): readonly ProjectSecret[]
     const text = value?.replace(/\n$/, "\n\n") ?? variables[variable];
     if (!text) return [];
     // The operator has changed a first password inside the database already, so the earlier one is of no use to a rollback.
-    const goesWithRelease = value !== undefined && database === undefined && name.startsWith(projectFolder(blueprint.name));
+    const goesWithRelease = value !== undefined && database === undefined && isReleased(name);
     return [{ name, source: { kind: "text", text }, goesWithRelease, database }];
   });
 }

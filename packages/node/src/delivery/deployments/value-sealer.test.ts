@@ -318,10 +318,16 @@ it("a workload's value moves into a secret and back without a new revision", () 
 
 it("a preview whose .env names production's host is asked about, although that value is a secret", () => {
   const bench = new UpgradeBench().finalize();
-  bench.run(project("plain", { more: '[[services]]\nname = "site"\ncommand = ["site"]\nroutes = [{ host = "wiki.example.com" }]' }));
+  bench.run(
+    project("plain", { more: '[[services]]\nname = "site"\ncommand = ["site"]\nroutes = [{ host = "wiki.example.com" }]' }),
+  );
   const askedWith = (value: string) => {
     bench.set("pr-1/KEY", value);
-    return bench.planned(project("${secrets:pr-1/KEY}"), { choices: { name: "pr-1" } }).plan.questions?.map(({ key: asked }) => asked) ?? [];
+    return (
+      bench
+        .planned(project("${secrets:pr-1/KEY}"), { choices: { name: "pr-1" } })
+        .plan.questions?.map(({ key: asked }) => asked) ?? []
+    );
   };
   expect(askedWith("https://wiki.example.com/cron")).toContain("host:wiki.example.com");
   expect(askedWith("https://elsewhere.example.com")).not.toContain("host:wiki.example.com");
