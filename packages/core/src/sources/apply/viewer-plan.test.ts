@@ -17,7 +17,7 @@ const wrong = edited(files, "marked-variable", "marked-guess");
 
 function newBench(texts: Texts = files, owner?: string): ProposalBench {
   const bench = new ProposalBench();
-  bench.applyFiles(texts, owner === undefined ? {} : { owner });
+  bench.run(texts, owner === undefined ? {} : { owner });
   return bench;
 }
 
@@ -39,6 +39,16 @@ describe("a viewer's plan", () => {
     const plan = planAsViewer(newBench(files, owner), files);
     expect(planAsViewer(newBench(wrong, owner), files)).toEqual(plan);
     expect(JSON.stringify(plan)).not.toContain("marked-");
+  });
+
+  it.each([
+    ['name = "shop"', 'name = "store"\nrenamed_from = "shop"'],
+    ['name = "web"', 'name = "www"\nrenamed_from = "web"'],
+  ])("is the same across a rename of %s", (from, to) => {
+    const renamed = edited(files, from, to);
+    const plan = planAsViewer(newBench(), renamed);
+    expect(plan.faults).toEqual([]);
+    expect(planAsViewer(newBench(wrong), renamed)).toEqual(plan);
   });
 
   it("names the variables that come, go, or may change", () => {

@@ -1,7 +1,7 @@
 /**
  * The plan that a viewer gets. It must be the same whether a value that the viewer gives is right or wrong, or it would confirm guesses.
- * So each given value that looks like the present one when hidden is planned as the present one, and then listed as not compared.
- * Variables that come or go, and all other keys, are planned as they are.
+ * So no given value reaches a rule. One that looks like the present one when hidden is planned as the present one, and then listed as not
+ * compared. Any other is planned as a stand-in.
  */
 import { hash } from "node:crypto";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
@@ -9,7 +9,7 @@ import type { DecideContext, Rejection } from "../../kernel/command.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import { hideValue, isHidden, uncomparedMark } from "../../workloads/spec/hidden-values.ts";
-import { hideChange, listPrivateValues, looksAlike, mapPairs, mapRequest } from "../object/hidden-values.ts";
+import { asNewValue, hideChange, listPrivateValues, looksAlike, mapPairs, mapRequest } from "../object/hidden-values.ts";
 import { inPlanOrder, readVisible } from "../object/kinds.ts";
 import { idOf } from "../object/object.ts";
 import { planObjects, type Planned, type PlanRequest } from "./plan.ts";
@@ -23,7 +23,9 @@ export function planForViewer(
   request: PlanRequest,
   context: DecideContext,
 ): Omit<Planned, "events"> | Rejection {
-  const withoutGuesses = mapRequest(world, context.actor, request, (pair) => (looksAlike(pair) ? pair.present : pair.given));
+  const withoutGuesses = mapRequest(world, context.actor, request, (pair) =>
+    looksAlike(pair) ? pair.present : asNewValue(pair),
+  );
   const planned = planObjects(registry, world, withoutGuesses, context);
   if ("rejected" in planned) return planned;
   const { plan, after } = planned;

@@ -54,6 +54,9 @@ export const looksAlike = ({ given, present, privacy }: Pair): boolean =>
 /** A proposal is often an edited export. A value that it leaves hidden stays as it is. */
 export const keepHidden = (pair: Pair): unknown => (isHidden(pair.given) && looksAlike(pair) ? pair.present : pair.given);
 
+/** A stand-in for a viewer's value, which equals no present one. No rule can then confirm a guess, not even across a rename. */
+export const asNewValue = ({ given, privacy }: Pair): unknown => hideValue(given, privacy, "(new)");
+
 /** Hides both specs. A value that differs from the one before gets another mark, so that the change still names its key. */
 export function hideChange<C extends { readonly before: unknown; readonly after: unknown }>(change: C): C {
   const isChanged = ({ given, present }: Pair): boolean => present !== undefined && !isSameJson(given, present);

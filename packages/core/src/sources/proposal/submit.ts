@@ -15,10 +15,9 @@ import { mayReadValues } from "../../kernel/private-fields.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { issueOf } from "../../maintenance/operation/two-people.ts";
-import { hideValue } from "../../workloads/spec/hidden-values.ts";
 import type { ApplyRequest } from "../apply/commands.ts";
 import type { Plan } from "../apply/shapes.ts";
-import { mapRequest, type Pair } from "../object/hidden-values.ts";
+import { asNewValue, mapRequest } from "../object/hidden-values.ts";
 import { objectText, type DeclaredObject, type Named } from "../object/object.ts";
 import type { SubmitProposal } from "./commands.ts";
 import { ProposalForgotten, ProposalSubmitted, proposedChangesMax } from "./events.ts";
@@ -55,11 +54,12 @@ export function decideSubmission(
   const asOperator = { ...context, actor: { ...actor, role: "operator" as const } };
   const planned = planProposal(registry, world, request, asOperator);
   if ("rejected" in planned) return planned;
+  // A viewer's proposal is accepted or refused as if each value that it gives were new. Otherwise the answer would confirm a guess.
   const known = mayReadValues(actor)
     ? planned
-    : planProposal(registry, world, mapRequest(world, actor, request, spoilRightGuess), asOperator);
+    : planProposal(registry, world, mapRequest(world, actor, request, asNewValue), asOperator);
   if ("rejected" in known) return known;
-  const planRefusal = validatePlan(known.plan);
+  const planRefusal = validatePlan(known.plan) ?? faultRefusal(planned.plan);
   if (planRefusal !== null) return planRefusal;
 
   const { revision } = planned.plan;
@@ -97,12 +97,6 @@ export function decideSubmission(
   return { events: [submitted, ...makeRoom(all)], answer: { id } };
 }
 
-/** A viewer's proposal is accepted or refused as if each value that it gives were new. Otherwise the answer would confirm a guess. */
-function spoilRightGuess({ given, present, privacy }: Pair): unknown {
-  if (present === undefined || !isSameJson(given, present) || isSameJson(hideValue(given, privacy), given)) return given;
-  return Array.isArray(given) ? [...(given as readonly unknown[]), "x"] : `${given as string}x`;
-}
-
 export function proposerRefusal(world: World, caller: Identity): Rejection | null {
   if (!supports(world, "proposals")) return refuseFeature("proposals");
   if (mayPropose(world, caller)) return null;
@@ -119,8 +113,12 @@ function validateSubmission(request: ApplyRequest, reason: string): Rejection | 
   return kindRefusal(request.objects);
 }
 
-function validatePlan({ faults, changes }: Plan): Rejection | null {
-  if (faults[0] !== undefined) return reject(faults[0].reason, faults[0].message, faults[0].hint);
+const faultRefusal = ({ faults: [fault] }: Plan): Rejection | null =>
+  fault === undefined ? null : reject(fault.reason, fault.message, fault.hint);
+
+function validatePlan(plan: Plan): Rejection | null {
+  const { faults, changes } = plan;
+  if (faults.length > 0) return faultRefusal(plan);
   if (changes.length === 0) return reject("conflict", "the cluster is as the files say", "there is nothing to propose");
   if (changes.length > proposedChangesMax)
     return reject("too_large", `a proposal changes at most ${proposedChangesMax} objects`, "propose fewer files at a time");
