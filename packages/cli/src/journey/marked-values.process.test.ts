@@ -124,7 +124,7 @@ describe("marked values", { timeout: 240_000 }, () => {
     const lines = {
       "workload show web": "node",
       "workload show cache -o json": "SMTP_CREDENTIALS",
-      "app show shop/web": "shop/web",
+      "app show shop/web": "web-r2",
       "events -o json": '"DSN":"(hidden)"',
       "diff --from 1h": "shop/web",
       "why shop/web": "environment.DSN",
