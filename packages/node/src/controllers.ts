@@ -1,5 +1,6 @@
 /** Starts the controllers of a member. The daemon and the simulator both do it here, and differ in the ports that they pass. */
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { isClusterBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clusterModule } from "./cluster/module.ts";
 import { fromPure, type NodeController } from "./cluster/runner/controller.ts";
 import { Runner, type RunnerParts } from "./cluster/runner/runner.ts";
@@ -29,4 +30,5 @@ export function startPassiveControllers(ports: ControllerPorts): Runner {
   return new Runner(clusterModule.controllers?.(p) ?? [], p);
 }
 
-const completePorts = (ports: ControllerPorts) => ({ ...ports, store: ports.member.store, now: () => ports.timers.now() });
+const completePorts = (ports: ControllerPorts) => ({
+ ...ports, store: ports.member.store, now: () => ports.timers.now(), isPaused: () => isClusterBelowFloor(ports.member.store.world) });

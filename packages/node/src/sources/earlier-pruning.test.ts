@@ -8,7 +8,7 @@ import { StakesBench } from "@aether/core/internal/sources/testing/stakes-bench"
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import type { EventStore } from "@aether/store/internal/types";
 import { expect, it } from "vitest";
-import { findEarlierRaise } from "../cluster/member/earlier-raise.ts";
+import { findEarlierRaise } from "../cluster/old-data/earlier-raise.ts";
 
 it.each([
   ["keeps its way of pruning, and one of 0.7.0 its approvals", 1, ["older"]],

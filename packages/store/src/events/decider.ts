@@ -5,7 +5,7 @@
  * one row need not wait for each other. A decision that appends nothing (a refusal by the rules, or "already so") is an observation of that
  * same state: it is answered only when what it was based on has committed and a quorum has confirmed this leader.
  */
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { clusters, featureLevelOf, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { isRejection, reject } from "@aether/core/internal/kernel/command";
 import type { Command, CommandType, Rejection } from "@aether/core/internal/kernel/command";
 import {
@@ -21,6 +21,7 @@ import { asWritten, namesOf, type Registry } from "@aether/core/internal/kernel/
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { isRewind } from "@aether/core/internal/kernel/time-rewind";
 import { byName, type World } from "@aether/core/internal/kernel/world";
+import { isBelowFloor, refuseBelowFloor } from "@aether/core/internal/old-data/floor";
 import { Broken, invariant } from "@aether/raft/internal/errors";
 import type { Index, Role, Term } from "@aether/raft/internal/types";
 import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../types.ts";
@@ -64,6 +65,7 @@ export class Decider {
   private at = 0;
   /** Index of the entry in flight whose events expand to further events (`Noun.expand`), 0 when there is none. */
   private expanding: Index = 0;
+  private hasReachedFloor = false;
   private readonly level = (): number => (this.parts.options.featureLevel ?? featureLevelOf)(this.overlay);
 
   constructor(parts: DeciderParts) {
@@ -172,6 +174,8 @@ export class Decider {
     if (this.parts.state().applied.term !== this.role.term) {
       return reject("not_ready", "the new leader has not applied all earlier entries yet", "try again shortly");
     }
+    const paused = this.isBelowFloor() ? refuseBelowFloor(command.type) : null;
+    if (paused !== null) return paused;
     if (this.inFlight >= this.parts.options.maxInFlight) {
       return reject("overloaded", `${this.inFlight} commands are in flight, which is the limit`, "slow down and try again");
     }
@@ -188,6 +192,14 @@ export class Decider {
       return reject("invalid", "client and request id must be well-formed text", "choose another request id");
     }
     return null;
+  }
+
+  /** The level only rises, so the cluster's row is not read again once it has reached the floor. */
+  private isBelowFloor(): boolean {
+    if (this.hasReachedFloor || this.parts.registry.noun(clusters.name) === undefined) return false;
+    const level = theCluster(this.parts.world)?.row.featureLevel;
+    this.hasReachedFloor = level !== undefined && !isBelowFloor(level);
+    return isBelowFloor(level);
   }
 
   /** True when the request was answered from memory or attached to its first submission. */

@@ -1,5 +1,4 @@
 /** Agents that run another version than the members: a part of `aether cluster status`. */
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { ClusterView } from "../../base/members/members.ts";
 import { orNull } from "../../base/placement/read.ts";
@@ -20,15 +19,14 @@ const askMs = 2_000;
 /** Null when there are none, while the members differ among themselves, and when nobody can say it. */
 export async function findLaggingAgents(
   api: Api,
-  { members, agents, featureLevel = 1 }: Pick<ClusterView, "members" | "agents" | "featureLevel">,
+  { members, agents }: Pick<ClusterView, "members" | "agents">,
 ): Promise<LaggingAgents | null> {
   const [version, other] = new Set(members.flatMap((member) => member.version ?? []));
   if (version === undefined || other !== undefined || (agents?.total ?? 0) === 0) return null;
   const seen = await orNull(clientOf(api).agentUpgrades.versions({ query: { version, consistency: "stale" }, timeoutMs: askMs }));
   if (seen === null || seen.others === 0) return null;
   const upgrade = version === ownVersion ? "aether cluster upgrade" : `aether cluster upgrade --to ${version}`;
-  const start = !levelSupports(featureLevel, "agentUpgrades") ? `aether cluster upgrade --finalize, then: ${upgrade}` : upgrade;
-  const next = seen.operation === null ? start : `aether operation show ${seen.operation.id} --watch`;
+  const next = seen.operation === null ? upgrade : `aether operation show ${seen.operation.id} --watch`;
   return { version, count: seen.others, total: seen.total, next };
 }
 

@@ -17,6 +17,7 @@ import { reconcileLocalAgents, startLocalAgents } from "../provision/local-agent
 import { clientOf } from "../../base/context/api.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { startAfterFences } from "./start-after-fences.ts";
+import { isAboutToRaise } from "../old-data/old-cluster.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 const waitMs = 60_000;
@@ -140,6 +141,7 @@ export async function awaitCaughtUp(
     await failIfLocalEnded(home, view);
     if (!view.quorum.holds)
       return waitingFor(view.members, `waiting for a leader, ${view.quorum.answering} of ${view.quorum.voters} answer`);
+    if (isAboutToRaise(view)) return { waiting: "raising the feature level" };
     goal ??= view.index;
     const goalIndex = goal;
     const behind = view.members.filter((member) => (member.applied ?? -1) < goalIndex);

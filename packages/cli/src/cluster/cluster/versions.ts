@@ -1,6 +1,7 @@
 /** Which versions the members run, and what an upgrade waits for: a part of `aether cluster status`. */
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
 import { settledDayMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -68,6 +69,12 @@ export function upgradeStatus({ members, featureLevel }: Seen, row: UpgradeRow |
   const level = releases[0]?.running.levels.newest ?? 1;
   if (featureLevel === undefined || level <= featureLevel) return null;
   const silent = members.filter((member) => runningId(member) === null);
+  if (isBelowFloor(featureLevel) && !isBelowFloor(level))
+    return {
+      state: "settling",
+      waitsFor: `the cluster is paused until ${silent.length > 0 ? `${names(silent)} is back` : "its leader has raised the feature level"}`,
+      next: "to go on without a member that is gone for good: aether cluster upgrade --finalize",
+    };
   const leftMs = Math.max(0, ...releases.map(({ uptimeMs }) => settledDayMs - uptimeMs));
   const when =
     silent.length > 0 ? `waits for ${names(silent)}` : `begins in ${humanDuration(leftMs)}; until then there is a way back`;

@@ -3,7 +3,6 @@ import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { LogLine } from "@aether/node/internal/base/process/log-tail";
-import { firstReleaseId } from "@aether/core/internal/cluster/upgrade/versions";
 import { viewCluster, type MemberView } from "../../base/members/members.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { NoAccess } from "../../base/context/https-api.ts";
@@ -68,14 +67,12 @@ function byTime(a: LogLine, b: LogLine): number {
 /** A member's last lines, from its daemon or else from its log file on this computer. Null when neither can be read. */
 async function newestLines(
   connection: Connection,
-  { name, address, answers, version, silence, dataDir }: MemberView,
+  { name, address, answers, silence, dataDir }: MemberView,
   limit: number,
   shell: Pick<Shell, "err">,
 ): Promise<readonly LogLine[] | null> {
-  if (answers && address !== null && version !== firstReleaseId) return readLines(connection, address, limit);
-  const why = answers
-    ? `runs ${version}, which does not serve its log`
-    : `does not answer (${silence ?? "it has not joined yet"})`;
+  if (answers && address !== null) return readLines(connection, address, limit);
+  const why = `does not answer (${silence ?? "it has not joined yet"})`;
   if (dataDir === undefined) {
     shell.err(`${name} ${why}, and its log is not on this computer\n`);
     return null;

@@ -22,10 +22,9 @@ const fleet = [
 ];
 
 function plan(release: string, back: boolean) {
-  const { ordered, old, left } = planAgents(fleet, { release, back, platforms: ["linux-x64"] });
+  const { ordered, left } = planAgents(fleet, { release, back, platforms: ["linux-x64"] });
   return {
     ordered: ordered.map(({ name }) => name),
-    old: old.map(({ name }) => name),
     left: left.map(({ node, why }) => `${node}: ${why}`),
   };
 }
@@ -33,11 +32,10 @@ function plan(release: string, back: boolean) {
 it("an upgrade takes the agents that are behind, and names those that it cannot take", () => {
   expect(plan(wanted, false)).toEqual({
     ordered: ["behind", "other-build"],
-    old: ["old"],
-    left: ["away: it is lost", "arm: there is no bundle for linux-arm64"],
+    left: ["away: it is lost", "arm: there is no bundle for linux-arm64", "old: it takes no order to upgrade"],
   });
 });
 
 it("the way back needs no bundle, and takes nobody forward", () => {
-  expect(plan(before, true)).toEqual({ ordered: ["there", "other-build", "installed", "ahead", "arm-there"], old: [], left: [] });
+  expect(plan(before, true)).toEqual({ ordered: ["there", "other-build", "installed", "ahead", "arm-there"], left: [] });
 });

@@ -1,7 +1,7 @@
-/** Which agents an upgrade takes, and by which means. Pure. */
+/** Which agents an upgrade takes, and which it leaves. Pure. */
 import { compareVersions, isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeAnswer } from "../../base/context/api.ts";
+import { takesUpgradeOrders } from "../old-data/old-cluster.ts";
 
 export type AgentNode = Pick<NodeAnswer, "name"> & {
   readonly agent?: Pick<
@@ -29,20 +29,21 @@ export interface LeftAgent {
 export interface AgentPlan<N> {
   /** These agents upgrade themselves when an operation of the cluster orders it. */
   readonly ordered: readonly N[];
-  /** Of 0.5.0 or older: their installation must be replaced first. */
-  readonly old: readonly N[];
   readonly left: readonly LeftAgent[];
 }
 
-export const leave = ({ name, agent }: AgentNode, why: string, next: string): LeftAgent => ({
+const leave = ({ name, agent }: AgentNode, why: string, next: string): LeftAgent => ({
   node: name,
   version: agent?.version ?? "",
   why,
   next,
 });
 
+const reinstallHint =
+  "install the release on its host, then: sudo aether agent join; on this computer: aether cluster stop, then aether cluster start";
+
 export function planAgents<N extends AgentNode>(nodes: readonly N[], { release, back, platforms }: AgentGoal): AgentPlan<N> {
-  const plan = { ordered: [] as N[], old: [] as N[], left: [] as LeftAgent[] };
+  const plan = { ordered: [] as N[], left: [] as LeftAgent[] };
   for (const node of nodes) {
     const { version = null, level = null, release: own, contact, duty } = node.agent ?? {};
     if (version === null || level === null || duty === "shutting-down") continue;
@@ -53,7 +54,7 @@ export function planAgents<N extends AgentNode>(nodes: readonly N[], { release, 
     if (node.agent?.observeOnly)
       plan.left.push(leave(node, "it only observes", "install the release on its host, then: aether agent join"));
     else if (contact !== "reachable") plan.left.push(leave(node, `it is ${contact}`, "run this again when it is back"));
-    else if (!levelSupports(level, "agentUpgrades")) plan.old.push(node);
+    else if (!takesUpgradeOrders(level)) plan.left.push(leave(node, "it takes no order to upgrade", reinstallHint));
     // An agent that goes back has kept the old release, so it needs no bundle.
     else if (back || own === undefined || platforms.includes(own.platform)) plan.ordered.push(node);
     else {

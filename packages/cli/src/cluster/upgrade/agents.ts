@@ -4,9 +4,9 @@
  */
 import { randomBytes } from "node:crypto";
 import { versionOf } from "@aether/core/internal/cluster/upgrade/versions";
-import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { AgentUpgradeOrder } from "@aether/core/internal/maintenance/agent-upgrade/order";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { isMissedDeadline } from "@aether/node/internal/agent/maintenance/upgrade/trial-evaluator";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
@@ -21,51 +21,37 @@ import { readOperation, watchOperation } from "../../maintenance/operation/follo
 import { summaryText } from "../../maintenance/operation/picture.ts";
 import { uploadFile } from "../../workloads/artifact/artifacts.ts";
 import { someNames } from "../provision/agents.ts";
-import { leave, planAgents, type AgentNode, type LeftAgent } from "./agent-plan.ts";
+import { hasAgentsAndWorkloads } from "../old-data/old-cluster.ts";
+import { planAgents, type AgentNode, type AgentPlan, type LeftAgent } from "./agent-plan.ts";
 import type { Bundle } from "./bundles.ts";
-import { reachOldAgents, reinstall, type OldAgentWork, type Reinstallation } from "./old-agents.ts";
 
 export interface AgentUpgrade {
   readonly shell: Shell;
   readonly connection: Connection;
   readonly progress: Follow;
+  /** Of the cluster, before the upgrade. */
   readonly featureLevel: number;
   readonly release: string;
   readonly bundles: readonly Bundle[];
   /** --back: agents may go to an older release. */
   readonly back: boolean;
   readonly withinMs: number;
-  /** --login: the user as whom old agents are reached over ssh. */
-  readonly user: string | undefined;
 }
 
-export interface AgentSteps {
-  /** Agents that upgrade themselves on the cluster's order. */
-  readonly ordered: readonly AgentNode[];
-  /** Agents that are too old to take that order, and that this command reinstalls. */
-  readonly reinstalled: readonly Reinstallation[];
-  /** Agents that keep their version, each with the reason. */
-  readonly left: readonly LeftAgent[];
-}
+export type AgentSteps = AgentPlan<AgentNode>;
 
 /** How often the command lets an agent try, the first time included. An operation allows no more. */
 const trialsMax = 3;
 
 /** Sorts the agents by how they will be upgraded. It changes nothing. */
 export async function findAgentSteps(u: AgentUpgrade): Promise<AgentSteps> {
-  const nodes = levelSupports(u.featureLevel, "agents") ? await readActiveAgents(u.connection.api) : [];
+  const nodes = hasAgentsAndWorkloads(u.featureLevel) && !staysBelowFloor(u) ? await readActiveAgents(u.connection.api) : [];
   const platforms = u.bundles.map(({ release }) => release.platform);
-  const { ordered, old, left } = planAgents(nodes, { release: u.release, back: u.back, platforms });
-  if (levelSupports(u.featureLevel, "agentUpgrades")) {
-    const found = await reachOldAgents(oldAgentWork(u), old);
-    return { ordered, reinstalled: found.reached, left: [...left, ...found.left] };
-  }
-  // Below that feature level the members can still go back to their old version, and a reinstalled agent could not.
-  const why = `agents follow from feature level ${levelFor("agentUpgrades")} on`;
-  const next = "when the members have proved themselves: aether cluster upgrade --finalize, then run this again";
-  const waiting = u.back ? [] : [...ordered, ...old].map((node) => leave(node, why, next));
-  return { ordered: [], reinstalled: [], left: [...(u.back ? [] : left), ...waiting] };
+  return planAgents(nodes, { release: u.release, back: u.back, platforms });
 }
+
+/** Agents follow only when the cluster has reached the floor. So the way back from below it leaves them as they are. */
+const staysBelowFloor = ({ bundles }: AgentUpgrade): boolean => bundles.some(({ release }) => isBelowFloor(release.levels.newest));
 
 /**
  * Orders the agents to fetch, unpack and test the release, and does not wait for them. It restarts none. A failure is ignored, because the
@@ -73,7 +59,7 @@ export async function findAgentSteps(u: AgentUpgrade): Promise<AgentSteps> {
  */
 export async function stageAgents(u: AgentUpgrade, nodes: readonly AgentNode[]): Promise<void> {
   // An agent that goes back has kept the old release.
-  if (nodes.length === 0 || u.back || !levelSupports(u.featureLevel, "earlyStaging")) return;
+  if (nodes.length === 0 || u.back || isBelowFloor(u.featureLevel)) return;
   try {
     await startOperation(u, nodes, { stageOnly: true });
   } catch (error) {
@@ -83,7 +69,7 @@ export async function stageAgents(u: AgentUpgrade, nodes: readonly AgentNode[]):
 
 /** For a release that has failed at a member. The operation would go on fetching it, and keep other operations from its nodes. */
 export async function cancelStaging(u: AgentUpgrade): Promise<void> {
-  const open = levelSupports(u.featureLevel, "earlyStaging") ? await findOpenOperation(u) : null;
+  const open = isBelowFloor(u.featureLevel) ? null : await findOpenOperation(u);
   if (open?.stageOnly === true) await cancelOperation(u, open.id);
 }
 
@@ -91,12 +77,8 @@ export async function cancelStaging(u: AgentUpgrade): Promise<void> {
 export async function upgradeAgents(
   u: AgentUpgrade,
 ): Promise<{ readonly left: readonly LeftAgent[]; readonly operation: string | null }> {
-  const resumed = levelSupports(u.featureLevel, "agentUpgrades") ? await settleOpenOperation(u) : null;
-  const planned = await findAgentSteps(u);
-  const unreached = await reinstall(oldAgentWork(u), planned.reinstalled);
-  // After a reinstallation the plan is made again: a local agent has started as this command's release, which need not be the cluster's.
-  const { ordered } = planned.reinstalled.length === 0 ? planned : await findAgentSteps(u);
-  const left = [...planned.left, ...unreached];
+  const resumed = staysBelowFloor(u) ? null : await settleOpenOperation(u);
+  const { ordered, left } = await findAgentSteps(u);
   if (ordered.length === 0) return { left, operation: resumed };
   const operation = await startOperation(u, ordered);
   await followUpgrade(u, operation);
@@ -115,12 +97,6 @@ async function startOperation(
   await clientOf(u.connection.api).agentUpgrades.start(id, once({ body }));
   return id;
 }
-
-const oldAgentWork = (u: AgentUpgrade): OldAgentWork => ({
-  ...u,
-  version: versionOf(u.release),
-  report: (text) => u.progress.say(text),
-});
 
 /**
  * Follows an open operation to this release, which an interrupted command has left. Cancels one to another release, and one that only
@@ -208,16 +184,10 @@ async function uploadBundles(u: AgentUpgrade, nodes: readonly AgentNode[]) {
   return [...uploaded].map(([platform, digest]) => ({ platform, digest }));
 }
 
-/** One line for each way of upgrading, each with its newline. Empty if no agent is upgraded. */
-export function renderAgentSteps({ ordered, reinstalled }: AgentSteps): string {
-  const line = (nodes: readonly AgentNode[], how: string): string =>
-    nodes.length === 0 ? "" : `${counted(nodes.length, "agent")} ${how}: ${someNames(nodes.map(({ name }) => name))}\n`;
-  const by = (means: Reinstallation["by"]) => reinstalled.filter((one) => one.by === means).map(({ node }) => node);
-  return [
-    line(by("restart"), "by a restart on this computer"),
-    line(by("ssh"), "over ssh"),
-    line(ordered, "in waves, each on trial"),
-  ].join("");
+/** One line with its newline. Empty if no agent is upgraded. */
+export function renderAgentSteps({ ordered }: AgentSteps): string {
+  if (ordered.length === 0) return "";
+  return `${counted(ordered.length, "agent")} in waves, each on trial: ${someNames(ordered.map(({ name }) => name))}\n`;
 }
 
 /** Names the agents that keep their version, grouped by reason and next step. Empty if there are none. */

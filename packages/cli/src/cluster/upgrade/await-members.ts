@@ -12,7 +12,6 @@ export async function awaitMembers(
   connection: Connection,
   home: string,
   report: (text: string) => void,
-  onMissing?: (view: ClusterView) => Promise<void>,
 ): Promise<ClusterView> {
   const until = performance.now() + patienceMs;
   for (;;) {
@@ -27,7 +26,6 @@ export async function awaitMembers(
         "aether cluster status shows who is missing",
       );
     report(`waiting for ${missing.join(", ") || "a leader"}`);
-    await onMissing?.(view);
     await sleep(250);
   }
 }

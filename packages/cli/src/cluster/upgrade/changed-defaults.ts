@@ -11,6 +11,7 @@ import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { nullIfNotFound, readWorkload, workloadsRoute } from "../../base/placement/read.ts";
 import { mayHoldClearValues } from "@aether/core/internal/workloads/spec/sealed-values";
+import { hasAgentsAndWorkloads } from "../old-data/old-cluster.ts";
 
 export interface ChangedDefault {
   readonly change: string;
@@ -35,7 +36,7 @@ const ofCluster = [
   "a container or machine of a tenant with a VLAN no longer starts on a node without AETHER_UPLINK; set it, or remove the VLAN",
   "in an enforcing network, a subnet in allow_from no longer admits the nodes in it; list the address of a node that needs that",
   "viewers and audit sinks get no values of variables, arguments or contents of files; a viewer's diff counts each as a change",
-  "access to single applications no longer includes their unused secrets from before 0.8.0, which may be keys of backups",
+  "access to single applications no longer includes their unused secrets from before the cluster had such access, which may be keys of backups",
   "[volume_backup] gives each application a repository below its address, so each volume's next backup uploads all data",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
@@ -111,7 +112,7 @@ const readsAtOnce = 8;
 
 export async function readChangedDefaults(api: Api, fromLevel: number, toLevel: number): Promise<readonly ChangedDefault[]> {
   if (levelSupports(fromLevel, "oneBackupPolicy") || !levelSupports(toLevel, "oneBackupPolicy")) return [];
-  return listChangedDefaults(levelSupports(fromLevel, "workloads") ? await readWorkloads(api) : []);
+  return listChangedDefaults(hasAgentsAndWorkloads(fromLevel) ? await readWorkloads(api) : []);
 }
 
 export function listChangedDefaults(workloads: readonly Workload[]): readonly ChangedDefault[] {

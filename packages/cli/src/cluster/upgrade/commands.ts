@@ -9,8 +9,7 @@ export const upgradeCommands: readonly CommandSpec[] = [
     about:
       "The bundle is verified and staged at every member first. Then members restart one at a time, the leader last. A member that does not\n" +
       "come back returns to its old version by itself, and the upgrade stops. The agents follow in waves, in the same way; their\n" +
-      "workloads keep running. Coming from 0.5.0: upgrade, --finalize, and upgrade again for the agents.\n" +
-      "After an interruption, run the same command again.",
+      "workloads keep running. After an interruption, run the same command again.",
     examples: [
       { line: "aether cluster upgrade --dry-run", about: "what would happen" },
       { line: "aether cluster upgrade", about: "to the version of this command" },
@@ -30,12 +29,6 @@ export const upgradeCommands: readonly CommandSpec[] = [
       },
       { name: "back", kind: "switch", about: "return to the version before, or to an older one that --to names" },
       { name: "finalize", kind: "switch", about: "raise the feature level now; this ends the way back" },
-      {
-        name: "login",
-        kind: "text",
-        placeholder: "USER",
-        about: "ssh user for machines with a member of 0.1.0, or an agent of 0.5.0 or older",
-      },
       { name: "dry-run", kind: "switch", about: "print the plan; change nothing" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       timeout("how long a member or an agent may take before it goes back (2m)"),

@@ -4,10 +4,11 @@
  * terminal, goes on from anywhere.
  */
 import type { Reason } from "@aether/core/internal/kernel/command";
-import { firstReleaseId, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import { versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import type { Trial } from "@aether/node/internal/cluster/upgrade/folder";
 import { viewCluster, type MemberView } from "../../base/members/members.ts";
 import { runningId } from "../cluster/versions.ts";
-import type { MemberAnswer } from "../../base/context/api.ts";
+import { clientOf, type Api, type MemberAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { askMember, othersHold } from "../../base/members/restart-members.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
@@ -16,17 +17,15 @@ import { printable } from "../../base/terminal/printable.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import type { Bundle } from "./bundles.ts";
 import { membersToUpgrade } from "./plan.ts";
-import type { Route, TrialOrder } from "./route.ts";
+import { stageOnMember, stagingMs } from "./stage.ts";
 
 export interface Roll {
   readonly connection: Connection;
   readonly home: string;
   readonly bundles: readonly Bundle[];
-  readonly trial: TrialOrder;
+  readonly trial: Omit<Trial, "supervisor">;
   /** Members that were away at the start, and are not waited for. */
   readonly without: readonly string[];
-  /** How a member is reached to stage and activate a release: over its API or, for release 0.1.0, locally or over ssh. */
-  readonly routeTo: (member: MemberView) => Promise<Route>;
   readonly say: (text: string) => void;
   /** Called when the members have tested the release, before the first of them restarts. */
   readonly onStaged?: () => Promise<void>;
@@ -71,15 +70,14 @@ async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promis
   if (member === undefined) return { ready: false };
   const { name } = member;
   if (upgraded.has(name)) throw new Failure(exit.rejected, `somebody else has taken ${name} to ${member.version}`, hint);
-  const route = await r.routeTo(member);
   const spare = await othersHold(r, name);
   if ("waiting" in spare) return spare;
   const before = await askMember(r, member);
   if (before === null) return { waiting: `${name} does not answer` };
   r.say(`${name}: ${name === view.leader ? "handing over leadership and " : ""}restarting`);
-  const refusal = await waitIfTransient(name, () => route.activate(r.trial));
+  const refusal = await waitIfTransient(name, () => clientOf(apiOf(r, member)).upgrades.trial({ body: r.trial, timeoutMs: stagingMs }));
   if (refusal !== null) return refusal;
-  await awaitTrial(r, member, route, before);
+  await awaitTrial(r, member, before);
   upgraded.add(name);
   await r.onUpgraded(name, runningId(member) ?? "");
   return { ready: true };
@@ -93,22 +91,21 @@ async function stageAll(r: Roll, members: readonly MemberView[], staged: Set<str
     reported.add(text);
   };
   const stage = async (member: MemberView) => {
-    const route = await r.routeTo(member);
-    const refusal = await waitIfTransient(member.name, () => route.stage(r.bundles, report));
+    const refusal = await waitIfTransient(member.name, () => stageOnMember(apiOf(r, member), member, r.bundles, report));
     if (refusal === null) staged.add(member.name);
     return refusal;
   };
-  // Members of 0.1.0 may be reached over ssh, which can ask its questions only one at a time.
-  const atOnce = members.some(({ release }) => release === undefined) ? 1 : members.length;
-  const refusals = await sideBySide(members, stage, atOnce);
+  const refusals = await sideBySide(members, stage, members.length);
   const refusal = refusals.find((one) => one !== null);
   if (refusal !== undefined) return refusal;
   await r.onStaged?.();
   return { ready: true };
 }
 
+const apiOf = ({ connection }: Roll, { address }: MemberView): Api => connection.member(address ?? "");
+
 /** Null when the work is done. A transient refusal becomes a reason to wait; any other is thrown, with the member's name. */
-async function waitIfTransient(name: string, work: () => Promise<void>): Promise<{ readonly waiting: string } | null> {
+async function waitIfTransient(name: string, work: () => Promise<unknown>): Promise<{ readonly waiting: string } | null> {
   try {
     await work();
     return null;
@@ -121,7 +118,7 @@ async function waitIfTransient(name: string, work: () => Promise<void>): Promise
 }
 
 /** Waits until the member has restarted, ended its trial and caught up. Fails if it runs its old release again. */
-async function awaitTrial(r: Roll, member: MemberView, route: Route, before: MemberAnswer): Promise<void> {
+async function awaitTrial(r: Roll, member: MemberView, before: MemberAnswer): Promise<void> {
   const { name } = member;
   const { id, withinMs } = r.trial;
   const logs = `its log tells more: aether node logs ${name}`;
@@ -129,13 +126,11 @@ async function awaitTrial(r: Roll, member: MemberView, route: Route, before: Mem
   const after = await waitFor(wait, async (): Promise<Probed<MemberAnswer>> => {
     const now = await askMember(r, member);
     if (now === null || (now.pid === before.pid && now.started === before.started)) return { waiting: `${name}: restarting` };
-    // Release 0.1.0 does not report that it is on trial. On trial it runs as a child of the member's process, so its pid differs.
-    const isOnTrial = now.release?.upgrading ?? (id === firstReleaseId && now.pid !== before.pid);
-    if (isOnTrial) return { waiting: `${name}: on trial with ${now.version}` };
+    if (now.release?.upgrading === true) return { waiting: `${name}: on trial with ${now.version}` };
     return now.leader === null || now.applied < before.applied ? { waiting: `${name}: catching up` } : { ready: now };
   });
-  if ((after.release?.running.id ?? after.version) === id && (after.release?.failed ?? null) === null) return;
-  const why = printable((await route.failure()) ?? "no reason is recorded");
+  if (after.release?.running.id === id && after.release.failed === null) return;
+  const why = printable(after.release?.failed?.why ?? "no reason is recorded");
   const message = `${name} failed with ${versionOf(id)} and runs ${after.version} again: ${why}`;
   throw new Failure(exit.failed, message, `${logs}; to end the upgrade: aether cluster upgrade --back`);
 }

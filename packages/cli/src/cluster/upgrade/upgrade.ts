@@ -8,7 +8,7 @@
  * 4. Ask for confirmation, if something will restart.
  * 5. Upgrade the members, one at a time (`upgradeMembers`). The agents stage the release meanwhile. A failure ends the command,
  *    and restarts no agent.
- * 6. Upgrade the agents.
+ * 6. Wait until a cluster that was below the floor has raised its level, and upgrade the agents.
  *
  * See docs/internals/cluster/upgrades.md.
  */
@@ -17,8 +17,8 @@ import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from
 import { randomUUID } from "node:crypto";
 import { type AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import type { UpgradeRow } from "@aether/core/internal/cluster/upgrade/state";
-import { firstReleaseId, trialMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
-import { levelSupports } from "@aether/core/internal/kernel/features";
+import { trialMs, versionOf } from "@aether/core/internal/cluster/upgrade/versions";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf } from "../../base/context/api.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
 import { readUpgrade, releaseName, renderUpgrade, runningId, upgradeStatus } from "../cluster/versions.ts";
@@ -33,6 +33,7 @@ import { follow, type Follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
 import {
   cancelStaging,
   findAgentSteps,
@@ -46,12 +47,10 @@ import {
 import { Bundles, type Bundle } from "./bundles.ts";
 import { readChangedDefaults, renderChangedDefaults, type ChangedDefault } from "./changed-defaults.ts";
 import { finalize } from "./finalize.ts";
-import { finishRestarts, onThisComputer, withLocalLock } from "./first-release-local.ts";
-import { overSsh } from "./first-release-ssh.ts";
 import { membersToUpgrade, misfits, releaseBefore } from "./plan.ts";
 import { roll } from "./roll.ts";
-import { overApi, type Route } from "./route.ts";
 import { awayIn, awaitMembers } from "./await-members.ts";
+import { isAboutToRaise, pauseWarning, requireUpgradeRoutes } from "../old-data/old-cluster.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 /** The surroundings of one run of the command. */
@@ -104,10 +103,8 @@ export const run: Run = async (call, shell) => {
   const report = (text: string): void => progress.say(text);
   try {
     if (!call.switched("dry-run")) await syncJournal(shell, connection.context.cluster.name);
-    // An interrupted run may have stopped a member on this computer without starting it again. A dry run must not start that member.
-    const onMissingMember = call.switched("dry-run") ? undefined : (seen: ClusterView) => finishRestarts(shell.home, seen);
     // The wait lasts up to 10 s. It then fails without a leader, and otherwise goes on even if members are missing.
-    const view = await awaitMembers(connection, shell.home, report, onMissingMember);
+    const view = await awaitMembers(connection, shell.home, report);
     progress.end();
     if (call.switched("finalize")) {
       await finalize(call, shell, connection, view);
@@ -132,9 +129,9 @@ async function upgrade(upgrading: Upgrading): Promise<void> {
   if (restartsAnything(plan)) await confirmRestarts(upgrading, plan);
   await fetchForeignBundles(plan);
 
-  // The lock is taken only for members of 0.1.0 on this computer, which cannot keep two commands apart by themselves.
   // Ctrl-C ends the process at once and records nothing, so the upgrade stays running in the log.
-  await withLocalLock(shell.home, view, () => untilInterrupted(shell, () => upgradeMembers(upgrading, plan)));
+  await untilInterrupted(shell, () => upgradeMembers(upgrading, plan));
+  if (isBelowFloor(view.featureLevel)) await untilInterrupted(shell, () => awaitEndOfPause(upgrading));
   // Agents come after the members, also with --back: members must not have to wait for an agent, and they can serve newer agents.
   const agentOutcome = await untilInterrupted(shell, () => upgradeAgents(plan.agentUpgrade));
   progress.end();
@@ -189,12 +186,12 @@ function releaseToGoBackTo({ view, lastUpgrade }: Upgrading): string {
 // Planning, which changes nothing
 
 async function planUpgrade(upgrading: Upgrading, target: Target): Promise<Plan> {
-  const { call, shell, connection, progress, view, withinMs } = upgrading;
+  const { shell, connection, progress, view, withinMs } = upgrading;
   const { release, bundles, back } = target;
   const members = membersToUpgrade(view, release.id);
   // The way back is the remedy for a release that has made the cluster unhealthy, so it needs no healthy cluster.
   if (!back) requireHealthyCluster(view);
-  const warnings = await checkRestarts(upgrading, members);
+  const warnings = await checkRestarts(upgrading, members, back);
   const agentUpgrade: AgentUpgrade = {
     shell,
     connection,
@@ -204,10 +201,9 @@ async function planUpgrade(upgrading: Upgrading, target: Target): Promise<Plan> 
     bundles,
     back,
     withinMs,
-    user: call.text("login"),
   };
   const agentSteps = await findAgentSteps(agentUpgrade);
-  const agentNames = [...agentSteps.reinstalled.map(({ node }) => node), ...agentSteps.ordered].map(({ name }) => name);
+  const agentNames = agentSteps.ordered.map(({ name }) => name);
   const changedDefaults =
     members.length === 0 ? [] : await readChangedDefaults(connection.api, agentUpgrade.featureLevel, release.levels.newest);
   return { target, members, warnings, changedDefaults, agentUpgrade, agentSteps, agentNames };
@@ -228,35 +224,20 @@ function requireHealthyCluster(view: ClusterView): void {
 }
 
 /** Fails if `members` cannot be restarted. Otherwise resolves with the warnings that a person should read first. */
-async function checkRestarts(upgrading: Upgrading, members: readonly MemberView[]): Promise<readonly string[]> {
+async function checkRestarts(upgrading: Upgrading, members: readonly MemberView[], back: boolean): Promise<readonly string[]> {
   const { connection, shell, view } = upgrading;
   // Members can be silent here only on the way back.
   const silentNames = awayIn(view);
   const warnings = silentNames.map((name) => `${name} does not answer and keeps its version: run this again when it is back`);
   if (members.length === 0) return warnings;
+  requireUpgradeRoutes(members);
 
   // The check fails with "not ready" if the quorum cannot spare one more member beside the silent ones.
   if (silentNames.length > 0) await refuseWithoutSpare({ connection, home: shell.home });
   if (view.quorum.voters < 3)
     warnings.push(`with ${counted(view.quorum.voters, "voter")} the cluster pauses during each restart`);
-  for (const member of members) {
-    const route = await routeTo(upgrading, member);
-    // A route's check throws if the member cannot be reached that way.
-    warnings.push(...(await route.check()));
-  }
-  const hasFirstReleaseInCloud = members.some(({ version, machine }) => version === firstReleaseId && machine !== undefined);
-  if (hasFirstReleaseInCloud)
-    warnings.push(
-      `machines of ${firstReleaseId} cannot join afterwards: after --finalize, apply a bundle_url or image of the new version`,
-    );
+  if (isBelowFloor(view.featureLevel) && !back) warnings.push(pauseWarning);
   return warnings;
-}
-
-/** A member that reports no `release` runs 0.1.0, which cannot be upgraded over the API: it is reached on this computer, or over ssh. */
-async function routeTo({ call, shell, connection, view }: Upgrading, member: MemberView): Promise<Route> {
-  if (member.release !== undefined) return overApi(connection.member(member.address ?? ""), member);
-  const isLocal = member.machine === undefined && member.host === undefined;
-  return isLocal ? onThisComputer(shell.home, view.name, member) : overSsh(shell.env, call.text("login"), member);
 }
 
 const restartsAnything = ({ members, agentNames }: Plan): boolean => members.length > 0 || agentNames.length > 0;
@@ -307,11 +288,10 @@ async function upgradeMembers(upgrading: Upgrading, plan: Plan): Promise<void> {
   await record(() => CompleteUpgrade.of(view.name, { to: release.id }));
 }
 
-/** Nothing is recorded at feature level 1, which lacks these events, or when there is neither a member to restart nor an upgrade to end. */
+/** Nothing is recorded when there is neither a member to restart nor an upgrade to end. */
 function makeRecorder({ connection, view, lastUpgrade }: Upgrading, { members }: Plan): Recorder {
-  const logHasUpgradeEvents = levelSupports(view.featureLevel, "upgradeHistory");
   const hasUnfinishedUpgrade = lastUpgrade !== null && lastUpgrade.state !== "completed";
-  const isRecorded = logHasUpgradeEvents && (members.length > 0 || hasUnfinishedUpgrade);
+  const isRecorded = members.length > 0 || hasUnfinishedUpgrade;
   return async (makeCommand) => {
     if (isRecorded) await clientOf(connection.api).cluster.command({ body: makeCommand(), idempotencyKey: randomUUID() });
   };
@@ -330,7 +310,6 @@ function rollMembers(upgrading: Upgrading, plan: Plan, record: Recorder): Promis
     bundles,
     trial: { id: release.id, withinMs, back },
     without: awayIn(view),
-    routeTo: (member) => routeTo(upgrading, member),
     say: report,
     onStaged: () => stageAgents(plan.agentUpgrade, plan.agentSteps.ordered),
     onUpgraded: async (node, from) => {
@@ -339,6 +318,13 @@ function rollMembers(upgrading: Upgrading, plan: Plan, record: Recorder): Promis
       shell.err(`${node} runs ${release.version}: caught up, state equal\n`);
     },
   });
+}
+
+function awaitEndOfPause({ connection, shell, report, withinMs }: Upgrading): Promise<void> {
+  const wait = { what: "the cluster takes changes again", withinMs, say: report, hint: "aether cluster status tells more" };
+  return waitFor(wait, async () =>
+    isAboutToRaise(await viewCluster(connection, shell.home)) ? { waiting: "raising the feature level" } : { ready: undefined },
+  );
 }
 
 /** The release that a member has left in this upgrade. Null if the member was silent, or had the target before the upgrade began. */

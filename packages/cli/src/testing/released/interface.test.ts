@@ -11,7 +11,7 @@ import { summariseApi, type ApiSummary } from "./api-summary.ts";
 const released = (file: string): string => readFileSync(join(folderOf(previousFixture), file), "utf8");
 
 /** The changelog has an upgrade step for each. */
-const removedFlags = / --label-routes\b/g;
+const removedFlags = / --label-routes\b|(?<=^cluster upgrade.*) --login \S+/gm;
 
 function parse(words: readonly string[]): Invocation {
   const parsed = parseCommandLine(words, commands, groups);

@@ -10,6 +10,8 @@ import { dutyWord } from "../member/transitions.ts";
 import { SettingChanged } from "../setting/events.ts";
 import { settings } from "../setting/state.ts";
 import { thresholds } from "../setting/thresholds.ts";
+import { isClusterBelowFloor } from "../../old-data/floor.ts";
+import { dropStagedRestorations } from "../restoration/state.ts";
 import { upgradeOf } from "../upgrade/state.ts";
 import * as commands from "./commands.ts";
 import { decideConfigure } from "./configure.ts";
@@ -176,16 +178,21 @@ export function decideRaise(world: World, { id, level, dataProtectionIndex }: ty
   const row = rowOf(world, id);
   if (row === undefined) return noCluster(id);
   if (level <= row.featureLevel) return { events: [] };
-  // The upgrade may lead to a release that reads only a lower level.
-  if (upgradeOf(world, id)?.state === "running")
-    return reject("conflict", "an upgrade is running", "finish it: aether cluster upgrade");
+  if (isRaiseHeldByUpgrade(world, id)) return reject("conflict", "an upgrade is running", "finish it: aether cluster upgrade");
   const raise = { from: row.featureLevel, level, ...(dataProtectionIndex !== undefined && { dataProtectionIndex }) };
-  if (level <= featureLevel) return { events: [events.FeatureLevelRaised.of(id, raise)] };
+  // No migration would reach the events that a restore has staged.
+  if (level <= featureLevel) return { events: [...dropStagedRestorations(world), events.FeatureLevelRaised.of(id, raise)] };
   return reject(
     "invalid",
     `feature level ${level} is not known here; this build reads up to ${featureLevel}`,
     "upgrade this member first",
   );
+}
+
+/** An upgrade may lead to a release that reads only a lower level. A paused cluster waits only for one that does lead back. */
+export function isRaiseHeldByUpgrade(world: World, id: string): boolean {
+  const upgrade = upgradeOf(world, id);
+  return upgrade?.state === "running" && (upgrade.back || !isClusterBelowFloor(world));
 }
 
 export const clusterRules = [

@@ -13,7 +13,7 @@ import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import type { DesiredThing } from "./desired-thing.ts";
 import { PlannedWorld, type ChangingThing } from "./planned-world.ts";
-import { partId, partOf, restorationParts, restorations, type RestorationRow } from "./state.ts";
+import { dropEvents, dropStagedRestorations, partId, partOf, restorationParts, restorations, type RestorationRow } from "./state.ts";
 
 /** Rows of restorations that are kept, the newest. */
 export const restorationsMax = 20;
@@ -27,15 +27,10 @@ export function decideBegin(world: World, { id, source, things, parts }: typeof 
     return reject("conflict", `there is a restoration ${id} already, which is ${known.state}`, "begin one of another name");
   }
   const rows = [...world.all(restorations)].toSorted((a, b) => b.index - a.index || (a.id < b.id ? -1 : 1));
-  const dropped = rows.filter(({ row }) => row.state === "staging").flatMap(dropEvents);
+  const dropped = dropStagedRestorations(world);
   const forgotten = rows.slice(restorationsMax - 1).map((old) => events.RestoreForgotten.of(old.id, {}));
   return { events: [...dropped, ...forgotten, events.RestoreBegun.of(id, { source, things, parts })] };
 }
-
-const dropEvents = ({ id, row }: Stored<RestorationRow>): DomainEvent[] => [
-  ...row.staged.map((part) => events.RestorePartDropped.of(partId(id, part), {})),
-  events.RestoreDropped.of(id, {}),
-];
 
 export function decideDrop(world: World, { id }: typeof commands.DropRestore.Type): Decision {
   const stored = requireRestoration(world, id);
@@ -210,7 +205,7 @@ function requireStaging(world: World, id: string): Stored<RestorationRow> | Reje
 }
 
 const wasDropped = (id: string): Rejection =>
-  reject("conflict", `restoration ${id} was dropped: another one has begun, or it was given up`, "begin another one");
+  reject("conflict", `restoration ${id} was dropped: another one has begun, the feature level has risen, or it was given up`, "begin another one");
 
 /** `registry`: of the nouns that are restored. */
 export const restorationRules = (registry: Registry): readonly CommandType[] => [

@@ -3,8 +3,8 @@
  * in rows, so that every member has it, and has no effect.
  */
 import { foreignEvent, type DomainEvent, type EventContext } from "../../kernel/event.ts";
-import type { Table } from "../../kernel/world.ts";
-import type { RestorationEvent, RestorationPartEvent } from "./events.ts";
+import type { Stored, Table, World } from "../../kernel/world.ts";
+import { RestoreDropped, RestorePartDropped, type RestorationEvent, type RestorationPartEvent } from "./events.ts";
 import type { ChangingThing } from "./planned-world.ts";
 
 /** Where the restored state comes from: the commit of a backup, if it is one, and the log position that it is of. */
@@ -50,6 +50,15 @@ export function partOf(id: string): { readonly restoration: string; readonly par
   const cut = id.lastIndexOf("/");
   return { restoration: id.slice(0, cut), part: Number(id.slice(cut + 1)) };
 }
+
+export const dropEvents = ({ id, row }: Stored<RestorationRow>): DomainEvent[] => [
+  ...row.staged.map((part) => RestorePartDropped.of(partId(id, part), {})),
+  RestoreDropped.of(id, {}),
+];
+
+/** There is at most one, because each restoration that begins drops the one before. */
+export const dropStagedRestorations = (world: World): DomainEvent[] =>
+  [...world.all(restorations)].filter(({ row }) => row.state === "staging").flatMap(dropEvents);
 
 /** Throws on an event that cannot happen to the row: decide must not have made it. */
 export function evolveRestoration(

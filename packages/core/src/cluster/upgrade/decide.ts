@@ -1,5 +1,4 @@
 /** The rules of upgrades. Every command may be repeated, because two terminals may follow the same upgrade. */
-import { levelSupports } from "../../kernel/features.ts";
 import { clusters, theCluster } from "../cluster/state.ts";
 import { reject, nothing, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -44,13 +43,10 @@ function whileRunning(row: UpgradeRow | null, to: string, event: DomainEvent): D
   return row.state === "running" ? { events: [event] } : nothing;
 }
 
-/**
- * Why a member may not stage or start this release, or null: the log must first show a running upgrade to it. A cluster at feature level 1
- * cannot record one, and is exempt.
- */
+/** Why a member may not stage or start this release, or null: the log must first show a running upgrade to it. */
 export function unannounced(world: World, to: string): Rejection | null {
   const cluster = theCluster(world);
-  if (cluster === undefined || !levelSupports(cluster.row.featureLevel, "upgradeHistory")) return null;
+  if (cluster === undefined) return null;
   const row = upgradeOf(world, cluster.id);
   return row?.state === "running" && row.to === to ? null : notRunning(row, to);
 }

@@ -5,7 +5,7 @@ import { releaseIdPattern } from "./release-id.ts";
 
 /** Also the name of a folder. */
 export const ReleaseId = Schema.String.check(
-  Schema.isPattern(releaseIdPattern, { expected: "a release, as 0.2.0+3f9c2a71b0de" }),
+  Schema.isPattern(releaseIdPattern, { expected: "a release, as 1.2.0+3f9c2a71b0de" }),
 );
 
 /** `release.json` of a bundle. */

@@ -3,13 +3,15 @@ import { readyCluster } from "../../testing/rules-bench.ts";
 import { unannounced } from "./decide.ts";
 import { parseAetherRelease } from "./manifest.ts";
 import { upgradeOf } from "./state.ts";
-import { compareVersions, firstRelease, checkFeatureLevel } from "./versions.ts";
+import { compareVersions, checkFeatureLevel } from "./versions.ts";
 
 const from = "0.2.0+000000000000";
 const to = "0.3.0+aaaaaaaaaaaa";
 const start = { type: "StartUpgrade", id: "home", to, back: false };
 const n2 = { type: "RecordMemberUpgraded", id: "home", to, from, node: "n2" };
 const complete = { type: "CompleteUpgrade", id: "home", to };
+
+const someRelease = { id: "1.0.0", version: "1.0.0", node: "24.0.0", platform: "linux-x64", levels: { oldest: 1, newest: 1 }, nodeOptions: [] };
 
 describe("an upgrade", () => {
   it("is recorded once when two terminals follow it", () => {
@@ -47,12 +49,12 @@ describe("releases", () => {
   });
 
   it("run the feature levels that they name", () => {
-    const release = { ...firstRelease("linux-x64"), levels: { oldest: 2, newest: 3 } };
+    const release = { ...someRelease, levels: { oldest: 2, newest: 3 } };
     expect([1, 2, 3, 4].map((level) => checkFeatureLevel(release, level) === null)).toEqual([false, true, true, false]);
   });
 
   it("may have fields of later versions, and no id that is a path", () => {
-    const release = firstRelease("linux-x64");
+    const release = someRelease;
     expect(parseAetherRelease(JSON.stringify({ ...release, later: 1 }))).toEqual(release);
     expect(parseAetherRelease(JSON.stringify({ ...release, id: "0.1.0/../../log" }))).toBeNull();
   });

@@ -8,18 +8,6 @@ export const settledDayMs = 24 * 3_600_000;
 /** How long a member may be given to prove a release. */
 export const trialMs = { min: 5_000, max: 86_400_000 } as const;
 
-/** The first release has no manifest, and no API routes for upgrades. */
-export const firstReleaseId = "0.1.0";
-
-export const firstRelease = (platform: string): AetherRelease => ({
-  id: firstReleaseId,
-  version: firstReleaseId,
-  node: "",
-  platform,
-  levels: { oldest: 1, newest: 1 },
-  nodeOptions: ["--max-semi-space-size=16"],
-});
-
 export const versionOf = (id: string): string => id.split("+")[0] ?? id;
 
 /** An installation without `aetherd.js` knows only its version, and counts as any build of that. */

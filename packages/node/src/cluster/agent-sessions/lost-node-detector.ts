@@ -38,6 +38,8 @@ const longSilenceMs = 2 * lostMs;
 export class Liveness implements NodeController {
   readonly name = "agent-contact";
   readonly gapMs = 100;
+  /** It renews the leases, without which singletons would stop. */
+  readonly runsBelowFloor = true;
   /** Its commands follow from time alone, and it polls. So a sweep that comes just before its timer shows no missed wake-up. */
   readonly auditsItself = true;
   readonly #ports: LivenessPorts;

@@ -5,19 +5,18 @@
  * state's digest. A pass that calls `wake()` asks for the next one, so its controller samples once in each `gapMs`.
  */
 import { RaiseFeatureLevel, RecordCheckpoint, RecordLogTimeAhead } from "@aether/core/internal/cluster/cluster/commands";
+import { isRaiseHeldByUpgrade } from "@aether/core/internal/cluster/cluster/decide";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { aheadLeastMs } from "@aether/core/internal/cluster/cluster/times-ahead";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { membersOnDuty } from "@aether/core/internal/cluster/member/state";
-import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
 import { settledDayMs } from "@aether/core/internal/cluster/upgrade/versions";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeId } from "@aether/raft/internal/types";
 import type { Signer } from "../../base/pki/signing.ts";
 import type { Log } from "../../base/process/log.ts";
 import type { ClusterClock } from "../member/cluster-clock.ts";
 import type { RunningMember } from "../member/member.ts";
-import { findEarlierRaise } from "../member/earlier-raise.ts";
+import { findEarlierRaise } from "../old-data/earlier-raise.ts";
 import { settledFeatureLevel, type FeatureLevelStatus } from "../member/feature-levels.ts";
 import type { ControllerContext, NodeController } from "../runner/controller.ts";
 import { checkpointDue, checkpointMs, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
@@ -94,10 +93,11 @@ function featureLevelController(o: LeaderDutiesOptions): NodeController {
   const { cluster, heard, own, settledMs = settledDayMs, log, member } = o;
   return {
     name: "feature-level",
+    runsBelowFloor: true,
     start: ({ world, submit, wakeIn }) => ({
       reconcile: async () => {
         const reached = theCluster(world)?.row.featureLevel ?? featureLevel;
-        if (reached >= featureLevel || own === undefined || upgradeOf(world, cluster.name)?.state === "running") return [];
+        if (reached >= featureLevel || own === undefined || isRaiseHeldByUpgrade(world, cluster.name)) return [];
         wakeIn(sampleMs);
         const readSettledLevel = () =>
           settledFeatureLevel(member.store, [...heard(), { ...own(), member: member.member, level: featureLevel }], settledMs);
@@ -187,7 +187,7 @@ function clockController(o: LeaderDutiesOptions): NodeController {
   };
 }
 
-/** Records that the log's time is ahead of the clock, once for each such time. Below the event's feature level, only the status shows it. */
+/** Records that the log's time is ahead of the clock, once for each such time. */
 async function recordTimesAhead(
   { cluster, clock, log, member }: LeaderDutiesOptions,
   { world, submit }: ControllerContext,
@@ -195,7 +195,7 @@ async function recordTimesAhead(
   const { at } = member.store.moment();
   if (at - clock.now() <= aheadLeastMs) return;
   const row = theCluster(world)?.row;
-  if (row === undefined || !levelSupports(row.featureLevel, "timeAheadRecords") || row.timesAhead?.at(-1)?.log === at) return;
+  if (row === undefined || row.timesAhead?.at(-1)?.log === at) return;
   const answer = await submit(RecordLogTimeAhead.of(cluster.name, { clock: clock.now() }));
   if (answer.ok && answer.changed) log.warn("log-time-ahead", { ms: at - clock.now(), index: answer.index });
 }

@@ -19,8 +19,8 @@ import { CloseEntrance, OpenEntrance } from "@aether/core/internal/delivery/ingr
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { World } from "@aether/core/internal/kernel/world";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { volumesOn } from "@aether/core/internal/cluster/member/removal-risks";
 import { joinedMembers, members } from "@aether/core/internal/cluster/member/state";
 import { makeToken } from "../../agent/link/keys.ts";
@@ -60,7 +60,7 @@ export function memberAgentStep(world: World, node: string, file: MemberAgentFil
   const cluster = theCluster(world)?.row;
   const member = world.get(members, node)?.row;
   const agent = world.get(agents, node)?.row;
-  if (cluster === undefined || !levelSupports(cluster.featureLevel, "memberRoles")) return null;
+  if (cluster === undefined || isBelowFloor(cluster.featureLevel)) return null;
   if (member === undefined || member.left || member.duty === "joining" || member.duty === "shutting-down") return null;
   const wanted = memberRolesIn(cluster.configuration);
   // The agent that this member invited has joined.

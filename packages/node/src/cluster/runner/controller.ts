@@ -11,6 +11,8 @@ export interface NodeController {
   readonly watches?: readonly string[] | "log";
   /** Default "leader": started for each leadership. "member": started once on every member, and swept at each change of role. */
   readonly runsOn?: "leader" | "member";
+  /** It runs also on the leader of a paused cluster (core's old-data/floor.ts), where the others wait for the raise of the level. */
+  readonly runsBelowFloor?: true;
   /** Least time from the start of one pass to the next. Default: none. */
   readonly gapMs?: number;
   /** It knows which work only a periodic sweep has found, and calls `noteWork` for just that. Its commands are not counted. */

@@ -12,6 +12,8 @@ import { Worker, type WorkerParts } from "./worker.ts";
 
 export interface RunnerParts extends WorkerParts {
   readonly store: Pick<EventStore, "world" | "submit" | "role" | "moment" | "onApplied" | "onRoleChanged">;
+  /** While it is true, a leader starts only the controllers with `runsBelowFloor`. Once false it stays so. */
+  readonly isPaused?: () => boolean;
 }
 
 export const sweepEveryMs = 600_000;
@@ -29,6 +31,8 @@ export class Runner {
   #workers: readonly Worker[] = [];
   /** The term for which the leader's controllers are started. */
   #term: number | null = null;
+  /** The leader's controllers that wait until the cluster's feature level has reached the floor. */
+  #paused: readonly NodeController[] = [];
   /** Due times up to this cluster time have woken their controllers. */
   #dueUpTo = 0;
 
@@ -43,7 +47,7 @@ export class Runner {
       parts.store.onApplied((changed) => this.#onApplied(changed)),
       parts.store.onRoleChanged(() => this.#onRole()),
     ];
-    this.#start("member");
+    this.#start(controllers.filter((each) => scopeOf(each) === "member"));
     this.#onRole();
     this.#sweepAlarm.within(sweepEveryMs);
   }
@@ -78,13 +82,16 @@ export class Runner {
     if (this.#term !== null || store.role.state !== "leader" || store.moment().term !== store.role.term) return;
     this.#term = store.role.term;
     this.#dueUpTo = clock.now();
-    this.#start("leader");
+    const ofLeader = this.#controllers.filter((each) => scopeOf(each) === "leader");
+    this.#paused = this.#parts.isPaused?.() === true ? ofLeader.filter((each) => each.runsBelowFloor !== true) : [];
+    this.#start(ofLeader.filter((each) => !this.#paused.includes(each)));
     this.#wakeDue();
   }
 
   #endLeadership(): void {
     if (this.#term === null) return;
     this.#term = null;
+    this.#paused = [];
     this.#dueAlarm.clear();
     this.#stop("leader");
   }
@@ -92,6 +99,10 @@ export class Runner {
   /** Runs for every commit, so it costs only one look-up for each changed thing. Null: anything may have changed, as after a snapshot. */
   #onApplied(changed: ReadonlySet<string> | null): void {
     this.#beginLeadership();
+    if (this.#paused.length > 0 && this.#parts.isPaused?.() === false) {
+      this.#start(this.#paused);
+      this.#paused = [];
+    }
     if (changed === null) return this.#sweep();
     for (const thing of changed) this.#feed.publish(thing);
     for (const worker of this.#workers) if (worker.controller.watches === "log") worker.wake();
@@ -121,10 +132,8 @@ export class Runner {
     if (next < Infinity) this.#dueAlarm.within(Math.min(dueCheckMsMax, next - now));
   }
 
-  #start(scope: Scope): void {
-    const started = this.#controllers
-      .filter((each) => scopeOf(each) === scope)
-      .map((each) => new Worker(each, this.#parts, this.#feed));
+  #start(controllers: readonly NodeController[]): void {
+    const started = controllers.map((each) => new Worker(each, this.#parts, this.#feed));
     this.#workers = [...this.#workers, ...started];
   }
 

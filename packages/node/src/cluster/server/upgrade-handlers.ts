@@ -6,9 +6,10 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { unannounced } from "@aether/core/internal/cluster/upgrade/decide";
 import { upgradeOf } from "@aether/core/internal/cluster/upgrade/state";
 import { trustInWorld } from "@aether/core/internal/identity/signature/state";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import type { Answer } from "@aether/store/internal/types";
-import { findEarlierRaise } from "../member/earlier-raise.ts";
-import { settledFeatureLevel } from "../member/feature-levels.ts";
+import { findEarlierRaise } from "../old-data/earlier-raise.ts";
+import { finalFeatureLevel } from "../member/feature-levels.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { readPoint, type OperationDeps } from "../gateway/operations.ts";
 import type { MemberReleases } from "../upgrade/member-releases.ts";
@@ -58,7 +59,7 @@ async function finalize(o: UpgradeParts): Promise<typeof FinalizeAnswer.Type | R
   const earlierRaise = await findEarlierRaise(o.store, o.cluster.name);
   const statuses = await o.statuses();
   const from = featureLevelOf(o.store.world);
-  const level = settledFeatureLevel(o.store, statuses, 0);
+  const level = finalFeatureLevel(o.store, statuses);
   if (level === null)
     return statuses.every((one) => (one.level ?? 1) <= from) ? { index, from, level: from } : notEverybody(statuses, from);
   const command = RaiseFeatureLevel.of(o.cluster.name, { level, ...earlierRaise });
@@ -76,7 +77,7 @@ function notEverybody(statuses: readonly [PeerStatus, ...PeerStatus[]], from: nu
     const heard = statuses.find(({ member }) => member === id);
     if (heard === undefined) return [`${name} does not answer`];
     if (heard.upgrading === true) return [`${name} is being upgraded`];
-    return (heard.level ?? 1) <= from ? [`${name} runs ${heard.build}`] : [];
+    return (heard.level ?? 1) <= from || isBelowFloor(heard.level) ? [`${name} runs ${heard.build}`] : [];
   });
   const why = reasons.length === 0 ? "the members are changing" : reasons.join(", ");
   return reject(

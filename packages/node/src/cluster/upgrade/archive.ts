@@ -1,14 +1,11 @@
 /** Bundles as files. The system's tar extracts them, as it does when a machine installs its first one. */
 import { createHash, type Hash } from "node:crypto";
-import { createReadStream } from "node:fs";
-import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { access, mkdir, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { errnoOf, readIfThere } from "@aether/system/internal/durable-file";
 import { readIntoHash } from "@aether/system/internal/hash-file";
 import { runToEnd } from "@aether/system/internal/run-to-end";
@@ -29,17 +26,13 @@ export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Pr
     )
   )
     throw new Error("its programs are not plain files");
-  const [daemon, platform] = await Promise.all([
-    readFile(join(folder, "aetherd.js")),
-    detectPlatform(join(folder, "bin/node")),
-  ]).catch(() => {
+  const [daemon] = await Promise.all([readFile(join(folder, "aetherd.js")), access(join(folder, "bin/node"))]).catch(() => {
     throw new Error("it has no aether/aetherd.js and aether/bin/node");
   });
-  const file = join(folder, "release.json");
-  const manifest = await readIfThere(file);
-  const release = manifest === null ? firstRelease(platform) : parseAetherRelease(manifest);
+  const manifest = await readIfThere(join(folder, "release.json"));
+  if (manifest === null) throw new Error("it has no aether/release.json");
+  const release = parseAetherRelease(manifest);
   if (release === null) throw new Error("its release.json is not a manifest");
-  if (manifest === null) await writeFile(file, `${JSON.stringify(release)}\n`);
   const build = release.id.split("+")[1];
   if (build !== undefined && build !== buildOf(daemon, release.node))
     throw new Error(`its aetherd.js is not that of ${release.id}`);
@@ -73,12 +66,6 @@ export const buildOfFile = async (daemon: string, node: string): Promise<string>
   finishBuild(await readIntoHash(daemon, 1 << 16), node);
 
 const finishBuild = (daemon: Hash, node: string): string => daemon.update(node).digest("hex").slice(0, 12);
-
-/** By `e_machine` of the ELF header, see elf(5). */
-async function detectPlatform(node: string): Promise<string> {
-  const header = await buffer(createReadStream(node, { end: 19 }));
-  return header.readUInt16LE(18) === 183 ? "linux-arm64" : "linux-x64";
-}
 
 /** Resolves with its output; rejects with its complaint. */
 export async function runProgram(

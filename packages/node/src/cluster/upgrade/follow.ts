@@ -5,7 +5,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { compareVersions, checkFeatureLevel } from "@aether/core/internal/cluster/upgrade/versions";
-import { noSigners, trustInSent, type SentTrust, type Trust } from "@aether/core/internal/identity/signature/trust";
+import { trustInSent, type SentTrust, type Trust } from "@aether/core/internal/identity/signature/trust";
 import type { Endorsement } from "@aether/core/internal/identity/signature/signer-policy";
 import { openHttpClient, type HttpClient } from "../client/http-client.ts";
 import type { Log } from "../../base/process/log.ts";
@@ -76,10 +76,9 @@ async function fetchRelease({ folder, running, tls, log }: Follower, id: string,
   }
 }
 
-/** Stale rows will do: the quorum may be waiting for this very node. Members before 0.6.0 know no signers. */
+/** Stale rows will do: the quorum may be waiting for this very node. */
 async function fetchTrust(client: HttpClient): Promise<Trust> {
   const answer = await client.call("GET", `${apiPaths.signatures.list}?consistency=stale`);
-  if (!answer.ok && answer.rejection.reason === "not_found") return noSigners;
   if (!answer.ok) throw new Error(`the signers cannot be read: ${answer.rejection.message}`);
   const { policy, subjects } = answer.body as Pick<SentTrust, "policy"> & { readonly subjects: readonly Endorsement[] };
   return trustInSent({ policy, endorsements: subjects });

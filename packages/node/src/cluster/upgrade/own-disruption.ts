@@ -1,9 +1,10 @@
 /** A member takes the budget for disruptions before it restarts, and its next process gives it back (docs/internals/maintenance/disruptions.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 import { BeginDisruption, disruptionMsMax, EndDisruption } from "@aether/core/internal/cluster/disruption/commands";
-import { budgetId, disruptionOf, hasBudget } from "@aether/core/internal/cluster/disruption/state";
+import { budgetId, disruptionOf } from "@aether/core/internal/cluster/disruption/state";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
+import { isClusterBelowFloor } from "@aether/core/internal/old-data/floor";
 import type { Gateway } from "../gateway/gateway.ts";
 import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { startedAt } from "../../base/process/usage.ts";
@@ -12,10 +13,7 @@ import { isOnTrial } from "./trial-process.ts";
 
 /** For one start, with the replay of a long log. */
 export const restartMs = 120_000;
-/**
- * How long a `quorum_at_risk` refusal is retried here. The CLI of earlier releases asks for the next restart as soon as the last member
- * answers, gives up after 2 s, and does not ask again.
- */
+/** How long a `quorum_at_risk` refusal is retried here: the member that restarted last may still be giving the budget back. */
 const patienceMs = 1_500;
 const askMs = 5_000;
 
@@ -26,7 +24,8 @@ export async function beginOwnDisruption(
   purpose: "restart" | "upgrade",
   forMs: number,
 ): Promise<{ readonly index: number | null } | Rejection> {
-  if (!hasBudget(d.store.world)) return { index: null };
+  // The other members may not know the budget. The quorum rule still protects the restart.
+  if (isClusterBelowFloor(d.store.world)) return { index: null };
   const command = BeginDisruption.of(budgetId, {
     purpose,
     node: d.node,

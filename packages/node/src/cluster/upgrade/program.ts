@@ -3,7 +3,7 @@ import { accessSync, constants, openSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { compareVersions } from "@aether/core/internal/cluster/upgrade/versions";
+import { leaksMallocVariables } from "../old-data/earlier-malloc.ts";
 import { identifyRelease, ownPlatform } from "./identify.ts";
 import { withMallocVariables } from "../../base/process/own-malloc.ts";
 import type { CommandLine } from "../../host/own-command-line.ts";
@@ -51,15 +51,12 @@ export const commandLineOf = (folder: string, { nodeOptions }: AetherRelease, ar
   ...args,
 ];
 
-/** Earlier releases would pass the allocator's variables on to HAProxy, podman and all else that they start. */
-const firstWithMallocVariables = "0.7.0-0";
-
 /**
  * Puts another program into this process, with the same environment and process id. Returns only where that fails, with the reason.
  * `releaseId` is left out for this same program.
  */
 export function become(line: CommandLine, releaseId?: string): string {
-  const isEarlier = releaseId !== undefined && compareVersions(releaseId, firstWithMallocVariables) < 0;
+  const isEarlier = releaseId !== undefined && leaksMallocVariables(releaseId);
   try {
     // Node aborts when the system call fails.
     accessSync(line[0], constants.X_OK);

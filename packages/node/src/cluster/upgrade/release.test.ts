@@ -2,18 +2,19 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { makeLog } from "../../base/process/log.ts";
 import type { PeerStatus } from "../member/peer-status.ts";
 import { releaseOfMost } from "./follow.ts";
 import { validateActivation, MemberReleases } from "./member-releases.ts";
 import { uploadFile } from "./upload.ts";
 
+const someRelease = { id: "1.0.0", version: "1.0.0", node: "24.0.0", platform: "linux-x64", levels: { oldest: 1, newest: 1 }, nodeOptions: [] };
+
 describe("a member that is asked to restart for an upgrade", () => {
   const leader = { node: "n2", member: 2, address: "n2:7400" };
   const statuses = (member: number, more: Partial<PeerStatus> = {}) =>
     ({ member, node: `n${member}`, voters: [1, 2, 3], applied: 5_000, leader, ...more }) as PeerStatus;
-  const refusal = (...all: [PeerStatus, ...PeerStatus[]]) => validateActivation(firstRelease("linux-x64"), all)?.reason;
+  const refusal = (...all: [PeerStatus, ...PeerStatus[]]) => validateActivation(someRelease, all)?.reason;
 
   it("does so only while a quorum stands without it", () => {
     expect(refusal(statuses(1), statuses(2), statuses(3))).toBeUndefined();

@@ -5,7 +5,6 @@ import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseAetherRelease } from "@aether/core/internal/cluster/upgrade/manifest";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
-import { firstReleaseId } from "@aether/core/internal/cluster/upgrade/versions";
 import { ifMissing, syncFile, syncFolder } from "@aether/system/internal/durable-file";
 import { runProgram, unpack } from "./archive.ts";
 import type { ReleaseFolder } from "./folder.ts";
@@ -121,13 +120,11 @@ const remove = (path: string): Promise<void> => rm(path, { recursive: true, forc
 
 /** Its Node starts here, its compiled modules load, and it is what its manifest says. */
 async function selfTest(folder: string, release: AetherRelease): Promise<void> {
-  // Aether's first release has no manifest to print, only its version.
-  const isFirst = release.id === firstReleaseId;
-  const [node, ...args] = commandLineOf(folder, release, [isFirst ? "--version" : "--release"]);
+  const [node, ...args] = commandLineOf(folder, release, ["--release"]);
   const selfTestOutput = await runProgram(node, args, selfTestMs).catch((error: Error) => {
     const cause = error.message.endsWith("EACCES") ? " (is the data folder mounted noexec?)" : "";
     throw new Error(`${release.id} does not start on this machine: ${error.message}${cause}`);
   });
-  const id = isFirst ? selfTestOutput.trim().replace("aetherd ", "") : parseAetherRelease(selfTestOutput)?.id;
+  const id = parseAetherRelease(selfTestOutput)?.id;
   if (id !== release.id) throw new Error(`the program calls itself ${id ?? "nothing"}, not ${release.id}`);
 }

@@ -3,7 +3,7 @@
  * in no row, so the raise to level 8 takes it from the log.
  */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { clusters, supports } from "@aether/core/internal/cluster/cluster/state";
+import { clusters, featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { gitSources } from "@aether/core/internal/sources/git-source/state";
 import type { EventStore } from "@aether/store/internal/types";
 import { entryBatches } from "../../base/http/entry-batches.ts";
@@ -11,7 +11,7 @@ import { entryBatches } from "../../base/http/entry-batches.ts";
 /** The field for `RaiseFeatureLevel`. It is left out if no source is that old, or if the log no longer reaches back so far. */
 export async function findEarlierRaise(store: EventStore, cluster: string): Promise<{ readonly dataProtectionIndex?: number }> {
   const { world } = store;
-  if (!supports(world, "dataProtection") || supports(world, "pruneServing")) return {};
+  if (featureLevelOf(world) !== 7) return {};
   const revisions = [...world.all(gitSources)].filter(({ row }) => row.spec.prune).map(({ row }) => row.revision);
   if (revisions.length === 0) return {};
 

@@ -3,7 +3,7 @@ import type { Api } from "../../base/context/api.ts";
 import type { MemberView } from "../../base/members/members.ts";
 import { refused } from "../../base/terminal/failure.ts";
 import type { Bundle } from "./bundles.ts";
-import { overApi } from "./route.ts";
+import { stageOnMember } from "./stage.ts";
 
 const release = { id: "0.7.0+bbbbbbbbbbbb", platform: "linux-x64" };
 
@@ -11,7 +11,7 @@ const release = { id: "0.7.0+bbbbbbbbbbbb", platform: "linux-x64" };
 function stage(reason: "not_found" | "no_leader"): Promise<void> {
   const api = { call: () => Promise.reject(refused({ reason, message: "no", hint: "" })) } as unknown as Api;
   const member = { name: "n1", release: { running: release, staged: [release], previous: null } } as unknown as MemberView;
-  return overApi(api, member).stage([{ release } as Bundle], () => undefined);
+  return stageOnMember(api, member, [{ release } as Bundle], () => undefined);
 }
 
 it("takes a member's own copy of a release if that member is too old to have signers", async () => {

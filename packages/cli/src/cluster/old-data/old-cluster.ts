@@ -1,0 +1,28 @@
+/** What `cluster start` and `cluster upgrade` must know of a running cluster from before 0.8.0. */
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
+import type { ClusterView, MemberView } from "../../base/members/members.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+
+/** Older members lack the routes that list them. */
+export const hasAgentsAndWorkloads = (clusterLevel: number): boolean => clusterLevel >= 3;
+
+/** Agents of 0.5.0 and older do not upgrade themselves. */
+export const takesUpgradeOrders = (agentLevel: number): boolean => agentLevel >= 6;
+
+/** Whether the cluster is paused, and its leader is about to end that by raising the feature level. */
+export const isAboutToRaise = ({ featureLevel, members }: Pick<ClusterView, "featureLevel" | "members">): boolean =>
+  isBelowFloor(featureLevel) && members.every(({ release }) => release !== undefined && !isBelowFloor(release.running.levels.newest));
+
+/** A member that answers without a `release` runs 0.1.0, which has no routes for upgrades. */
+export function requireUpgradeRoutes(members: readonly MemberView[]): void {
+  const first = members.find(({ release }) => release === undefined);
+  if (first === undefined) return;
+  throw new Failure(
+    exit.rejected,
+    `${first.name} runs ${first.version}, which cannot be upgraded while it runs`,
+    "stop all members, install the new program for each, and start them; on this computer: aether cluster stop, then aether cluster start",
+  );
+}
+
+export const pauseWarning =
+  "the cluster takes no changes while a new member leads beside old ones; workloads keep running. After the last member there is no way back";
