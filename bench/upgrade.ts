@@ -11,7 +11,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { readContexts } from "../packages/cli/src/base/context/contexts.ts";
 import { builtCommand } from "../packages/cli/src/testing/built-command.ts";
 import { Operator } from "../packages/cli/src/testing/operator.ts";
-import { installFirstRelease, makeTestBundle } from "../packages/cli/src/testing/releases.ts";
+import { previousFixture } from "../packages/cli/src/testing/release-fixtures.ts";
+import { installRelease, makeTestBundle } from "../packages/cli/src/testing/releases.ts";
 import { untilCaughtUp } from "./catching-up.ts";
 import { etcdMissing, startEtcd } from "./etcd/etcd-cluster.ts";
 import { runProbe } from "./load.ts";
@@ -48,7 +49,7 @@ async function aether(): Promise<void> {
   const operator = new Operator("bench", toml);
   const type = async (...words: string[]): Promise<void> => void (await operator.succeed("cluster", ...words, "--yes"));
   try {
-    operator.command = installFirstRelease(join(operator.folder, "first")).command;
+    operator.command = installRelease(previousFixture, join(operator.folder, "previous")).command;
     await type("bootstrap", "--config", operator.file);
     operator.command = builtCommand;
     const { endpoints, cluster, ca, certificate, key } = (await readContexts(operator.home)).contexts[0]!;
@@ -56,7 +57,7 @@ async function aether(): Promise<void> {
     const probe = () => runProbe(process.execPath, [...client, "--ca", ca, "--cert", certificate, "--key", key], everyMs);
     const { file } = await makeTestBundle(operator.folder, "99.0.0", { withNode: true });
     execFileSync("sync");
-    await measure("Aether, from 0.1.0", probe(), () => type("upgrade"));
+    await measure(`Aether, from ${previousFixture.version}`, probe(), () => type("upgrade"));
     await type("upgrade", "--finalize");
     await measure("Aether, to a later version", probe(), () => type("upgrade", "--to", file));
   } finally {

@@ -31,4 +31,8 @@ export function startPassiveControllers(ports: ControllerPorts): Runner {
 }
 
 const completePorts = (ports: ControllerPorts) => ({
- ...ports, store: ports.member.store, now: () => ports.timers.now(), isPaused: () => isClusterBelowFloor(ports.member.store.world) });
+  ...ports,
+  store: ports.member.store,
+  now: () => ports.timers.now(),
+  isPaused: () => isClusterBelowFloor(ports.member.store.world),
+});

@@ -10,7 +10,7 @@ import { version as ownVersion } from "@aether/node/internal/base/process/versio
 import { buildOf } from "@aether/node/internal/cluster/upgrade/archive";
 import { bundleFiles, releaseOf } from "../base/bundle/bundle-files.ts";
 import { writeTarball } from "../base/bundle/tarball.ts";
-import { firstFixture, folderOf, type ReleaseFixture } from "./release-fixtures.ts";
+import { folderOf, type ReleaseFixture } from "./release-fixtures.ts";
 
 const root = resolve(import.meta.dirname, "../../../..");
 
@@ -25,33 +25,25 @@ export function installRelease(release: ReleaseFixture, folder: string): { reado
   }
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
   const daemon = join(folder, "packages/node/dist/aetherd.js");
-  // Later commands look for the daemon beside themselves; a fixture holds it once.
-  if (release !== firstFixture) cpSync(dirname(daemon), join(folder, "packages/cli/dist"), { recursive: true });
+  // The command looks for the daemon beside itself; a fixture holds it once.
+  cpSync(dirname(daemon), join(folder, "packages/cli/dist"), { recursive: true });
   return { command: join(folder, "packages/cli/dist/aether.js"), daemon };
 }
-
-export const installFirstRelease = (folder: string): ReturnType<typeof installRelease> => installRelease(firstFixture, folder);
 
 /** In place of 120 MiB of Node. */
 const nodeScript = Buffer.from(`#!/bin/sh\nexec '${process.execPath}' "$@"\n`);
 const partsOf = (daemon: string) => ({ node: process.execPath, daemon, root, platform: process.platform, arch: process.arch });
 
-/** Of the daemon of commit 6fca4e5, whose bundles have no manifest. */
-export async function makeFirstBundle(
+/** Of a released daemon, for a machine's first boot. It has no manifest, because that would be today's. */
+export async function makeBareBundle(
   folder: string,
   daemon: string,
-  withNode = false,
 ): Promise<{ readonly file: string; readonly sha256: string }> {
-  const file = join(folder, "aether-0.1.0.tar.gz");
-  const files = bundleFiles(partsOf(daemon)).filter(({ name }) => name !== "aether/release.json");
-  return {
-    file,
-    ...(await writeTarball(
-      file,
-      files.map((one) => (one.executable && !withNode ? { ...one, from: nodeScript } : one)),
-      1,
-    )),
-  };
+  const file = join(folder, "aether-released.tar.gz");
+  const files = bundleFiles(partsOf(daemon))
+    .filter(({ name }) => name !== "aether/release.json")
+    .map((one) => (one.executable ? { ...one, from: nodeScript } : one));
+  return { file, ...(await writeTarball(file, files, 1)) };
 }
 
 export interface Changes {

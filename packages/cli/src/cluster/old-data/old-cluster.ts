@@ -11,7 +11,8 @@ export const takesUpgradeOrders = (agentLevel: number): boolean => agentLevel >=
 
 /** Whether the cluster is paused, and its leader is about to end that by raising the feature level. */
 export const isAboutToRaise = ({ featureLevel, members }: Pick<ClusterView, "featureLevel" | "members">): boolean =>
-  isBelowFloor(featureLevel) && members.every(({ release }) => release !== undefined && !isBelowFloor(release.running.levels.newest));
+  isBelowFloor(featureLevel) &&
+  members.every(({ release }) => release !== undefined && !isBelowFloor(release.running.levels.newest));
 
 /** A member that answers without a `release` runs 0.1.0, which has no routes for upgrades. */
 export function requireUpgradeRoutes(members: readonly MemberView[]): void {

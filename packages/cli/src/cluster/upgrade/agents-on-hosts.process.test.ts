@@ -1,20 +1,15 @@
-/** An agent under a real systemd: from release 0.5.0 over ssh, then by order, then through a rollout of packages. */
-import { hash } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+/** An agent under a real systemd: upgraded by order, then restarted by a rollout of packages. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { buildRepository } from "@aether/node/internal/agent/maintenance/rollout/packages/testing/debian-root";
 import type { NodeAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { operatorIn } from "../../testing/hosts-operator.ts";
 import type { Operator } from "../../testing/operator.ts";
-import { fifthFixture as previous } from "../../testing/release-fixtures.ts";
-import { installRelease, makeFirstBundle, makeTestBundle } from "../../testing/releases.ts";
-import { version } from "../../version.ts";
-import { preamble, stageScript, trialScript } from "./old-agent-scripts.ts";
+import { makeTestBundle } from "../../testing/releases.ts";
 
 const slowly = { timeout: 150_000, interval: 1_000 };
 
@@ -35,8 +30,7 @@ describe.skipIf(labObstacle() !== null)("an agent under systemd", { timeout: 600
 
   beforeAll(async () => {
     lab = await HostsLab.open([{ name: "alpha" }, { name: "beta" }]);
-    const old = await makeFirstBundle(lab.folder, installRelease(previous, join(lab.folder, "previous")).daemon, true);
-    operator = operatorIn(lab, "rack", 1, ['address = "alpha.lab"', `address = "beta.lab"\nbundle = "${old.file}"`]);
+    operator = operatorIn(lab, "rack", 1, ['address = "alpha.lab"', 'address = "beta.lab"']);
     expectExit(await operator.bootstrap(), exit.done);
     await aether("cluster scale --agents 1 --timeout 5m");
   }, 900_000);
@@ -45,39 +39,12 @@ describe.skipIf(labObstacle() !== null)("an agent under systemd", { timeout: 600
     await lab?.close();
   });
 
-  it("returns from a broken bundle with no login: by its timer, and at a boot after a power cut between the renames", async () => {
-    await lab.sh(`mkdir -p broken/aether/bin; printf '#!/bin/sh\\n[ "$2" = --release ]' >broken/aether/bin/node
-chmod +x broken/aether/bin/node; touch broken/aether/aetherd.js; tar -czf broken.tar.gz -C broken aether`);
-    await copyToBeta(lab.folder, "broken.tar.gz");
-    const digest = hash("sha256", readFileSync(join(lab.folder, "broken.tar.gz")));
-    const run = (script: string) => lab.on("beta", `sh -c ${quoted(preamble + script)} sh a1 ${digest} </srv/broken.tar.gz`);
-    const state = () =>
-      lab.on("beta", "ls /opt; systemctl is-active aetherd; readlink /proc/$(systemctl show -P MainPID aetherd)/exe; true");
-    const old = "aether\nactive\n/opt/aether/bin/node\n";
-
-    for (const script of [stageScript, trialScript]) await run(script);
-    expect(await state()).toContain("aether.old");
-    await expect.poll(state, slowly).toBe(old);
-
-    await run(stageScript);
-    await run(`mv() { command mv "$@"; exit; }\n${trialScript}`);
-    await lab.powerOff("beta");
-    await lab.powerOn("beta");
-    await expect.poll(state, slowly).toBe(old);
-    expect(await agentVersion()).toBe(previous.version);
-  });
-
-  it("is upgraded over ssh and then by order, stays upgraded when its unit restarts, and keeps its workload", async () => {
+  it("is upgraded by order, stays upgraded when its unit restarts, and keeps its workload", async () => {
     await aether(
       `run ${written("keeper.toml", 'command = ["sleep", "9000"]\ncpu = 0.1\nmemory = "64MiB"\n[constraints]\nnodes = ["a1"]')}`,
     );
     await expect.poll(workloadPid, slowly).not.toBe("");
     const before = await workloadPid();
-    await aether("cluster upgrade --yes");
-    expect([await agentVersion(), await lab.on("beta", "ls /opt; ls /etc/systemd/system | grep return; true")]).toEqual([
-      version,
-      "aether\n",
-    ]);
     await aether(`cluster upgrade --yes --to ${(await makeTestBundle(lab.folder, "91.0.0", { withNode: true })).file}`);
     await lab.on("beta", "systemctl restart aetherd");
     await expect

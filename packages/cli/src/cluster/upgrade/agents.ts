@@ -51,7 +51,8 @@ export async function findAgentSteps(u: AgentUpgrade): Promise<AgentSteps> {
 }
 
 /** Agents follow only when the cluster has reached the floor. So the way back from below it leaves them as they are. */
-const staysBelowFloor = ({ bundles }: AgentUpgrade): boolean => bundles.some(({ release }) => isBelowFloor(release.levels.newest));
+const staysBelowFloor = ({ bundles }: AgentUpgrade): boolean =>
+  bundles.some(({ release }) => isBelowFloor(release.levels.newest));
 
 /**
  * Orders the agents to fetch, unpack and test the release, and does not wait for them. It restarts none. A failure is ignored, because the

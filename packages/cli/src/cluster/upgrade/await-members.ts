@@ -8,11 +8,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 const patienceMs = 10_000;
 
 /** Fails without a quorum. Members may still be missing. */
-export async function awaitMembers(
-  connection: Connection,
-  home: string,
-  report: (text: string) => void,
-): Promise<ClusterView> {
+export async function awaitMembers(connection: Connection, home: string, report: (text: string) => void): Promise<ClusterView> {
   const until = performance.now() + patienceMs;
   for (;;) {
     const view = await viewCluster(connection, home);

@@ -8,7 +8,7 @@ import { CloudStage } from "../../testing/cloud-stage.ts";
 import { aws } from "../../testing/cloud-vendors.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { seventhFixture } from "../../testing/release-fixtures.ts";
-import { installRelease, makeFirstBundle, makeTestBundle } from "../../testing/releases.ts";
+import { installRelease, makeBareBundle, makeTestBundle } from "../../testing/releases.ts";
 import { version } from "../../version.ts";
 
 it(
@@ -18,7 +18,7 @@ it(
     const folder = mkdtempSync(join(tmpdir(), "aether-drop-"));
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
     const released = installRelease(seventhFixture, join(folder, "released"));
-    const stage = await CloudStage.open("prod", 1, aws, undefined, await makeFirstBundle(folder, released.daemon));
+    const stage = await CloudStage.open("prod", 1, aws, undefined, await makeBareBundle(folder, released.daemon));
     onTestFinished(() => stage.dispose());
     const { operator } = stage;
     operator.command = released.command;

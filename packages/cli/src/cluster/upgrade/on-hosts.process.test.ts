@@ -1,11 +1,10 @@
-/** Upgrades under a real systemd: one member over its API, and one of the first release over ssh and sudo. */
-import { join } from "node:path";
+/** An upgrade of members under a real systemd. */
 import { expect, it, onTestFinished } from "vitest";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
 import type { StatusView } from "../cluster/status.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { operatorIn } from "../../testing/hosts-operator.ts";
-import { installFirstRelease, makeFirstBundle, makeTestBundle } from "../../testing/releases.ts";
+import { makeTestBundle } from "../../testing/releases.ts";
 
 const obstacle = labObstacle();
 const skipped = obstacle === null ? "" : ` (skipped: ${obstacle})`;
@@ -16,22 +15,19 @@ it.skipIf(obstacle !== null)(
   async () => {
     const lab = await HostsLab.open([{ name: "alpha" }, { name: "beta" }]);
     onTestFinished(() => lab.close());
-    const first = await makeFirstBundle(lab.folder, installFirstRelease(join(lab.folder, "first")).daemon, true);
     const next = await makeTestBundle(lab.folder, "91.0.0", { withNode: true });
-    const operator = operatorIn(lab, "rack", 1, ['address = "alpha.lab"', `address = "beta.lab"\nbundle = "${first.file}"`]);
+    const operator = operatorIn(lab, "rack", 1, ['address = "alpha.lab"', 'address = "beta.lab"']);
     onTestFinished(() => operator.dispose());
     const members = async () =>
       (await operator.json<StatusView>("cluster", "status")).members.map((one) => `${one.version} ${one.duty}`);
     const slowly = { timeout: 120_000, interval: 1_000 };
     const made = await operator.bootstrap();
     expect(made.code, made.stderr).toBe(exit.done);
-    const scaling = operator.begin(["cluster", "scale", "--nodes", "2", "--timeout", "10m"]);
-    onTestFinished(() => void scaling.process.kill());
-    await expect.poll(members, slowly).toContain("0.1.0 joining");
+    const scaled = await operator.run("cluster", "scale", "--nodes", "2", "--timeout", "10m");
+    expect(scaled.code, scaled.stderr).toBe(exit.done);
     expect(await lab.on("alpha", "systemctl cat aetherd")).toContain("--join /etc/aether/join.json");
-    expect(await lab.on("beta", "systemctl cat aetherd")).toContain("--birth /etc/aether/birth.json");
 
-    const ended = await operator.run("cluster", "upgrade", "--yes", "--to", next.file, "--login", "admin");
+    const ended = await operator.run("cluster", "upgrade", "--yes", "--to", next.file);
     expect(ended.code, ended.stderr).toBe(exit.done);
     for (const name of ["alpha", "beta"]) await lab.on(name, "systemctl restart aetherd");
     await expect.poll(members, slowly).toEqual(["91.0.0 on-duty", "91.0.0 on-duty"]);

@@ -1,4 +1,4 @@
-/** A cluster of a recent release reaches the present version while it serves a visitor and keeps a volume. The tests build on each other. */
+/** A cluster of the previous release reaches the present version while it serves a visitor and keeps a volume. The tests build on each other. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
@@ -7,7 +7,7 @@ import type { DeployPlan } from "@aether/core/internal/delivery/application/shap
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { Load } from "../../delivery/deploy/testing/load.ts";
 import { earlierCluster } from "../../testing/earlier-cluster.ts";
-import { previousFixture, seventhFixture } from "../../testing/release-fixtures.ts";
+import { previousFixture as previous } from "../../testing/release-fixtures.ts";
 import { makeTestBundle } from "../../testing/releases.ts";
 import { version } from "../../version.ts";
 
@@ -39,9 +39,7 @@ size = "8MiB"
 
 const tickerText = 'command = "for n in $(seq 900); do echo tick; sleep 1; done"\ncpu = 0.1\nmemory = "16MiB"\n';
 
-const releases = process.env["AETHER_TESTS"] === "short" ? [previousFixture] : [previousFixture, seventhFixture];
-
-describe.each(releases)("a cluster of version $version that serves an application", { timeout: 300_000 }, (previous) => {
+describe(`a cluster of version ${previous.version} that serves an application`, { timeout: 300_000 }, () => {
   const { operator, before, today, written } = earlierCluster(previous);
   const deploy = (release: number): string => `deploy ${written("shop.toml", blueprintText(release))}`;
   const runKeeper = (start: number): string => `run ${written("keeper.toml", keeperText(start))}`;

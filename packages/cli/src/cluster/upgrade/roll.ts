@@ -75,7 +75,9 @@ async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promis
   const before = await askMember(r, member);
   if (before === null) return { waiting: `${name} does not answer` };
   r.say(`${name}: ${name === view.leader ? "handing over leadership and " : ""}restarting`);
-  const refusal = await waitIfTransient(name, () => clientOf(apiOf(r, member)).upgrades.trial({ body: r.trial, timeoutMs: stagingMs }));
+  const refusal = await waitIfTransient(name, () =>
+    clientOf(apiOf(r, member)).upgrades.trial({ body: r.trial, timeoutMs: stagingMs }),
+  );
   if (refusal !== null) return refusal;
   await awaitTrial(r, member, before);
   upgraded.add(name);

@@ -289,7 +289,7 @@ async function upgradeMembers(upgrading: Upgrading, plan: Plan): Promise<void> {
 }
 
 /** Nothing is recorded when there is neither a member to restart nor an upgrade to end. */
-function makeRecorder({ connection, view, lastUpgrade }: Upgrading, { members }: Plan): Recorder {
+function makeRecorder({ connection, lastUpgrade }: Upgrading, { members }: Plan): Recorder {
   const hasUnfinishedUpgrade = lastUpgrade !== null && lastUpgrade.state !== "completed";
   const isRecorded = members.length > 0 || hasUnfinishedUpgrade;
   return async (makeCommand) => {

@@ -1,11 +1,13 @@
 /** What each release has written is opened by the commands of today, and all of it is there. */
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
+import { floorLevel } from "@aether/core/internal/old-data/floor";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../expect-exit.ts";
-import { folderOf, releaseFixtures } from "../release-fixtures.ts";
+import { folderOf, fourthFixture, releaseFixtures } from "../release-fixtures.ts";
 import { ReleasedCluster } from "../released-cluster.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -62,7 +64,7 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
       });
     expect(wanted(await now("node list"))).toEqual(wanted(recordedOf("node list")));
     expect(await now("cluster status")).toMatchObject({
-      featureLevel: release.featureLevel,
+      featureLevel: floorLevel,
       quorum: { holds: true, answering: 3 },
       digests: { equal: true },
     });
@@ -104,7 +106,7 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
 
   it("goes on: it is written to, backed up, pushed, restored and undone", async () => {
     // Its log names the remote where it was then.
-    if (release.featureLevel >= 2) await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
+    await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
     expectExit(await cluster.run("node", "undrain", "n2"), exit.done);
     expectExit(await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0"), exit.done);
     const taken = await cluster.json<BackupTaken>("backup", "trigger");
@@ -128,9 +130,41 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     expect((await cluster.run("settings", "get", "app/new", "-o", "json")).stdout).toContain("[");
   });
 
+  it("looks back to moments before and after the raises of its level", { timeout: 120_000 }, async () => {
+    const { index: before } = recordedOf("settings list") as { index: number };
+    await cluster.succeed("settings", "set", "app/between", "1");
+    const { index: between } = await now("settings list");
+    expect(await now("cluster upgrade --finalize --yes")).toMatchObject({ from: floorLevel, featureLevel });
+    await cluster.succeed("settings", "set", "app/raised", "1");
+    const { index: after } = await now("settings list");
+    await cluster.succeed("settings", "set", "app/last", "1");
+
+    const restoreAt = async (index: unknown): Promise<readonly string[]> => {
+      const { stdout } = await cluster.succeed("backup", "restore", "--at-index", String(index), "--dry-run");
+      return ["app/between", "app/raised", "app/last"].filter((key) => stdout.includes(key));
+    };
+    expect(await restoreAt(before)).toEqual(["app/between", "app/raised", "app/last"]);
+    expect(await restoreAt(between)).toEqual(["app/raised", "app/last"]);
+    expect(await restoreAt(after)).toEqual(["app/last"]);
+    expect(await now("cluster status")).toMatchObject({ digests: { equal: true } });
+  });
+
   it("has a repository that a new cluster can begin with", async () => {
     const drill = await cluster.run("backup", "drill", "--from", `${cluster.remote}@${first}`);
     expect(drill.code, drill.stderr).toBe(exit.done);
     expect(drill.stdout).toContain(`drill of commit ${first.slice(0, 10)} ok`);
   });
 });
+
+it("a cluster from below the floor is paused while a member is missing, until an operator goes on without it", async () => {
+  const cluster = await ReleasedCluster.open(fourthFixture);
+  onTestFinished(() => cluster.dispose());
+  writeFileSync(join(cluster.clusterFolder, "nodes/n3/node.json"), "damaged");
+  expect((await cluster.run("cluster", "start", "--timeout", "10s")).code).not.toBe(exit.done);
+  await expect
+    .poll(async () => (await cluster.run("cluster", "status")).stdout, { timeout: 30_000 })
+    .toContain("paused until n3");
+  expect((await cluster.run("settings", "set", "app/new", "1")).stderr).toContain("the cluster is paused");
+  expect(await cluster.json("cluster", "upgrade", "--finalize", "--yes")).toMatchObject({ featureLevel: floorLevel });
+  await cluster.succeed("settings", "set", "app/new", "1");
+}, 180_000);

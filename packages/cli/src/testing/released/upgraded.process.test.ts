@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
+import type { RecordedEntry } from "@aether/core/internal/kernel/event";
 import { ReleasedCluster } from "../released-cluster.ts";
 
 const hasRestic = spawnSync("restic", ["version"]).status === 0;
@@ -40,6 +41,20 @@ describe.skipIf(!hasRestic)("a cluster that has lived through several releases",
     // Old backups are removed by a job that follows each backup, and a verification waits for that job.
     await cluster.succeed("volume", "backup", "verify", "diary.0.data");
     expect(await listBackups()).toEqual(expect.arrayContaining([...recordedBackups]));
+  });
+
+  it("looks back from before its first raise of the level to after the last", async () => {
+    const { stdout } = await cluster.run("events", "-o", "json");
+    const entries = stdout
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line) as RecordedEntry);
+    const raises = entries.filter(({ events }) => events.some(({ type }) => type === "FeatureLevelRaised"));
+    expect(raises).toHaveLength(2);
+    for (const { at } of raises) {
+      const compared = await cluster.run("diff", "--from", new Date(at - 1_000).toISOString().slice(0, 19).replace("T", " "));
+      expect(compared.stdout, compared.stderr).toMatch(/changes? from .* to /);
+    }
   });
 
   it("restores the backup that 0.6.0 made", async () => {

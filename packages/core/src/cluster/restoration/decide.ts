@@ -13,7 +13,15 @@ import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import type { DesiredThing } from "./desired-thing.ts";
 import { PlannedWorld, type ChangingThing } from "./planned-world.ts";
-import { dropEvents, dropStagedRestorations, partId, partOf, restorationParts, restorations, type RestorationRow } from "./state.ts";
+import {
+  dropEvents,
+  dropStagedRestorations,
+  partId,
+  partOf,
+  restorationParts,
+  restorations,
+  type RestorationRow,
+} from "./state.ts";
 
 /** Rows of restorations that are kept, the newest. */
 export const restorationsMax = 20;
@@ -205,7 +213,11 @@ function requireStaging(world: World, id: string): Stored<RestorationRow> | Reje
 }
 
 const wasDropped = (id: string): Rejection =>
-  reject("conflict", `restoration ${id} was dropped: another one has begun, the feature level has risen, or it was given up`, "begin another one");
+  reject(
+    "conflict",
+    `restoration ${id} was dropped: another one has begun, the feature level has risen, or it was given up`,
+    "begin another one",
+  );
 
 /** `registry`: of the nouns that are restored. */
 export const restorationRules = (registry: Registry): readonly CommandType[] => [

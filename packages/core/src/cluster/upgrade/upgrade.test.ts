@@ -11,7 +11,14 @@ const start = { type: "StartUpgrade", id: "home", to, back: false };
 const n2 = { type: "RecordMemberUpgraded", id: "home", to, from, node: "n2" };
 const complete = { type: "CompleteUpgrade", id: "home", to };
 
-const someRelease = { id: "1.0.0", version: "1.0.0", node: "24.0.0", platform: "linux-x64", levels: { oldest: 1, newest: 1 }, nodeOptions: [] };
+const someRelease = {
+  id: "1.0.0",
+  version: "1.0.0",
+  node: "24.0.0",
+  platform: "linux-x64",
+  levels: { oldest: 1, newest: 1 },
+  nodeOptions: [],
+};
 
 describe("an upgrade", () => {
   it("is recorded once when two terminals follow it", () => {

@@ -8,7 +8,14 @@ import { releaseOfMost } from "./follow.ts";
 import { validateActivation, MemberReleases } from "./member-releases.ts";
 import { uploadFile } from "./upload.ts";
 
-const someRelease = { id: "1.0.0", version: "1.0.0", node: "24.0.0", platform: "linux-x64", levels: { oldest: 1, newest: 1 }, nodeOptions: [] };
+const someRelease = {
+  id: "1.0.0",
+  version: "1.0.0",
+  node: "24.0.0",
+  platform: "linux-x64",
+  levels: { oldest: 1, newest: 1 },
+  nodeOptions: [],
+};
 
 describe("a member that is asked to restart for an upgrade", () => {
   const leader = { node: "n2", member: 2, address: "n2:7400" };
