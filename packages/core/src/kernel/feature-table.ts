@@ -12,10 +12,6 @@ export interface FeatureDeclaration {
   readonly title: string;
   /** The message of the refusal, if it is not "TITLE need feature level N". */
   readonly refusal?: string;
-  /** Its own rule refuses its workload keys, in that rule's words. */
-  readonly refusesKeys?: true;
-  /** Its workload keys give no need `level-N:KEY`. They have needs of their own, such as `host-access:…`, which an older agent does not know. */
-  readonly hasOwnNeeds?: true;
 }
 
 export const featureTable = {
@@ -40,21 +36,19 @@ export const featureTable = {
   secondJoinFormat: { level: 3, title: "join bundles of version 2" },
 
   // Release 0.4.0
-  applications: { level: 4, refusesKeys: true, title: "applications" },
+  applications: { level: 4, title: "applications" },
   entrances: { level: 4, agents: true, title: "entrances, routes and certificates" },
-  names: { level: 4, agents: true, refusesKeys: true, hasOwnNeeds: true, title: "names of services" },
+  names: { level: 4, agents: true, title: "names of services" },
   broadcasts: { level: 4, agents: true, title: "broadcasts to agents" },
-  secrets: { level: 4, agents: true, refusesKeys: true, title: "secrets" },
+  secrets: { level: 4, agents: true, title: "secrets" },
   logins: { level: 4, title: "logins" },
   secretRotation: { level: 4, title: "rotations of the cluster secret" },
   volumeSettings: {
     level: 4,
     agents: true,
-    refusesKeys: true,
-    hasOwnNeeds: true,
     title: "locations, owners and growth of volumes",
   },
-  volumeBackups: { level: 4, agents: true, refusesKeys: true, title: "backups of volumes" },
+  volumeBackups: { level: 4, agents: true, title: "backups of volumes" },
 
   // Release 0.5.0
   machines: { level: 5, agents: true, title: "bare machines" },
@@ -145,12 +139,11 @@ export const featureTable = {
   hostAccess: {
     level: 7,
     agents: true,
-    hasOwnNeeds: true,
     title: "grants of host access",
     refusal: "host access needs feature level 7",
   },
   resourceLimits: { level: 7, agents: true, title: "`cpu_limit` and `memory_limit`" },
-  processors: { level: 7, agents: true, hasOwnNeeds: true, title: "workloads for certain processors" },
+  processors: { level: 7, agents: true, title: "workloads for certain processors" },
   loadBids: { level: 7, agents: true, title: "bids that count load" },
   successors: { level: 7, agents: true, title: "replacements that are prepared before a stop" },
   stopsAndStarts: { level: 7, title: "stops of one service or instance" },
@@ -200,13 +193,13 @@ export const featureTable = {
   dnsChallenge: { level: 7, title: "certificates by the DNS challenge" },
   certificateRetirement: { level: 7, title: "retirements of unused certificates" },
   certificateInspection: { level: 7, title: "inspections of uploaded certificates" },
-  privateNetwork: { level: 7, agents: true, hasOwnNeeds: true, title: "private networks" },
-  privatePorts: { level: 7, agents: true, hasOwnNeeds: true, title: "private ports" },
+  privateNetwork: { level: 7, agents: true, title: "private networks" },
+  privatePorts: { level: 7, agents: true, title: "private ports" },
   forwarding: { level: 7, agents: true, title: "forwarded ports", refusal: "aether forward needs feature level 7" },
   logSearch: { level: 7, agents: true, title: "searches and limits of logs" },
   lastLines: { level: 7, agents: true, title: "last lines of failed instances" },
   logSinks: { level: 7, agents: true, title: "log sinks" },
-  workloadMetrics: { level: 7, agents: true, hasOwnNeeds: true, title: "metrics of workloads" },
+  workloadMetrics: { level: 7, agents: true, title: "metrics of workloads" },
   explanations: { level: 7, title: "`aether why` and comparisons of two moments" },
   forgeLogs: { level: 7, title: "logs in reports to a forge" },
 

@@ -17,8 +17,6 @@ export const levelSupports = (level: number | null | undefined, feature: Feature
 
 export const isAgentFeature = (feature: Feature): feature is AgentFeature => "agents" in featureTable[feature];
 
-export const declarationOf = (feature: Feature): FeatureDeclaration => featureTable[feature];
-
 /** The answer of a cluster that lacks the feature. `used` names one key or flag in place of the whole feature. */
 export function refuseFeature(feature: Feature, used?: string): Rejection {
   const { level, title, refusal }: FeatureDeclaration = featureTable[feature];

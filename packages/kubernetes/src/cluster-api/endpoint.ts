@@ -3,7 +3,6 @@
  * machines. The address goes into the cluster's certificates, so it is written only when the entrances serve the port, and never changed.
  */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { ifFound, type Aether, type Answer } from "../aether/client.ts";
 import { marksOf } from "../deployment/marks.ts";
 import type { AetherCluster, AetherMachine, Cluster, ControlPlaneRoute, Machine } from "../kinds/provider.ts";
@@ -64,7 +63,6 @@ async function setRoute(
   const access = aether.access();
   const name = nameRoute(pass, aether);
   let route = await ifFound(aether.vmRoutes.get(name));
-  if (route === undefined) await requireLevel(aether);
   if (route !== undefined && !mayHave(pass, aether, route)) {
     const next = `to have it here: aether ingress route remove vm-route.${name}`;
     throw new Interruption(stalled("Conflict", `its route was last set by ${route.by}; ${next}`, { again: "retry" }));
@@ -119,12 +117,6 @@ function nameRoute({ object }: Pass<AetherCluster>, aether: Aether): string {
 function mayHave(pass: Pass<AetherCluster>, aether: Aether, { by }: Route): boolean {
   const former = pass.object.status?.controlPlaneRoute?.person;
   return by === aether.access().name || by === former || (former === undefined && pass.hasFinalizer);
-}
-
-async function requireLevel(aether: Aether): Promise<void> {
-  if (levelSupports((await aether.cluster.level()).featureLevel, "vmRoutes")) return;
-  const message = "controlPlaneRoute needs Aether 0.7.0; see: aether cluster upgrade --help";
-  throw new Interruption(stalled("Refused", message, { again: "retry" }));
 }
 
 /** One of several entrances is never chosen: the Kubernetes cluster would depend on that node for good. */

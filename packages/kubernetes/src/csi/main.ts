@@ -31,8 +31,7 @@ examples:
   aether-kubernetes csi --socket /run/csi.sock --node
 `;
 
-const noMachine =
-  "this computer is no virtual machine of Aether, so no disk can be plugged into it; one that a release before 0.6.0 has started needs a restart";
+const noMachine = "this computer is no virtual machine of Aether, so no disk can be plugged into it; if it is one, restart it";
 
 const text = { type: "string" } as const;
 const options = {

@@ -7,7 +7,6 @@ import { dependsOnCluster, withMachineDefaults } from "@aether/core/internal/wor
 import { readWorkloadTree, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { sectionsByName } from "@aether/core/internal/workloads/file/schema";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
-import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { Aether } from "../aether/client.ts";
 import { camelCase, snakeCase } from "../kinds/schema.ts";
@@ -45,8 +44,7 @@ export async function buildSpec(
     before?.labels[labelKeys.sources] === named ? pinnedIn(before) : Object.fromEntries(await Promise.all(sources.map(pin)));
   const digests = { [labelKeys.spec]: specDigest(spec), [labelKeys.sources]: named };
   const labels = withMarks({ ...file.labels, ...digests }, spec, marks);
-  const built = { ...toSpec(file, pinned as Pinned), labels, ...(tenant !== undefined && { tenant }) };
-  return fitSignalToLevel(built, async () => (await aether.cluster.level()).featureLevel);
+  return { ...toSpec(file, pinned as Pinned), labels, ...(tenant !== undefined && { tenant }) };
 }
 
 /** The members refuse a person's stop while the workload has the label of `desiredState: Running`. */

@@ -14,11 +14,11 @@ const resource = (inGroup: string, kind: string): Resource => ({
 
 export const virtualDeployments = resource(group, "AetherVirtualDeployment");
 export const volumeMigrations = resource(group, "VMVolumeMigration");
-/** Helm does not add CRDs in an upgrade, and a new image may run with old roles. The machines must not wait for kinds that came after 0.6.0. */
-const added = (kind: string): Resource => ({ ...resource(group, kind), isOptional: true });
-export const bondFlips = added("BondModeFlipPlan");
-export const replicationUpgrades = added("ReplicationUpgrade");
-export const edgeProfiles = added("EdgeProfile");
+/** Helm does not add CRDs in an upgrade, and a new image may run with old roles. The machines must not wait for the kinds of sites. */
+const optional = (kind: string): Resource => ({ ...resource(group, kind), isOptional: true });
+export const bondFlips = optional("BondModeFlipPlan");
+export const replicationUpgrades = optional("ReplicationUpgrade");
+export const edgeProfiles = optional("EdgeProfile");
 export const clusterStatuses = resource(group, "AetherClusterStatus");
 export const nodeStatuses = resource(group, "AetherNodeStatus");
 export const aetherClusters = resource(providerGroup, "AetherCluster");

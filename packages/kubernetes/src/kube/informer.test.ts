@@ -26,7 +26,7 @@ async function refuse(resource: Resource, status: number) {
   return { isSynced, lines: write.mock.calls.map(([line]) => JSON.parse(String(line)) as unknown) };
 }
 
-it.for([403, 404])("a kind that came after 0.6.0 holds up nothing with status %i, and is logged once", async (status) => {
+it.for([403, 404])("an optional kind holds up nothing with status %i, and is logged once", async (status) => {
   const lines = [{ event: "kind-not-watched", kind: "EdgeProfile" }];
   expect(await refuse(edgeProfiles, status)).toMatchObject({ isSynced: true, lines });
 });

@@ -85,7 +85,6 @@ class Site extends OperationBench {
         volume: async (id: string) =>
           listVolumes().find((each) => each.id === id) ?? Promise.reject(new AetherError("not_found", "", "")),
       },
-      cluster: { level: async () => ({ featureLevel: 7 }) },
       operations: { get, list: async () => ({ operations: this.openIds.map((id) => this.show(id)) }) },
       siteStatus: { get: async () => siteStatus(this.world) },
       bondFlips: starter("FlipBond"),

@@ -5,7 +5,6 @@
  * as the namespace's person. So with that approval, one human could write the object, and then approve in their own name as the second.
  * Whoever reads the namespace's Secret could do the same with `aether`, so the access must be a program's, whose approval the members refuse.
  */
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { FlipRequest } from "@aether/core/internal/sites/bond-flip/commands";
@@ -70,10 +69,8 @@ export function reconcileUpgrade(pass: Pass<OperationObject<UpgradeSpec>>): Prom
   return reconcileOperation(pass, { prepare, describe, showCommand: "aether volume list" });
 }
 
-/** Its own refusals are tried again, so the object goes on once the cluster is upgraded or the Secret is replaced. */
+/** Its own refusals are tried again, so the object goes on once the Secret is replaced. */
 async function requireProgramAccess(aether: Aether): Promise<void> {
-  if (!levelSupports((await aether.cluster.level()).featureLevel, "programIdentities"))
-    throw new AetherError("feature_level", "the cluster is older than 0.7.0", "see: aether cluster upgrade --help");
   const { name } = aether.access();
   const { operators } = await aether.operators.list().catch(failIfFinal);
   if (operators.some((each) => each.name === name && each.program === true)) return;

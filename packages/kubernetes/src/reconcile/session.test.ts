@@ -14,7 +14,7 @@ function observe(delaysMs: readonly number[]): readonly string[] {
     for (const delayMs of delaysMs) {
       // A handshake that hangs gets the time twice.
       await sleep(delayMs === Infinity ? 2 * timeoutMs : Math.min(delayMs, timeoutMs));
-      if (delayMs <= timeoutMs) return { featureLevel: 7 };
+      if (delayMs <= timeoutMs) return { featureLevel: 9 };
     }
     throw new Error("no member answers");
   };

@@ -2,9 +2,8 @@
 import { eventCatalog } from "@aether/core/internal/catalog";
 import type { Entry } from "@aether/core/internal/api/operations";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { ifFound, isRefused, type Aether } from "../aether/client.ts";
+import { isRefused, type Aether } from "../aether/client.ts";
 import { AetherError } from "../aether/connection.ts";
 import { log } from "../base/log.ts";
 import { pause, retryMs } from "../base/pause.ts";
@@ -16,7 +15,7 @@ const outageMs = 10_000;
 /** What each of several members gets at the first attempt, so that one that hangs does not use up {@link outageMs}. */
 const firstAnswerMs = 2_500;
 
-const isFinal = (error: unknown): boolean => isRefused(error, "unauthenticated", "feature_level");
+const isFinal = (error: unknown): boolean => isRefused(error, "unauthenticated");
 
 export class Session {
   readonly aether: Aether;
@@ -84,9 +83,7 @@ export class Session {
   async #probe(signal: AbortSignal): Promise<void> {
     const isHurried = this.#lastError === undefined && this.aether.access().endpoints.length > 1;
     const options = { signal, ...(isHurried && { timeoutMs: firstAnswerMs }) };
-    const { featureLevel = 0 } = (await ifFound(this.aether.cluster.level(options))) ?? {};
-    if (!levelSupports(featureLevel, "kubernetesOperator"))
-      throw new AetherError("feature_level", "the cluster is older than 0.6.0", "see: aether cluster upgrade --help");
+    await this.aether.cluster.level(options);
     await this.aether.tenants.list({ query: { limit: 1 }, signal });
   }
 

@@ -12,8 +12,6 @@ import { visibleWorkload } from "@aether/core/internal/workloads/tenant/tenant-v
 import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { fitBackupToLevel } from "@aether/core/internal/workloads/spec/backup-keys";
-import { fitTagToLevel } from "@aether/core/internal/workloads/spec/image-tag";
-import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { withVolumesRequired } from "@aether/core/internal/workloads/spec/required-volumes";
 
@@ -31,8 +29,7 @@ export async function pinObject(
     const fitted = isMachine ? fitToCluster(workload, await readCluster(name)) : await fit?.(at, readCluster);
     const readLevel = async () => (await readCluster(name)).featureLevel;
     const pinned = await withVolumesRequired(await pinWorkload(fitted ?? workload, at), workload.file, readLevel);
-    const withBackup = pinned.backup === undefined ? pinned : fitBackupToLevel(pinned, await readLevel());
-    specs.set(workload, await fitSignalToLevel(await fitTagToLevel(withBackup, readLevel), readLevel));
+    specs.set(workload, pinned.backup === undefined ? pinned : fitBackupToLevel(pinned, await readLevel()));
   }
   for (const scaling of scalings) policies.set(scaling, await pinPolicy(scaling));
   const spec = build({ spec: (each) => specs.get(each) as WorkloadSpec, policy: (each) => policies.get(each) as ScalingPolicy });

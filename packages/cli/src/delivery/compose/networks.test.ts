@@ -1,6 +1,5 @@
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
-import { listScopedNames } from "@aether/core/internal/workloads/spec/feature-uses";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { usualNetwork } from "@aether/node/internal/delivery/compose/for-cluster";
@@ -38,7 +37,6 @@ networks: { front: , back_end: { internal: true } }`;
     expect(templates["web"]?.hostAliases).toEqual({ sql: "db" });
     // `web` declares no port.
     expect(templates["proxy"]).toMatchObject({ uses: ["web"], waitFor: ["web", "db"] });
-    expect(listScopedNames(templates["proxy"]!)).toEqual(["wait_for of db without uses"]);
   });
 
   it("ask for nothing that a cluster without the private network would refuse", () => {

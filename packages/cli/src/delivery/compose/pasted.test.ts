@@ -1,7 +1,6 @@
 /** Files as people have them: from a web page, from Windows, and with the rarer forms of env files and signals. */
 import { describe, expect, it } from "vitest";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
-import { keysOfLevel } from "@aether/core/internal/testing/keys-of-level";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
@@ -80,15 +79,14 @@ describe("an env file", () => {
 });
 
 it.each([
-  ["15", "SIGTERM", false],
-  ["quit", "SIGQUIT", false],
-  ["SIGRTMIN+3", "SIGRTMIN+3", true],
-  ["37", "SIGRTMIN+3", true],
-  ["SIGPWR", "SIGPWR", true],
-])("the stop signal %s is %s", (written, signal, isNew) => {
+  ["15", "SIGTERM"],
+  ["quit", "SIGQUIT"],
+  ["SIGRTMIN+3", "SIGRTMIN+3"],
+  ["37", "SIGRTMIN+3"],
+  ["SIGPWR", "SIGPWR"],
+])("the stop signal %s is %s", (written, signal) => {
   const { spec } = importing(web(`stop_signal: ${written}`));
   expect(spec.template.stop.signal).toBe(signal);
-  expect(keysOfLevel(7, spec).includes(`the stop signal ${signal}`)).toBe(isNew);
 });
 
 it("a stop signal that is none is refused at its line", () => {

@@ -56,7 +56,6 @@ const remedies: Readonly<Record<string, string>> = {
   ...Object.fromEntries(lacks.map((reason) => [reason, missing])),
   processor: "use an image for the nodes' processor, or add a node that has the image's; then deploy again",
   isolation: "fix that on a node, accept the risk, or use a container; then deploy again",
-  "level-6": "upgrade the agents (docs/handbook/upgrades.md), or leave the key out; then deploy again",
 };
 
 function remedyFor(reason: string): string | undefined {

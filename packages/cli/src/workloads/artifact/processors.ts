@@ -1,8 +1,6 @@
 import { samplesMax } from "@aether/core/internal/cluster/agent/sample-limit";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { isOutage } from "../../base/context/https-api.ts";
-import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 
@@ -21,11 +19,6 @@ export async function readKnownProcessors(api: Api, pool: string, inUse: readonl
   return ofUsed.length > 0 ? ofUsed : (await askNodes(api, pool)).filter((each) => each !== undefined);
 }
 
-/** An older agent bids for no workload that has the key `processors`. */
-export const knowsProcessorsKey = async (api: Api, pool: string): Promise<boolean> =>
-  (await clusterSupports(api, "processors")) &&
-  (await readPool(api, pool)).every(({ agent }) => levelSupports(agent?.level, "processors"));
-
 /** A tenant may not read nodes, and finds none. An outage must not look the same, because unknown processors can change a running workload's key. */
 async function readPool(api: Api, pool: string) {
   const all = await readActiveAgents(api).catch((error: unknown) => {
@@ -40,7 +33,7 @@ async function askNodes(api: Api, pool: string, only?: readonly string[]): Promi
   const inPool = await readPool(api, pool);
   try {
     const nodes = inPool.filter(({ name }) => only?.includes(name) ?? true);
-    // An agent of 0.6.0 or later has told the cluster its platform, which is then also known while the node is away.
+    // An agent that has reported has told the cluster its platform, which is then also known while the node is away.
     const found = new Set<string | undefined>(nodes.flatMap(({ agent }) => agent?.release?.platform.split("-")[1] ?? []));
     const names = nodes.flatMap(({ name, agent }) => (agent?.release === undefined ? name : []));
     for (let at = 0; at < names.length; at += samplesMax) {

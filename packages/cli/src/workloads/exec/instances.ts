@@ -4,7 +4,6 @@ import { applicationSlot, slotOf } from "@aether/core/internal/workloads/spec/st
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -109,7 +108,6 @@ export async function findCopied(
     if (volume === undefined)
       return { context: connection.context, instance: findRunningInstance(workload, given, shell), stale: api.isStale() };
     const instance = `${workload.name}.${slotFor(volume.id)}`;
-    await requireFeature(api, "copiesAtRest", `${instance} is not running, and a copy at rest`);
     return {
       context: connection.context,
       instance: { workload: workload.name, name: instance, node: volume.node, placement: instance, atRest: true },

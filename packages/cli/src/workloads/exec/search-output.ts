@@ -26,7 +26,7 @@ export class SearchOutput {
     const untimed = this.#hasNotedUntimed ? undefined : lines.find(({ stream }) => stream === null);
     if (untimed !== undefined) {
       this.#hasNotedUntimed = true;
-      const cause = `it was started before 0.7.0, or its node ${untimed.node} has no perl`;
+      const cause = `its node ${untimed.node} has no perl, or did not record times when the instance started`;
       this.#shell.err(`note: lines of ${printable(untimed.labels.instance)} have no time: ${cause}\n`);
     }
     this.#shell.out(lines.map((line) => `${this.#isJson ? this.#formatJson(line) : this.#formatText(line)}\n`).join(""));

@@ -8,7 +8,6 @@ import { isOfInstance } from "@aether/core/internal/workloads/logs/search";
 import type { LogSources } from "@aether/core/internal/workloads/logs/shapes";
 import { clientOf } from "../../base/context/api.ts";
 import type { Context } from "../../base/context/contexts.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { StaleReads } from "../../base/context/stale-reads.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -37,7 +36,6 @@ export async function search(
   // "web.1" names a slot, and "web.1.3f9c1e5a" a placement.
   const instance = given?.split(".").length === 2 ? given.split(".")[1] : given;
   const request = { ...parseFilters(call, Date.now()), isApplication, instance, only };
-  await requireFeature(api, "logSearch", "a search of logs");
   const readSources = (forgotten: boolean): Promise<LogSources> =>
     clientOf(api).workloads.logSources(name, { query: { application: `${isApplication}`, forgotten: `${forgotten}` } });
   const sources = await readSources(only === undefined);

@@ -3,7 +3,6 @@ import { VmNetwork } from "@aether/core/internal/workloads/network/events";
 import type { NetworkShown, NetworkSummary } from "@aether/core/internal/workloads/network/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -33,7 +32,6 @@ const flags: FieldFlags<VmNetwork> = {
 export const set: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const name = parseName(call, Name);
-    await requireFeature(api, "vmNetworks", "workload network");
     const before = await readNetwork(api, name).catch(orNew);
     const body = withFlags(call, before?.settings ?? { subnet: "" }, VmNetwork.fields, flags);
     if (body.subnet === "") throw usage("a new network needs its subnet", "for example: --subnet 192.168.1.0/24");

@@ -1,6 +1,5 @@
 import type { Move, RebalancePlan } from "@aether/core/internal/scheduling/rebalance/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { reasonsText, statusText } from "../../base/placement/text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -60,7 +59,6 @@ export const run: Run = (call, shell) =>
 async function readPlan(api: Api, call: Invocation): Promise<RebalancePlan> {
   const pool = call.text("pool");
   const spread = call.switched("spread") ? ("all" as const) : undefined;
-  if (spread !== undefined) await requireFeature(api, "rehearsals", "--spread");
   const query = { pool, spread, gainMin: call.integer("min-gain"), movesMax: call.integer("max-moves") };
   for (const [flag, most] of [
     ["min-gain", 1_000],

@@ -39,7 +39,7 @@ export async function pinWorkloadImage(name: string, tenant: string | undefined,
     try {
       return (await clientOf(api).images.resolve({ query: { image: name, tenant }, timeoutMs: 30_000 })).reference;
     } catch (refusal) {
-      // The member's reason counts only if it had a login to try. A cluster before 0.6.0 does not know the question.
+      // The member's reason counts only if it had a login to try.
       if (await hasClusterLogin().catch(() => false)) throw refusal;
       return throwAsFailure(error);
     }

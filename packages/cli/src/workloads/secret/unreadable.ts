@@ -13,7 +13,7 @@ export function unreadableWarning(secrets: readonly SecretListed[]): string {
   );
 }
 
-/** The warning to print after a restore. Errors are ignored: a member of an older release has no route for secrets. */
+/** The warning to print after a restore. Errors are ignored, because the restore itself has succeeded. */
 export const askForUnreadable = (api: Api): Promise<string> =>
   clientOf(api)
     .secrets.list()

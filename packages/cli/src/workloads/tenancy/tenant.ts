@@ -1,15 +1,12 @@
 /** `aether tenant set|list|show|remove`. */
 import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
 import { Policy, portRangeText, Tenant } from "@aether/core/internal/workloads/tenant/events";
-import { grantKeys } from "@aether/core/internal/workloads/tenant/grants";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
-import { hasMemberQuotas } from "@aether/core/internal/workloads/tenant/quotas";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -66,9 +63,6 @@ export const set: Run = (call, shell) =>
       ...withFlags(call, { vlan: before?.vlan ?? null }, Tenant.fields, vlanFlag),
       policy: withFlags(call, before?.policy ?? defaultPolicy, Policy.fields, policyFlags),
     };
-    const grants = grantKeys.filter((key) => body.policy?.[key] !== undefined);
-    await requireFeature(api, "tenantGrants", ...grants.map((key) => `--${key}`));
-    if (hasMemberQuotas(body)) await requireFeature(api, "memberQuotas", "--artifacts", "--requests");
     const { changed } = await clientOf(api).tenants.set(name, { ...conditional(call, before), body });
     const tenant = await readTenant(api, name);
     printResult(call, shell, { ...tenant, changed }, tenantText(tenant));

@@ -47,7 +47,7 @@ function refuseEmptyWhole(call: Invocation): void {
   throw usage("--empty is for one instance", `name one: aether workload start ${typedArgument(call, "workload")}.0 --empty`);
 }
 
-/** The service that the name stands for, or whose release it is. A restart goes to the release itself, as it does below feature level 7. */
+/** The service that the name stands for, or whose release it is. A restart goes to the release itself. */
 async function findService(api: Api, name: string, verb: OrderKind): Promise<ServiceShown | undefined> {
   const workload = await orNull(readWorkload(api, name));
   // An old release must not stop the one that serves now.

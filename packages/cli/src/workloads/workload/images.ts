@@ -4,7 +4,6 @@ import type { ImageInUse } from "@aether/core/internal/workloads/secret/image-ro
 import { withImageTag } from "@aether/core/internal/workloads/spec/image-tag";
 import type { Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -32,7 +31,6 @@ const movedColumn: Column<Image> = { title: "MOVED TO", cell: ({ movedTo = "" })
 
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api, context }) => {
-    await requireFeature(api, "imageTags", "aether workload image list");
     // A tenant chooses its registries, so an operator's computer asks those only on request.
     const tenant = call.text("tenant") ?? (await ownTenant(context));
     const { index, items } = await allItems(api, imagesRoute);

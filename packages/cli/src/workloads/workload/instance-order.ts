@@ -4,7 +4,6 @@ import type { OrderKind } from "@aether/core/internal/delivery/application/event
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readStakes } from "../../base/placement/stakes.ts";
 import { reasonsText, statusText } from "../../base/placement/text.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
@@ -27,7 +26,6 @@ export async function orderInstance(ordering: Ordering, kind: OrderKind, id: str
   const [owner = "", slot = "", rest] = id.split(".");
   if (slot === "" || rest !== undefined)
     throw usage(`${name} is no instance, such as ${owner}.0`, `see: aether workload show ${owner}`);
-  await requireFeature(api, "stopsAndStarts", `the ${kind} of one instance`);
   const jobs = await sendOrder(ordering, kind, id);
   const showCommand = `aether workload show ${owner}`;
   // A remark on the release would be repeated at each poll.

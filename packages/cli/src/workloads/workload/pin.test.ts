@@ -8,7 +8,7 @@ import type { Connection } from "../../base/context/connection.ts";
 import { refused } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readWorkloadFile } from "./file.ts";
-import { fitFile, pinnedSpec, type Pins } from "./pin.ts";
+import { fitFile, pinnedSpec } from "./pin.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-pin-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -26,31 +26,22 @@ const nodeOn = (platform: string) => ({
 });
 
 /** A cluster without workloads, whose nodes have two kinds of processors. */
-function mixedCluster(readLevel: () => number): Connection {
+function mixedCluster(): Connection {
   const call = async (_method: string, path: string) => {
     if (path.startsWith("/v1/workloads")) throw refused({ reason: "not_found", message: "none", hint: "" });
-    return { featureLevel: readLevel() };
+    return { featureLevel: levelFor("keptRootDisks") };
   };
   const nodes = [nodeOn("linux-arm64"), nodeOn("linux-x64")];
   const bytes = async () => Readable.from([Buffer.from(JSON.stringify({ index: 1, nodes }))]);
   return { api: { call, bytes }, context: { certificate: "" } } as unknown as Connection;
 }
 
-it("a command keeps to the feature level that it has read first", async () => {
+it("a program gets the key processors in a pool that has others too", async () => {
   writeFileSync(join(folder, "server"), program, { mode: 0o755 });
   writeFileSync(join(folder, "web.toml"), 'artifact = "./server"\n');
-  let level = 6;
-  const connection = mixedCluster(() => level);
-  const readProcessorsKey = async (name: string, pins: Pins) => {
-    const workload = await readWorkloadFile(join(folder, "web.toml"), name, {});
-    const { template } = await pinnedSpec(workload, connection, {} as Shell, false, pins);
-    return template.processors;
-  };
-  const ofOneCommand: Pins = new Map();
-  expect(await readProcessorsKey("first", ofOneCommand)).toBeUndefined();
-  level = 8;
-  expect(await readProcessorsKey("second", ofOneCommand)).toBeUndefined();
-  expect(await readProcessorsKey("second", new Map())).toEqual(["amd64"]);
+  const workload = await readWorkloadFile(join(folder, "web.toml"), "web", {});
+  const { template } = await pinnedSpec(workload, mixedCluster(), {} as Shell, false);
+  expect(template.processors).toEqual(["amd64"]);
 });
 
 it.each([
@@ -65,7 +56,7 @@ it.each([
   image.writeBigUInt64BE(BigInt(imageGiB * 2 ** 30), 24);
   writeFileSync(join(folder, "disk.qcow2"), image);
   writeFileSync(join(folder, "pc.toml"), `kind = "vm"\nimage = "./disk.qcow2"\n${keys}\n`);
-  const connection = mixedCluster(() => levelFor("keptRootDisks"));
+  const connection = mixedCluster();
   const workload = await fitFile(await readWorkloadFile(join(folder, "pc.toml"), "pc", {}), connection, {} as Shell);
   const { template } = await pinnedSpec(workload, connection, {} as Shell, false);
   expect(template.volumes).toMatchObject([{ path: "/", sizeBytes: rootGiB * 2 ** 30 }]);

@@ -1,20 +1,17 @@
 /** Turns the paths, names and tags of a workload file into digests. */
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { parentOf } from "@aether/core/internal/storage/job/state";
 import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
-import { listCheckedUses } from "@aether/core/internal/workloads/spec/feature-level";
+import { listFeatureUses } from "@aether/core/internal/workloads/spec/feature-uses";
 import { fitBackupToLevel } from "@aether/core/internal/workloads/spec/backup-keys";
-import { fitTagToLevel } from "@aether/core/internal/workloads/spec/image-tag";
-import { fitSignalToLevel } from "@aether/core/internal/workloads/spec/image-signal";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
 import { buildForNodes, expectProcessor, readArchiveSettings, readBuiltProcessors } from "../artifact/image-processors.ts";
-import { knowsProcessorsKey, readKnownProcessors, readProcessors } from "../artifact/processors.ts";
+import { readKnownProcessors, readProcessors } from "../artifact/processors.ts";
 import { expectCommand, expectRunnable, type OnlyOn, type Processors } from "../artifact/runnable.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
@@ -56,7 +53,7 @@ export async function pinnedSpec(
   const { pool } = toSpec(file, {}).constraints;
   const processors = () => remembered(["processors", pool], () => readProcessors(connection.api, pool));
   const level = () => remembered("level", () => readFeatureLevel(connection.api));
-  const running = () => remembered(["running", fullName], () => readRunningForm(connection.api, fullName, level));
+  const running = () => remembered(["running", fullName], () => readRunningForm(connection.api, fullName));
   const pinArchive = async (path: string, name: string): Promise<Pin> => ({
     onlyOn: await expectProcessor(name, file, processors, () => readArchiveSettings(path)),
     content: await withUploadFile(path, pinFile, asCommit),
@@ -106,10 +103,8 @@ export async function pinnedSpec(
   // A git source stores what its file says, and its plan must show the same.
   const isChosenHere = !asCommit && file.processors === undefined && sources.length > 0 && inferKind(file) !== "vm";
   const content = toSpec(file, pinned).template;
-  // The level may have risen since it was read. `running` knows nothing below it, so an unchanged workload would get the key and restart.
-  const canChoose = isChosenHere && levelSupports(await level(), "processors");
-  const chosen = canChoose ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
-  const spec = await fitToLevel(toSpec(await withProcessors(connection.api, file, pool, chosen), pinned), file, level);
+  const chosen = isChosenHere ? chooseProcessors(content, (await running())?.template, onlyOn, await processors()) : undefined;
+  const spec = await fitToLevel(toSpec(chosen === undefined ? file : { ...file, processors: chosen }, pinned), file, level);
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await requireLevels(connection.api, spec, known);
   return { ...(tenant !== undefined && { tenant }), ...spec };
@@ -127,19 +122,14 @@ const rememberIn =
 
 async function requireLevels(api: Api, spec: WorkloadSpec, known: Pins): Promise<void> {
   const remembered = rememberIn(known);
-  const uses = listCheckedUses(spec);
+  const uses = listFeatureUses(spec);
   await remembered(uses, () => requireFeatures(api, uses));
 }
 
-const withProcessors = async (api: Api, file: ParsedWorkload["file"], pool: string, processors: OnlyOn) =>
-  processors !== undefined && (await knowsProcessorsKey(api, pool)) ? { ...file, processors } : file;
-
-/** Adds the default that needs a level. Leaves out what a file of an earlier release may say, and a cluster of its level cannot store. */
+/** Adds the default that needs a level. Leaves out what a cluster cannot store until its upgrade is finalized. */
 async function fitToLevel(written: WorkloadSpec, file: ParsedWorkload["file"], readLevel: () => Promise<number>) {
-  const { limitsRollouts, ...plain } = await withVolumesRequired(written, file, readLevel);
-  const spec = limitsRollouts === true && levelSupports(await readLevel(), "rollouts") ? { ...plain, limitsRollouts } : plain;
-  const withBackup = spec.backup === undefined ? spec : fitBackupToLevel(spec, await readLevel());
-  return fitSignalToLevel(await fitTagToLevel(withBackup, readLevel), readLevel);
+  const spec = await withVolumesRequired(written, file, readLevel);
+  return spec.backup === undefined ? spec : fitBackupToLevel(spec, await readLevel());
 }
 
 /** `known` stands in for a machine's image that the cluster has released. */
@@ -154,11 +144,11 @@ const pinStored = (connection: Connection, file: ParsedWorkload["file"], { key, 
     throw new Failure(error.code, error.message, `${other}; see: aether artifact list`, error.reason);
   });
 
-/** `workload` is an id or a full name. A member below feature level 7 resolves no names, and gives no machine another driver. */
+/** `workload` is an id or a full name. */
 export async function readClusterFacts({ api }: Connection, workload: string): Promise<ClusterFacts> {
   const featureLevel = await readFeatureLevel(api);
-  const id = workload.includes("/") ? levelSupports(featureLevel, "scopedNames") && (await findId(api, workload)) : workload;
-  const shown = typeof id === "string" ? await readWorkload(api, id).catch(nullIfNotFound) : null;
+  const id = workload.includes("/") ? await findId(api, workload) : workload;
+  const shown = id === undefined ? null : await readWorkload(api, id).catch(nullIfNotFound);
   if (shown === null) return { featureLevel, existing: undefined };
   // The API does not say whether the volume of an instance that does not run has data.
   const running = new Set(shown.instances.flatMap(({ name, state }) => (state === "running" ? name : [])));

@@ -5,7 +5,6 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -55,7 +54,6 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
   });
 
 async function announceMachineChange(api: Api, shell: Shell, name: string, spec: WorkloadSpec, isDeferred: boolean) {
-  if (isDeferred) await requireFeature(api, "deferredChanges", "--at-next-restart");
   const change = describeMachineChange(await orNull(readWorkload(api, name)), spec, isDeferred);
   if (change !== undefined) shell.err(`${change.text}\n`);
 }

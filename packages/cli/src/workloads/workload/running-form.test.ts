@@ -31,14 +31,10 @@ function clusterRefusing(failing: string, reason: Reason): Api {
   return { call, bytes: (path: string) => call("GET", path) } as unknown as Api;
 }
 
-const readLevel = () => Promise.resolve(7);
-
 it("a workload is new only if the cluster says that it has none", async () => {
-  expect(await readRunningForm(clusterRefusing("/v1/workloads", "not_found"), "web", readLevel)).toBeUndefined();
-  await expect(readRunningForm(clusterRefusing("/v1/workloads", "overloaded"), "web", readLevel)).rejects.toThrow("overloaded");
-  await expect(readRunningForm(clusterRefusing("/v1/app-services", "no_leader"), "shop/web", readLevel)).rejects.toThrow(
-    "no_leader",
-  );
+  expect(await readRunningForm(clusterRefusing("/v1/workloads", "not_found"), "web")).toBeUndefined();
+  await expect(readRunningForm(clusterRefusing("/v1/workloads", "overloaded"), "web")).rejects.toThrow("overloaded");
+  await expect(readRunningForm(clusterRefusing("/v1/app-services", "no_leader"), "shop/web")).rejects.toThrow("no_leader");
 });
 
 it("a pool's processors are unknown to a tenant, but an outage does not make them so", async () => {

@@ -3,7 +3,6 @@
  * workload that keeps its program or image keeps the key as it is, whichever nodes have come or gone.
  */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { runsOneOf } from "@aether/core/internal/workloads/spec/processors";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -37,13 +36,8 @@ export function chooseProcessors(
 const hasSameContent = (a: Content, b: Content): boolean =>
   isSameJson([a.artifact ?? null, a.image ?? null], [b.artifact ?? null, b.image ?? null]);
 
-/** `name` is a workload's, or the full name of a service or a job. Undefined for a new one, and in a cluster without the key. */
-export async function readRunningForm(
-  api: Api,
-  name: string,
-  readLevel: () => Promise<number>,
-): Promise<RunningForm | undefined> {
-  if (!levelSupports(await readLevel(), "processors")) return undefined;
+/** `name` is a workload's, or the full name of a service or a job. Undefined for a new one. */
+export async function readRunningForm(api: Api, name: string): Promise<RunningForm | undefined> {
   const id = name.includes("/") ? await findWorkload(api, name) : name;
   const shown = id === undefined ? null : await readWorkload(api, id).catch(nullIfNotFound);
   if (shown === null || shown.state === "removed") return undefined;

@@ -3,7 +3,6 @@ import type { OrderKind } from "@aether/core/internal/delivery/application/event
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { shownName } from "@aether/core/internal/workloads/names/words";
 import { clientOf, once } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -19,7 +18,6 @@ export interface ServiceTarget {
 export async function orderServices(ordering: Ordering, kind: OrderKind, target: ServiceTarget): Promise<void> {
   const { connection, call, shell } = ordering;
   const client = clientOf(connection.api);
-  await requireFeature(connection.api, "stopsAndStarts", `the ${kind} of a service`);
   const { answer } = await client.stops[`${kind}${target.scope}`](target.name, once());
   printWarnings(shell, answer.warnings);
 

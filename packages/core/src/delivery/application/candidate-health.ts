@@ -153,7 +153,7 @@ export function findBlocker(world: World, side: Side, now: number): string | und
   const floor = [...(plan?.holds.values() ?? [])].find(({ by }) => by === "min-available");
   if (waiting !== undefined) return `it waits for a node: ${waiting}${floor === undefined ? "" : `; ${floor.why}`}`;
   if (unhealthy !== undefined) return `${nameOf(unhealthy)}: ${statusText(unhealthy)}`;
-  const loading = world.by(successors, "workload", workload).find(({ row }) => !hasInputs(world, row));
+  const loading = world.by(successors, "workload", workload).find(({ row }) => !hasInputs(row));
   return loading && `${loading.id} runs on while ${loading.row.node} loads the release`;
 }
 

@@ -15,7 +15,7 @@ import * as Schema from "effect/Schema";
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import { levelFor, type Feature } from "../../kernel/features.ts";
-import { listCheckedUses } from "../../workloads/spec/feature-level.ts";
+import { listFeatureUses } from "../../workloads/spec/feature-uses.ts";
 import { originOf } from "../copies/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
@@ -206,7 +206,7 @@ function listUsedFeatures(wanted: Wanted): readonly Feature[] {
   if (listReleaseControls(release).length > 0) used.push("routeControls");
   if (listPreflightKeys(release).length > 0) used.push("preflights");
   if (listRouteOptions(release).length > 0) used.push("routeOptions");
-  return [...used, ...listCheckedUses(release.spec).map(({ feature }) => feature)];
+  return [...used, ...listFeatureUses(release.spec).map(({ feature }) => feature)];
 }
 
 /** A restore stops what the backup has as stopped. It starts nothing that a person has stopped since. */

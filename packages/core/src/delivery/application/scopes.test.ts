@@ -6,7 +6,6 @@ import { serviceVolumeText, StakesBench, volumeText } from "../../sources/testin
 import { volumes } from "../../storage/volume/state.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import { idOfName } from "../../workloads/names/names.ts";
-import { needsIn } from "../../workloads/secret/needs.ts";
 import { SetTenant } from "../../workloads/tenant/commands.ts";
 import { RemoveWorkload } from "../../workloads/workload/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -132,7 +131,7 @@ describe("kept volumes", () => {
 describe("a name in a file", () => {
   const links = 'uses = ["db"]\nwait_for = ["db"]\nhost_aliases = { sql = "db" }';
 
-  it("means the application's own service, and needs a new agent only where that has another id", () => {
+  it("means the application's own service", () => {
     const bench = benchWith(shop("shop", links), shop("blog", links));
     expect(templateOf(bench, "web")).not.toHaveProperty("bindings");
     expect(templateOf(bench, "blog-web")).toMatchObject({
@@ -140,9 +139,6 @@ describe("a name in a file", () => {
       waitFor: ["blog-db"],
       hostAliases: { sql: "blog-db" },
     });
-    const needsNewAgent = (id: string) => needsIn(bench.world, bench.world.get(workloads, id)!.row.spec).includes("scoped-names");
-    // The blog's database uses nothing, but it may ask DNS for `web`.
-    expect(["web-r1", "db-r1", "blog-web-r1", "blog-db-r1"].map(needsNewAgent)).toEqual([false, false, true, true]);
   });
 
   it("in wait_for alone means the application's own service too", () => {
@@ -177,11 +173,11 @@ describe("a name in a file", () => {
     expect(benchWith(shop("shop")).plan(shop("blog", line))).toEqual([expect.stringContaining(message)]);
   });
 
-  it("may be a host alias in a reference, which needs a new agent", () => {
+  it("may be a host alias in a reference", () => {
     const text = 'uses = ["db-staging"]\nhost_aliases = { db = "db-staging" }\nenvironment = { DB = "${services:db}" }';
     const { world } = benchWith(client(text));
     const { spec } = world.get(workloads, "client")!.row;
-    expect([spec.template.references, needsIn(world, spec).includes("scoped-names")]).toEqual([true, true]);
+    expect(spec.template.references).toBe(true);
   });
 
   it("of a peer group is shared by different applications, but not by copies of one", () => {

@@ -6,7 +6,6 @@ import { levelFor } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { convertsImage, convertsInFolder, keepsImage, type VolumeMove } from "./protocol.ts";
 import type { Volume } from "../../storage/volume/state.ts";
-import { whySnapshotsStay } from "../../scheduling/mobility/travelling-snapshots.ts";
 import { firmwarePath, rootWithoutFiles } from "../../workloads/spec/firmware.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isShared, withStorage, type Storage } from "../../workloads/spec/storage.ts";
@@ -64,5 +63,5 @@ export function whyNotReceiver(world: World, move: VolumeMove, source: string, n
   // The folder's own snapshots and backups would include the image that the source keeps in it.
   if (node === source && convertsInFolder(move) && move.from.driver === "qcow2")
     return "the raw disk would lie in the folder of the image; name another node, or another --location";
-  return whySnapshotsStay(world, move.id, node, keepsImage(move));
+  return null;
 }

@@ -16,7 +16,7 @@ import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import type { MoveRequest } from "./commands.ts";
-import { convertsImage, keepsImage, type MoveMode, type VolumeMove } from "./protocol.ts";
+import { convertsImage, type MoveMode, type VolumeMove } from "./protocol.ts";
 import { volumeMigrations } from "./state.ts";
 import { formatSnapshotRemoval } from "../../storage/vm-snapshot/state.ts";
 import { entryOfVolume, replicationOf } from "../../storage/volume/replicas.ts";
@@ -28,7 +28,7 @@ import { specWithDisks } from "../../workloads/placement/disks.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/placement/eligibility.ts";
 import { whyImmovable } from "../../scheduling/mobility/migratable.ts";
-import { listTravelling, whySnapshotsStay } from "../../scheduling/mobility/travelling-snapshots.ts";
+import { listTravelling } from "../../scheduling/mobility/travelling-snapshots.ts";
 import { readersOf } from "../../storage/claim/volume-claims.ts";
 import { isResponding, userOfVolume, usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { workloadOfVolume, isApplicationVolume } from "../../workloads/placement/volume-users.ts";
@@ -335,8 +335,6 @@ function validateNoReaders(world: World, volume: Volume): Rejection | null {
 
 /** DRBD's copies are made by its kernel module, which knows no snapshots. */
 function validateSnapshots(world: World, { id, row }: Volume, storage: Storage): Rejection | null {
-  const why = whySnapshotsStay(world, id, row.node, keepsImage({ from: row, to: storage }));
-  if (why !== null) return reject("conflict", why, "see: aether cluster upgrade --help");
   const [snapshot] = [row.driver, storage.driver].includes("drbd") ? listTravelling(world, id) : [];
   if (snapshot === undefined) return null;
   const hint = `remove each first, as with: ${formatSnapshotRemoval(world, id, snapshot)}`;

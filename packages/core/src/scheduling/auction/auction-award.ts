@@ -1,7 +1,6 @@
 /** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
 import { agents, isKnownToLack } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
-import { levelFor } from "../../kernel/features.ts";
 import type { Reservation } from "../../workloads/bid/protocol.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -12,7 +11,7 @@ import { attachedDisks } from "../../workloads/placement/disks.ts";
 import { PlacementMade } from "../../workloads/placement/events.ts";
 import { chooseProcessUser } from "../../workloads/placement/process-user.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
-import { templateFeatureLevel } from "../../workloads/spec/feature-level.ts";
+import { templateFeatureLevel } from "../../workloads/spec/feature-uses.ts";
 import { isSingleton } from "../../workloads/spec/lease.ts";
 import { SuccessorChosen, SuccessorReleased, type WantedVolume } from "../../workloads/successor/events.ts";
 import { successorId, successors } from "../../workloads/successor/state.ts";
@@ -23,7 +22,7 @@ import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isExclusive, type Workload } from "../../workloads/placement/instances.ts";
 import { excessOver, heldBySuccessor } from "../../workloads/capacity/ledger.ts";
 import type { PendingInstance } from "../plan/pending-instance.ts";
-import { canLoadInputs, listInputs } from "../plan/succession.ts";
+import { listInputs } from "../plan/succession.ts";
 import { claimEvents, exclusiveIds, listGrowingVolumes, reboundOf, type Claimant } from "../../storage/claim/volume-claims.ts";
 import type { Group } from "../../storage/claim/volume-group.ts";
 import { findHeldSize, hasSeveralUsers, sumGrowth, sumHeldGrowth } from "../../workloads/capacity/volume-growth.ts";
@@ -36,7 +35,7 @@ export class Awards {
   readonly #fixedPorts: readonly string[];
   readonly #chooseWhenCutOff: ReturnType<typeof cutOffChooser>;
   /** The feature level at which an agent knows all keys of the template. */
-  readonly #agentLevel: number;
+  readonly #agentLevel: number | undefined;
   readonly #processUser: ReturnType<typeof chooseProcessUser>;
 
   constructor(batch: Batch, workload: Workload, reservation: Reservation, fixedPorts: readonly string[]) {
@@ -74,8 +73,8 @@ export class Awards {
     const { world, ledger } = this.#batch;
     const { spec, revision } = this.#workload.row;
     const { tenant } = spec;
-    // The inputs are the artifacts, image and secrets that the node loads ahead. An agent below level 7 cannot, and is not waited for.
-    const inputs = canLoadInputs(world, node) ? listInputs(spec) : undefined;
+    // The inputs are the artifacts, image and secrets that the node loads ahead.
+    const inputs = listInputs(spec);
     const growingVolumes = listGrowingVolumes(world, claimant);
     const room = { reservation: this.#reservation, ...(growingVolumes.length > 0 && { growingVolumes }) };
     this.#batch.add(
@@ -127,12 +126,9 @@ export class Awards {
     const { tenant, template } = spec;
     const vlan = tenant === undefined ? null : (world.get(tenants, tenant)?.row.vlan ?? null);
     const generation = currentGeneration(world)?.generation ?? 1;
-    // From feature level 6 on, a job that runs once for each due time or release is a singleton too. An older member would not tell the node
-    // that such a job needs its lease.
-    const singleton = supports(world, "singletonJobs") ? isSingleton(spec) : template.singleton;
+    const singleton = isSingleton(spec);
     const isExclusiveBySpec = singleton || isExclusive(spec);
     const whenCutOff = this.#chooseWhenCutOff(node);
-    const agentLevel = this.#agentLevel;
     const disks = attachedDisks(world, `${this.#workload.id}.${slot}`);
     const rebound = reboundOf(world, claimant);
     const takesFilesOf = fileHolders.at(-1)?.row.node === node ? fileHolders.filter(({ row }) => row.node === node) : [];
@@ -153,14 +149,14 @@ export class Awards {
       ...(singleton && { singleton }),
       ...(whenCutOff !== undefined && { whenCutOff }),
       ...(template.stay === true && { stay: true }),
-      ...(agentLevel > levelFor("workloads") && { level: agentLevel }),
+      ...(this.#agentLevel !== undefined && { level: this.#agentLevel }),
       ...(refusals > 0 && { refusals }),
       ...(dueAt !== null && { dueAt }),
       ...(tenant !== undefined && { tenant }),
       ...(vlan !== null && { vlan }),
       ...nicOffer?.fields,
-      // Attached disks make any placement exclusive, and need an agent of level 6. The template may need a newer one.
-      ...(disks.length > 0 && { disks, exclusive: true, level: Math.max(agentLevel, levelFor("standaloneVolumes")) }),
+      // Attached disks make any placement exclusive.
+      ...(disks.length > 0 && { disks, exclusive: true }),
       ...(disks.length > 0 && !isExclusiveBySpec && { exclusiveForDisks: true }),
       ...(rebound.length > 0 && { rebound }),
       ...(takesFilesOf.length > 0 && { takesFilesOf: takesFilesOf.map((holder) => holder.id) }),

@@ -12,6 +12,7 @@ import { KeptBids } from "./kept-bids.ts";
 import type { Reservation } from "../../workloads/bid/protocol.ts";
 import { Ledger } from "../../workloads/capacity/ledger.ts";
 import { NicAllocator } from "../../workloads/network/allocate.ts";
+import { findBusyRange } from "../../workloads/bid/load.ts";
 
 export const batchBytesMax = 512 * 1024;
 /** More than one auction can add. Events are counted as JSON, which is no smaller than their encoding in the log. */
@@ -96,7 +97,7 @@ export class Batch {
     }
     this.effort += nodes.length;
     this.#effortMax = Math.max(this.#effortMax, Math.min(effortLimits.most, bidders.length ** 2));
-    return { asked: nodes.length, bidders, others: tallies.list(), busy: this.bidders.busyRangeOf(bidders), awaitsTrial };
+    return { asked: nodes.length, bidders, others: tallies.list(), busy: findBusyRange(bidders), awaitsTrial };
   }
 
   add(event: DomainEvent): void {

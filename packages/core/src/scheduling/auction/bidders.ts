@@ -1,10 +1,9 @@
 /** The nodes that were asked in one batch: each one's answer, checked, beside what the rows say of it now. */
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { Bid, Tally } from "../../workloads/auction/events.ts";
 import { stillChecking, type Reason } from "../../workloads/auction/reasons.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
-import { buildLoadTerm, findBusyRange, scoreWithLoad, type BusyRange } from "../../workloads/bid/load.ts";
+import { buildLoadTerm, scoreWithLoad, type BusyRange } from "../../workloads/bid/load.ts";
 import { uncheckedLack, type BidAnswer } from "../../workloads/bid/protocol.ts";
 import type { World } from "../../kernel/world.ts";
 import { hasTrial } from "../../workloads/spec/needs.ts";
@@ -41,10 +40,8 @@ const detailCharsMax = 300;
 
 export class Bidders {
   readonly #heard = new Map<string, Bidder | Reason>();
-  readonly #countsLoad: boolean;
 
   constructor(world: World, ledger: Ledger, answers: Readonly<Record<string, unknown>>) {
-    this.#countsLoad = supports(world, "loadBids");
     for (const [name, answer] of Object.entries(answers)) this.#heard.set(name, parseBidder(world, ledger, name, answer));
   }
 
@@ -79,10 +76,6 @@ export class Bidders {
   mayBackUp(name: string, needs: readonly string[]): boolean {
     const bidder = this.#heard.get(name);
     return bidder !== undefined && !("reason" in bidder) && findBackupLack(bidder, needs) === undefined;
-  }
-
-  busyRangeOf(rivals: readonly Bidder[]): BusyRange | undefined {
-    return this.#countsLoad ? findBusyRange(rivals) : undefined;
   }
 }
 

@@ -1,11 +1,9 @@
 /** Which instances can migrate live, and which of them a drain moves that way (docs/guides/workloads/migration.md). */
 import { hash } from "node:crypto";
 import { staleRouterTo } from "../../cluster/agent/port-reuse-horizon.ts";
-import { agents, agentSupports } from "../../cluster/agent/state.ts";
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelFor, levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing, operations, targets } from "../../maintenance/operation/state.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
@@ -22,17 +20,17 @@ import { machineNeeds, unrecorded } from "../../workloads/placement/machine-reco
 import { isActive, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
-import { listAgentUses } from "../../workloads/spec/feature-uses.ts";
 import { isReader, isShared, isStandalone, migratesInPlace, roomFor, storageKey } from "../../workloads/spec/storage.ts";
 import { hasScratchRoot } from "../../workloads/spec/scratch-root.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibilityForNew, placementPresence } from "../../workloads/placement/eligibility.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
-import { whySnapshotsStay } from "./travelling-snapshots.ts";
 import { readersOf, withoutFormerDrivers } from "../../storage/claim/volume-claims.ts";
 import { findCopyBehind } from "../../storage/failover/volume-failover.ts";
 import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
+import { isUnguarded } from "../../old-data/unguarded-workloads.ts";
+import { isBasicMachine } from "./basic-machine.ts";
 
 export const migrationKind = "vm-migration";
 
@@ -66,12 +64,10 @@ export function whyImmovable(world: World, { row }: Placement): string | null {
   if (template?.vm?.engine !== "qemu") return "only machines under QEMU migrate";
   if (row.workloadType !== "service") return `it is a ${row.workloadType}, and only services migrate`;
   if (row.stay === true) return "it has stay = true";
-  if (!supports(world, "liveMigration")) return "the cluster is below feature level 6";
   if (placementPresence(world, row) !== "present") return `its node ${row.node} is lost`;
   if (isActive(row) && row.arrival !== undefined && row.report === null) return unrecorded.why;
   if (!isActive(row) || row.report?.state.phase !== "running") return "it is not running";
   if (row.report.state.run !== row.run || row.run !== owner?.run) return "it is about to be restarted or updated";
-  if (!agentSupports(world, row.node, "liveMigration")) return `the agent of ${row.node} is older than 0.6.0`;
   const { machine } = row.report.state;
   if (machine === undefined) return unrecorded.why;
   if (machine.blockers.length > 0) return machine.blockers.slice(0, 2).join("; ");
@@ -92,16 +88,13 @@ function whyVolumeStays(world: World, volume: Volume): string | null {
   if (isShared(row.driver)) return null;
   const reader = readersOf(world, volume).find((each) => each.row.workload !== writerOf(volume));
   if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${id}`;
-  if (row.driver === "drbd") {
-    // Two kernels must never mount one ext4.
-    if (row.drbd?.type === "folder") return `its DRBD volume ${id} is a file system, and no device`;
-    // DRBD 9 lets a primary go on without a peer that it reaches through a third copy, so the target could lack writes.
-    if (peersOf(row).length > 1) return `its DRBD volume ${id} has three copies, and two primaries are safe only with two`;
-    const hasPeer = peersOf(row).some((copy) => isCurrent(world, copy));
-    return hasPeer ? null : `its volume ${id} has no current copy on another node (see: aether volume show ${id})`;
-  }
-  const snapshotFault = whySnapshotsStay(world, id, row.node);
-  return snapshotFault && `its volume ${snapshotFault}`;
+  if (row.driver !== "drbd") return null;
+  // Two kernels must never mount one ext4.
+  if (row.drbd?.type === "folder") return `its DRBD volume ${id} is a file system, and no device`;
+  // DRBD 9 lets a primary go on without a peer that it reaches through a third copy, so the target could lack writes.
+  if (peersOf(row).length > 1) return `its DRBD volume ${id} has three copies, and two primaries are safe only with two`;
+  const hasPeer = peersOf(row).some((copy) => isCurrent(world, copy));
+  return hasPeer ? null : `its volume ${id} has no current copy on another node (see: aether volume show ${id})`;
 }
 
 /**
@@ -126,10 +119,6 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   const candidate = findCandidate(world, node);
   const reason = candidate === undefined ? "duty" : ineligibilityForNew(candidate, workload.row.spec.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
-  if (!agentSupports(world, node, "liveMigration")) return `the agent of ${node} is older than 0.6.0`;
-  const copied = volumesOfPlacement(world, source.row).filter(({ row }) => !migratesInPlace(row.driver));
-  const [snapshotFault] = copied.flatMap(({ id }) => whySnapshotsStay(world, id, node) ?? []);
-  if (snapshotFault !== undefined) return snapshotFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;
   const router = staleRouterTo(world, node);
@@ -180,26 +169,18 @@ export const currentFault = (world: World, { node, migrationFault }: PlacementRo
     : undefined;
 
 /**
- * Whether a machine that cannot migrate runs on until a person stops it. It is stopped, as in 0.5.0, if it uses nothing newer, unless it is
- * a new workload without mounts whose root disk that would lose. So is what never migrates, a release of an application, which each
- * deployment replaces, and the machine of a tenant who may not hold up a drain.
+ * Whether a machine that cannot migrate runs on until a person stops it. A basic machine is stopped, unless it has no mounts and that would
+ * lose its root disk. So is what never migrates, a release of an application, which each deployment replaces, and the machine of a tenant
+ * who may not hold up a drain.
  */
-export function holdsUpDrain(world: World, { row: { spec, created } }: Workload, row: PlacementRow): boolean {
-  const { template, type, onDrain, service, tenant } = spec;
+export function holdsUpDrain(world: World, { row: workload }: Workload, row: PlacementRow): boolean {
+  const { template, type, onDrain, service, tenant } = workload.spec;
   if (onDrain !== undefined) return onDrain === "migrate";
   if (type !== "service" || service !== undefined || template.vm?.engine !== "qemu" || template.stay === true) return false;
   if (tenant !== undefined && world.get(tenants, tenant)?.row.policy?.stay !== true) return false;
-  const uses = listAgentUses(withDisks(world, template, row.disks));
-  const hasKeyOfSameRelease = uses.some(({ feature }) => levelFor(feature) === levelFor("liveMigration"));
-  if (hasKeyOfSameRelease || hasKeptCopy(world, row)) return true;
+  if (!isBasicMachine(withDisks(world, template, row.disks)) || hasKeptCopy(world, row)) return true;
   if (volumesOfPlacement(world, row).some(({ id }) => world.countBy(vmSnapshots, "volume", id) > 0)) return true;
-  const { featureLevel = 1, level6Index = 0 } = theCluster(world)?.row ?? {};
-  return (
-    hasScratchRoot(template) &&
-    levelSupports(featureLevel, "liveMigration") &&
-    created > level6Index &&
-    template.mounts.length === 0
-  );
+  return hasScratchRoot(template) && template.mounts.length === 0 && !isUnguarded(world, workload);
 }
 
 /** Whether a node keeps a former copy of one of its volumes, and so cannot take it. */
@@ -247,7 +228,7 @@ export function planDeparture(
 /** Records why a running machine leaves its node by a stop. The reason could not be computed any more once it has stopped. */
 export function explainColdMove(world: World, { row: { spec } }: Workload, placement: Placement): readonly DomainEvent[] {
   const { id, row } = placement;
-  if (spec.template.vm === undefined || spec.onDrain === "stop" || !supports(world, "liveMigration")) return [];
+  if (spec.template.vm === undefined || spec.onDrain === "stop") return [];
   const hasGuest = row.report === null ? row.arrival !== undefined : row.report.state.phase === "running";
   const why = hasGuest ? whyImmovable(world, placement) : null;
   const fault = currentFault(world, row);

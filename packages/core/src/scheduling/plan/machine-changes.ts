@@ -2,8 +2,6 @@
  * The two ways in which a machine runs on although its workload has a new revision (docs/internals/workloads/virtual-machines.md#changes):
  * its node makes the change while the guest runs, or a person has deferred the change to the next restart.
  */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
@@ -22,12 +20,11 @@ import { volumeDemand } from "../../storage/claim/volume-claims.ts";
 
 /** Whether the placement's node can give it this template without a restart. */
 export function takesWhileRunning(world: World, workload: Workload, placement: Placement, wanted: Template): boolean {
-  const { node, revision, report, workloadType } = placement.row;
+  const { revision, report, workloadType } = placement.row;
   if (workloadType === "job" || report?.state.phase !== "running" || countOwedRestarts(workload, placement) !== 0) return false;
   const running = templateAt(workload.row, revision);
   if (running === undefined || !isLiveChange(running, wanted)) return false;
-  const isOnDrbd = volumesOfPlacement(world, placement.row).some(({ row }) => row.driver === "drbd");
-  return !isOnDrbd && supports(world, "vmLiveChanges") && agentSupports(world, node, "vmLiveChanges");
+  return volumesOfPlacement(world, placement.row).every(({ row }) => row.driver !== "drbd");
 }
 
 export const growsDisks = (world: World, { id, row }: Workload, slot: string): boolean =>

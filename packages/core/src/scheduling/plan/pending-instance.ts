@@ -1,9 +1,7 @@
 /** An instance that needs a node, and what stands in the way of its auction. */
 import { agents, type AgentRow } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { fences, isFencedOff, isWiped } from "../../fencing/fence/state.ts";
 import { backoffMs } from "../../kernel/backoff.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { Reason } from "../../workloads/auction/reasons.ts";
 import { unprovenText, unwipedText } from "../../workloads/placement/fence-progress.ts";
 import type { World } from "../../kernel/world.ts";
@@ -321,17 +319,13 @@ const strayNode = (world: World, instance: string, stay: true | undefined): stri
   })?.id;
 
 function isStrayOver(world: World, node: string, agent: AgentRow, stay: true | undefined): boolean {
-  // The lost row said whether the placement runs on without a lease, so assume that it does. An agent below level 6 stops it, unless it
-  // stays.
-  if (!isProvenFor(world, node, agent.incarnation, levelSupports(agent.report?.state.level, "cutOffPolicy") || stay))
-    return false;
+  // The lost row said whether the placement runs on without a lease, so assume that it does.
+  if (!isProvenFor(world, node, agent.incarnation, true)) return false;
   // The provider deletes the machine of a node that has left, so that one never boots again.
   const isDeleted = agent.left && world.get(fences, node)?.row.proof?.by === "provider";
-  return !needsWipe(world, stay) || isDeleted || isWiped(world, node, agent.incarnation);
+  // A host starts a stray that stays whenever it boots.
+  return stay !== true || isDeleted || isWiped(world, node, agent.incarnation);
 }
 
-/** A host starts a stray that stays whenever it boots. Below feature level 7 no statement of a wipe is kept, so none can be awaited. */
-const needsWipe = (world: World, stay: true | undefined): boolean => stay === true && supports(world, "hostWipes");
-
 const strayText = (world: World, instance: string, node: string, stay: true | undefined): string =>
-  needsWipe(world, stay) && isFencedOff(world, node) ? unwipedText(instance, node) : unprovenText(world, instance, node);
+  stay === true && isFencedOff(world, node) ? unwipedText(instance, node) : unprovenText(world, instance, node);

@@ -46,9 +46,7 @@ import { isTurnedDown, leavesBeforeSwitch, mayOverlap } from "./overlap.ts";
 import { findApplication, findOwningService } from "../../workloads/workload/owned.ts";
 import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
 import { awaitsLeave } from "./peers.ts";
-import { awaitPreload } from "./preload.ts";
 import {
-  canLoadInputs,
   countOwedRestarts,
   findSuccessor,
   isChangeTakenBack,
@@ -160,7 +158,7 @@ export class Planner {
 
     if (older.length > 0) this.#finishMove(current, older);
     const { spec, run } = this.#workload.row;
-    if (isChangeTakenBack(this.#world, this.#workload, current)) return this.#carryOver(current);
+    if (isChangeTakenBack(this.#workload, current)) return this.#carryOver(current);
     // Each new revision, start, restart and due time raises the workload's run.
     if (current.row.run !== run) return this.#catchUp(instance, current);
     if (spec.type !== "service") return;
@@ -247,8 +245,7 @@ export class Planner {
 
   /** Stops the placement once the next one is known to be able to start. A later plan then finds the instance without a placement. */
   #update(instance: Instance, current: Placement): void {
-    let wait = this.#waitForSuccessor(instance, current);
-    if (wait === "none") wait = this.#waitForPreload(current);
+    const wait = this.#waitForSuccessor(instance, current);
     if (wait === "none") {
       if (this.#budget.tryTakeDown(current, "update")) this.takeDowns.push(stopOrder(current, "updated"));
       return;
@@ -264,8 +261,8 @@ export class Planner {
 
   /** Lets the placement run on until a node is known to be ready for the instance, and lists the instance as a vacancy or an obstacle. */
   #waitForSuccessor(instance: Instance, current: Placement): Wait {
-    // Successors need feature level 7. A job, and a placement that has never started, serve nothing and get none.
-    if (!needsSuccessor(this.#world, this.#workload.row.spec, current)) return "none";
+    // A job, and a placement that has never started, serve nothing and get none.
+    if (!needsSuccessor(this.#workload.row.spec, current)) return "none";
     // A move is under way. If `current` is ready, the old placement is about to stop, so `current` must stay. Otherwise the old one serves on.
     if (instance.active.length > 1) return isReady(this.#world, current) ? "in-progress" : "none";
     this.#keepSuccessor(instance);
@@ -301,21 +298,6 @@ export class Planner {
     if (deadline <= this.#now) return "none";
     if (Number.isFinite(deadline)) this.#planAgainAt(deadline);
     return "auction";
-  }
-
-  /** Where no successor loads the inputs (a cluster or agent of level 6), an instance that stays loads its update on its own node first. */
-  #waitForPreload(current: Placement): Wait {
-    const isLoadedBySuccessor =
-      needsSuccessor(this.#world, this.#workload.row.spec, current) && canLoadInputs(this.#world, current.row.node);
-    if (isLoadedBySuccessor) return "none";
-    // An instance that must leave its node needs nothing there, and its load must not hold up a drain.
-    if (mustLeaveNode(this.#world, this.#workload, current)) return "none";
-    const preload = awaitPreload(this.#world, this.#workload, current);
-    if (preload === null) return "none";
-    if (preload.order !== undefined) this.events.push(preload.order);
-    if (preload.obstacle === undefined) return "in-progress";
-    this.obstacles.push(preload.obstacle);
-    return "obstacle";
   }
 
   /** A virtual machine tries a live migration first. Other instances move cold: they stop here, and start elsewhere. */

@@ -2,8 +2,7 @@
  * Make before break: an instance that stops for an update or a move first gets a successor, a node that holds room for it and has loaded
  * what it needs to start (docs/internals/workloads/successors.md).
  */
-import { agents, agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { auctions } from "../../workloads/auction/state.ts";
@@ -36,9 +35,9 @@ const faultyNodeMs = 120_000;
 const lateNodeMs = 120_000;
 
 /** Whether the placement waits for a successor before it stops. One that has never started has nothing to lose, and nor has a job. */
-export function needsSuccessor(world: World, spec: WorkloadSpec, { row }: Placement): boolean {
+export function needsSuccessor(spec: WorkloadSpec, { row }: Placement): boolean {
   const hasStarted = row.report !== null && row.report.state.phase !== "starting";
-  return hasStarted && spec.type !== "job" && supports(world, "successors");
+  return hasStarted && spec.type !== "job";
 }
 
 /** The instance's successor, if it was chosen for the instance's latest placement and the present spec, and its node still takes work. */
@@ -68,7 +67,7 @@ export function reviewSuccession(
   now: number,
 ): Succession {
   const successor = findSuccessor(world, workload, instance);
-  if (successor !== undefined && hasInputs(world, successor.row)) return { is: "ready" };
+  if (successor !== undefined && hasInputs(successor.row)) return { is: "ready" };
   // The plan releases an outdated choice first, so that the auction does not find its room taken.
   if (successor === undefined && world.get(successors, successorId(workload.id, instance.slot)) !== undefined)
     return { is: "under-way" };
@@ -89,11 +88,7 @@ export function isReplacedStillStopping(world: World, { placements }: Instance, 
   return replaced?.ended === null && placementPresence(world, replaced) === "present";
 }
 
-/** Whether the node's agent can load a successor's inputs. An older one is not waited for. */
-export const canLoadInputs = (world: World, node: string): boolean => agentSupports(world, node, "successors");
-
-export const hasInputs = (world: World, { node, inputs, report }: SuccessorRow): boolean =>
-  inputs === undefined || report?.fault === null || !canLoadInputs(world, node);
+export const hasInputs = ({ inputs, report }: SuccessorRow): boolean => inputs === undefined || report?.fault === null;
 
 /** Undefined if an instance of this spec needs nothing. */
 export function listInputs({ template, tenant }: WorkloadSpec): SuccessorRow["inputs"] {
@@ -107,10 +102,10 @@ export function listInputs({ template, tenant }: WorkloadSpec): SuccessorRow["in
 }
 
 /** Whether every change since the placement was made has been taken back, so that it runs what the workload asks for. */
-export function isChangeTakenBack(world: World, workload: Workload, placement: Placement): boolean {
+export function isChangeTakenBack(workload: Workload, placement: Placement): boolean {
   const { spec, revision } = workload.row;
   if (spec.type === "job" || revision - placement.row.revision < 2) return false;
-  if (!supports(world, "successors") || countOwedRestarts(workload, placement) !== 0) return false;
+  if (countOwedRestarts(workload, placement) !== 0) return false;
   return isSameJson(templateAt(workload.row, placement.row.revision) ?? null, spec.template);
 }
 

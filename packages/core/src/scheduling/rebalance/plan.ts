@@ -14,6 +14,7 @@ import { Spread, spreadKeyOf } from "../auction/spread.ts";
 import type { Move } from "./routes.ts";
 import { ownBid, type Answers, type Movable } from "./shortlist.ts";
 import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
+import { findBusyRange } from "../../workloads/bid/load.ts";
 
 /**
  * Examines each instance once, always one of the node that is fullest by then, and yields its move or null. The caller may pause or stop
@@ -117,7 +118,7 @@ class Simulation {
     const demanded = canBackUp ? needs : needs.filter((need) => !ofBackups.includes(need));
     const admitted = this.#nodes.map((name) => this.bidders.admit(name, spec.constraints, demanded));
     const rivals = admitted.filter((each): each is Bidder => !("reason" in each));
-    const busy = this.bidders.busyRangeOf(rivals);
+    const busy = findBusyRange(rivals);
     for (const bidder of rivals) {
       const { name } = bidder;
       if (name === node || ports.some((port) => this.#ledger.isPortTaken(name, port))) continue;

@@ -14,10 +14,8 @@
  * Most commands that find their work done succeed without an event. The rules check first who asks, then who owns the workload, and then
  * what is asked. The first refusal is the answer.
  */
-import { refuseFeature } from "../../kernel/features.ts";
 import * as commands from "../../workloads/workload/commands.ts";
 import * as events from "../../workloads/workload/events.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, nothing, type Command, type Decide, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -64,7 +62,6 @@ export const workloadRules = [
 ];
 
 function declareForNextRestart(world: World, id: string, spec: WorkloadSpec, context: DecideContext): Decision {
-  if (!supports(world, "deferredChanges")) return refuseFeature("deferredChanges", "a change that waits for the next restart");
   if (spec.template.kind !== "vm" || spec.type === "job")
     return reject("invalid", "only a machine that is no job can wait for its next restart", "leave --at-next-restart out");
   const decision = declareWorkload(world, id, spec, context);

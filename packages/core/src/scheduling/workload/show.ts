@@ -303,7 +303,7 @@ function derivePlacementState(world: World, row: PlacementRow): PlacementState {
 function chooseMessage(world: World, placement: Placement, state: PlacementState): string {
   const { row } = placement;
   const reported = row.report?.state.message ?? "";
-  return nodeText(world, row, state) || stopText(row) || reported || preloadText(row) || successorText(world, placement);
+  return nodeText(world, row, state) || stopText(row) || reported || successorText(world, placement);
 }
 
 function nodeText(world: World, { node, ended }: PlacementRow, state: PlacementState): string {
@@ -331,17 +331,10 @@ function stopText({ stop, migratedTo, migrationFault }: PlacementRow): string {
   return stopTexts[stop];
 }
 
-/** Below feature level 7, an instance that stays loads its update on its own node. The text lasts until that load has succeeded. */
-function preloadText({ preload, report, ended }: PlacementRow): string {
-  if (preload === undefined || ended !== null) return "";
-  const isLoaded = report?.state.preloaded?.revision === preload.revision && report.state.preloaded.fault === null;
-  return isLoaded ? "" : `it runs on while revision ${preload.revision} is loaded`;
-}
-
-/** From feature level 7 on, the node that is chosen as the placement's successor loads the update. */
+/** The node that is chosen as the placement's successor loads the update. */
 function successorText(world: World, { id, row }: Placement): string {
   const successor = world.get(successors, successorId(row.workload, row.slot))?.row;
-  if (successor?.replaces !== id || row.ended !== null || hasInputs(world, successor)) return "";
+  if (successor?.replaces !== id || row.ended !== null || hasInputs(successor)) return "";
   return `it runs on while ${successor.node} loads revision ${successor.revision}`;
 }
 

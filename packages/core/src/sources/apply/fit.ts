@@ -204,7 +204,7 @@ class Trial {
     if (own === undefined) return this.#findNode(slot, undefined);
     this.#charge(own.row.node, own.row.reservation, -1);
     const failure = this.#findNode(slot, own.row);
-    if (failure !== null && needsSuccessor(this.#world, this.#demand.spec, own)) {
+    if (failure !== null && needsSuccessor(this.#demand.spec, own)) {
       this.#charge(own.row.node, own.row.reservation, 1);
       this.runningOn += 1;
     }

@@ -4,7 +4,7 @@ import { parseDocument } from "../../metal/fleet-file/read.ts";
 import { registry } from "../../registry.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import { toSpec } from "../../workloads/file/to-spec.ts";
-import { findImageTag, fitTagToLevel } from "../../workloads/spec/image-tag.ts";
+import { findImageTag } from "../../workloads/spec/image-tag.ts";
 import { readFiles } from "../file/read.ts";
 import { exportObjects } from "../file/write.ts";
 import { ApplyBench } from "../testing/apply-bench.ts";
@@ -41,10 +41,6 @@ it("an export has the tag beside the digest, and gives the same objects", () => 
   const { files, faults } = exportObjects(objectsWith(":1.4").map((object) => ({ ...object, artifacts: [] })));
   expect(faults).toEqual([]);
   for (const { text } of files) expect(text).toContain(`web:1.4@${digest}`);
-});
-
-it("a cluster below feature level 8 gets no tag", async () => {
-  expect(await fitTagToLevel(toSpec({ image: "example.org/web:1" }, pinned), async () => 7)).not.toHaveProperty("imageTag");
 });
 
 it.each([

@@ -1,7 +1,6 @@
 import { expect, it } from "vitest";
 import { MigrationBench } from "../../migration/vm/testing/migration-bench.ts";
 import { imageUploaded, localVolume, machineTemplate } from "../../migration/vm/testing/machine.ts";
-import { needsIn } from "../secret/needs.ts";
 import { workloads } from "../workload/state.ts";
 import { DeleteArtifact } from "./commands.ts";
 import { isInUse } from "./state.ts";
@@ -9,10 +8,7 @@ import { isInUse } from "./state.ts";
 it("a machine lets go of its image when its root volume has data, and needs it again for another instance", () => {
   const bench = new MigrationBench({ ...machineTemplate, volumes: [{ ...localVolume, path: "/" }] });
   const { spec } = bench.world.get(workloads, "db")!.row;
-  expect(isInUse(bench.world, imageUploaded.id)).toBe(true);
-  bench.upgrade("a1");
   expect(bench.try(DeleteArtifact.of(imageUploaded.id, {}))).not.toHaveProperty("rejected");
-  expect(needsIn(bench.world, spec)).toContain("level-7:a machine without its first image");
   const declare = (changes: object) => bench.try({ type: "DeclareWorkload", id: "db", spec: { ...spec, ...changes } });
   expect(declare({ labels: { a: "b" } })).not.toHaveProperty("rejected");
   expect(declare({ replicas: 2 })).toMatchObject({ reason: "not_found" });
@@ -20,6 +16,5 @@ it("a machine lets go of its image when its root volume has data, and needs it a
 
 it("a root disk that is no volume needs its image for ever", () => {
   const bench = new MigrationBench({ ...machineTemplate, volumes: [localVolume] });
-  bench.upgrade("a1");
   expect(isInUse(bench.world, imageUploaded.id)).toBe(true);
 });

@@ -1,9 +1,8 @@
 /** Which of the artifacts that a workload names it still needs. A machine needs the image of a volume only until that volume has data. */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { artifactsOf, artifactsOfInstances, artifactsStillNeeded } from "../spec/artifacts.ts";
+import { artifactsOfInstances, artifactsStillNeeded } from "../spec/artifacts.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 
 /** `template` is the spec's, or an earlier one that instances still run. */
@@ -11,15 +10,11 @@ export const listNeededArtifacts = (world: World, workload: string, spec: Worklo
   artifactsOfInstances(workload, spec, template, (id) => startsWithoutImage(world, id));
 
 /** A snapshot of a machine holds the data of all its volumes. */
-export const listArtifactsOfSnapshot = (world: World, template: Template) =>
-  supports(world, "releasedImages") ? artifactsStillNeeded(template, () => true) : artifactsOf(template);
+export const listArtifactsOfSnapshot = (template: Template) => artifactsStillNeeded(template, () => true);
 
 function startsWithoutImage(world: World, id: string): boolean {
   const row = world.get(volumes, id)?.row;
-  return (
-    row?.used === true &&
-    row.wanted === "kept" &&
-    supports(world, "releasedImages") &&
-    agentSupports(world, row.node, "releasedImages")
-  );
+  if (row?.used !== true || row.wanted !== "kept") return false;
+  // The data cannot be counted on while its node has never reported, as in a cluster that was made from a backup.
+  return world.get(agents, row.node)?.row.report != null;
 }

@@ -59,7 +59,7 @@ export const findUsers = (world: World, digest: string, caller?: Identity): read
       .map(({ id, row }) => [id, row.spec.tenant] as const),
     ...world
       .by(vmSnapshots, "artifact", digest)
-      .filter(({ row }) => includes(listArtifactsOfSnapshot(world, row.template), digest))
+      .filter(({ row }) => includes(listArtifactsOfSnapshot(row.template), digest))
       .map(({ id, row }) => [id.split(".", 1).join(), row.tenant] as const),
     ...world.by(services, "artifact", digest).map(({ id, row }) => [id, row.tenant] as const),
     ...world.by(deployments, "artifact", digest).map(({ id, row }) => [id, row.release.spec.tenant] as const),

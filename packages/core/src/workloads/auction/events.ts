@@ -11,7 +11,7 @@ const LoadTerm = Schema.Tuple([Score, Reading, Reading, Index]);
 
 /**
  * Node, score, instances of the workload in the node's spread domain, thermal margin, instances on its neighbours in the chassis, wear.
- * From level 7 on, the load follows. Null is unknown. A list, because bids are most of the bytes that placing costs.
+ * The load follows, if it has counted. Null is unknown. A list, because bids are most of the bytes that placing costs.
  */
 export const Bid = Schema.Tuple([NodeName, Score, Index, Reading, Index, Reading, Schema.optionalKey(LoadTerm)]);
 export type Bid = typeof Bid.Type;
@@ -31,7 +31,7 @@ export const wonFields = {
   ...auction,
   placement: Schema.String,
   bids: Schema.Array(Bid),
-  /** How busy the nodes were that could run the workload. Level 7, with version 2 of the formula. */
+  /** How busy the nodes were that could run the workload. With version 2 of the formula. */
   busy: Schema.optionalKey(Schema.Struct({ least: Index, mean: Index, most: Index })),
 };
 

@@ -4,7 +4,7 @@
  */
 import type { Load, Offer } from "./protocol.ts";
 
-/** Recorded with an auction in which load has counted. The question `bid` keeps its version, so that older agents can answer it. */
+/** Recorded with an auction in which load has counted. */
 export const loadFormula = 2;
 /** The highest load that a node reports: ten runnable tasks for each core. */
 export const loadPercentMax = 1_000;
@@ -54,7 +54,7 @@ export function buildLoadTerm(room: number, { load, cpuMillis }: Offer, reserved
 
 /** 1 to 1000. Each point of excess costs half a percent of the score. */
 export function scoreWithLoad([room, load, pressure, starting]: LoadTerm, { least, mean, most }: BusyRange): number {
-  // An older agent reports no load. It counts as average, so that an upgrade neither fills nor empties such nodes.
+  // A node that reports no load counts as average, so that it is neither filled nor emptied.
   const measured = load === null ? mean : busyOf(load, pressure);
   // Measurements lag by a minute, in which an idle node would win every auction. So new instances use up its lead, and no more than that.
   const expected = Math.min(most, measured + starting);

@@ -61,13 +61,13 @@ export interface Offer {
   readonly memoryBytes: Supply;
   /** Of the file system that holds the workloads. */
   readonly diskBytes: Supply;
-  /** By the keys of `Room.pooled`. Agents before 0.6.0 offer none, so their ZFS and LVM volumes count against `diskBytes`. */
+  /** By the keys of `Room.pooled`. Without them, ZFS and LVM volumes count against `diskBytes`. */
   readonly storagePools?: Readonly<Record<string, PoolSupply>>;
   /** Whole °C between the hottest sensor and its limit; 80 °C is the limit of one that names none. */
   readonly thermalMargin: number | "unknown";
   /** Whole percent, of the most worn disk. */
   readonly wear: number | "unknown";
-  /** Agents before 0.7.0 report none. */
+  /** Absent if the node has not measured it. */
   readonly load?: Load;
 }
 
@@ -85,7 +85,7 @@ export interface Announcement {
   readonly requests: readonly BidRequest[];
 }
 
-/** The lack of a need whose probe has not ended within the bid. Agents of earlier releases send these words, so they must not change. */
+/** The lack of a need whose probe has not ended within the bid. Members compare these words, so they must not change. */
 export const uncheckedLack = "the node is still checking it";
 
 /** How long a node may be checking a need that has a trial: the trial's minute, and the probe before it. */

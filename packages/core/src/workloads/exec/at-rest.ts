@@ -1,5 +1,4 @@
 /** A copy from or to a volume whose instance does not run. Its path is the one that the instance would see. */
-import { agents, isKnownToLack } from "../../cluster/agent/state.ts";
 import { memberAccessRefusal } from "../../identity/admin/openings.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
@@ -57,19 +56,15 @@ export function locateAtRest(
     return reject("conflict", `the volume ${id} is being restored or promoted`, `try again later; see: aether volume show ${id}`);
   if (writes && openMoveOf(world, id) !== undefined)
     return reject("conflict", `the volume ${id} is being migrated`, `try again later; see: aether volume show ${id}`);
-  if (isKnownToLack(world.get(agents, node)?.row, "copiesAtRest"))
-    return reject("feature_level", `a copy at rest needs release 0.6.0, and the agent of ${node} is older`, "upgrade that agent");
-  const replacing = whole === undefined ? null : replacementRefusal(world, template, id, node);
+  const replacing = whole === undefined ? null : replacementRefusal(world, template, id);
   if (replacing !== null) return replacing;
   const access = { id, writes, kind, ...(user !== undefined && { user }), ...(whole && { setsOwners: true as const }) };
   return memberAccessRefusal(world, caller.name, node, template) ?? { node, path: found.path, access };
 }
 
-function replacementRefusal(world: World, { kind }: Template, id: string, node: string): Rejection | null {
+function replacementRefusal(world: World, { kind }: Template, id: string): Rejection | null {
   if (kind !== "container")
     return reject("invalid", "only a container's volume can be replaced as a whole", "see: aether workload cp --help");
-  if (isKnownToLack(world.get(agents, node)?.row, "dataImports"))
-    return reject("feature_level", `this needs release 0.7.0, and the agent of ${node} is older`, "upgrade that agent");
   const volume = world.get(volumes, id);
   const ofWriter = volume === undefined ? [] : world.by(placements, "workload", writerOf(volume));
   const user = [...liveUsersOf(world, id), ...ofWriter].find(({ row }) => row.ended === null);

@@ -22,7 +22,3 @@ it("counts forwarded connections apart, so that a full pool leaves room for a sh
   for (let number = 0; number < 200; number++) expect(open("forward", number)).toEqual(["AccessOpened"]);
   expect([open("forward", 200), open("shell", 201)]).toEqual(["too_many", ["AccessOpened"]]);
 });
-
-it("records no forward while an older member could not read that", () => {
-  expect(new RulesBench().outcome(OpenAccess.of("web", { ...opened, kind: "forward" }), memberOf("n1"))).toBe("feature_level");
-});

@@ -1,9 +1,7 @@
 /** Records when a shell, command or copy in an instance begins and ends. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { CloseAccess, OpenAccess } from "./commands.ts";
 import { AccessClosed, AccessOpened } from "./events.ts";
-import { forwardLevelRefusal } from "./forward.ts";
 import { forwardsMax } from "./forward-limit.ts";
 import { accesses } from "./state.ts";
 
@@ -15,12 +13,10 @@ export const accessRules = [
     const open = world.get(accesses, id)?.row.open ?? [];
     if (open.some((other) => other.session === session)) return { events: [] };
     const isForward = kind === "forward";
-    const tooOld = isForward ? forwardLevelRefusal(world) : null;
-    if (tooOld !== null) return tooOld;
     const { max, what } = isForward ? forwardLimit : commandLimit;
     if (open.filter((other) => (other.isForward === true) === isForward).length >= max)
       return reject("too_many", `${max} ${what} are open in ${id}`, `see whose they are: aether cluster history access/${id}`);
-    const late = openedAt !== undefined && supports(world, "lateSessionRecords") ? { openedAt } : {};
+    const late = openedAt === undefined ? {} : { openedAt };
     return { events: [AccessOpened.of(id, { by, kind, target, node, placement, address, member, session, ...late })] };
   }),
   CloseAccess.decidedBy((world, { id, code, session }) => {

@@ -5,7 +5,6 @@ import { between, diagnostic, hex, MemberId, NodeName, text, Timestamp } from ".
 
 export const opening = {
   by: text(128),
-  /** "console" is of level 6, and "forward" of level 7. */
   kind: Schema.Literals(["shell", "exec", "upload", "download", "console", "forward"]),
   /** The program, the path or the port's name. Never arguments: they may be secret, and viewers read the log. */
   target: diagnostic(500),
@@ -15,7 +14,7 @@ export const opening = {
   address: text(64),
   member: MemberId,
   session: hex(12, 12),
-  /** By the member's clock, if it was opened without a leader and is recorded late. Level 6. */
+  /** By the member's clock, if it was opened without a leader and is recorded late. */
   openedAt: Schema.optionalKey(Timestamp),
 };
 

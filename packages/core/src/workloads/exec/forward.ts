@@ -1,19 +1,10 @@
 /** Who may forward a connection to which port of an instance. */
-import { agents, isKnownToLack } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import type { PlacementRow } from "../placement/state.ts";
 import { execRefusal } from "../tenant/policy.ts";
-
-/** An older member could not read the record of the access. */
-export function forwardLevelRefusal(world: World): Rejection | null {
-  if (supports(world, "forwarding")) return null;
-  return refuseFeature("forwarding");
-}
 
 /** `port` is a name. The caller must be one who sees the placement. */
 export function forwardRefusal(
@@ -22,16 +13,14 @@ export function forwardRefusal(
   placement: PlacementRow,
   port: string,
 ): Rejection | null {
-  const { node, workload, ended } = placement;
+  const { workload, ended } = placement;
   const hint = `aether workload show ${workload}`;
   const template = templateOf(world, placement);
   // This comes before the policy, which forbids what has ended: a client tries again after a conflict, and gives up when it is forbidden.
   if (ended !== null || template === undefined) return reject("conflict", "the instance has ended", hint);
-  const refusal = execRefusal(world, caller, placement) ?? forwardLevelRefusal(world);
+  const refusal = execRefusal(world, caller, placement);
   if (refusal !== null) return refusal;
   if (!template.ports.some(({ name, protocol }) => name === port && protocol !== "udp"))
     return reject("not_found", `the instance declares no TCP port ${port}`, hint);
-  if (isKnownToLack(world.get(agents, node)?.row, "forwarding"))
-    return reject("feature_level", `aether forward needs release 0.7.0, and the agent of ${node} is older`, "upgrade that agent");
   return null;
 }

@@ -1,6 +1,5 @@
 /** What a name means in a search of logs: a service with all its releases, a workload, or else an application. */
-import { agents, agentSupports, isKnownToLack } from "../../cluster/agent/state.ts";
-import { reject, type Rejection } from "../../kernel/command.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
@@ -13,7 +12,6 @@ import type { LogSelector } from "../logs/search.ts";
 import type { LogSources } from "../logs/shapes.ts";
 import { listApplicationNames, listOwnerNames, listRenamedFrom } from "../names/application-names.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { worldFor } from "../scope/confined-world.ts";
 
 type Caller = Pick<Identity, "name">;
@@ -58,12 +56,12 @@ const confineSelector = (selector: LogSelector, exists: boolean): LogSelector =>
 
 function selectOwner(world: World, spec: WorkloadSpec | undefined): Pick<LogSelector, "owners"> {
   const owners = spec && listOwnerNames(world, spec);
-  return owners !== undefined && supports(world, "dataOwners") ? { owners } : {};
+  return owners === undefined ? {} : { owners };
 }
 
 /** An application's former name still finds its logs, until another application has that name. */
 function selectApplication(world: World, name: string, exists: boolean): Pick<LogSelector, "owners" | "renamed"> {
-  if (!exists || !supports(world, "dataOwners")) return {};
+  if (!exists) return {};
   const others = new Set(listRenamedFrom(world, name).map(({ row }) => row.application));
   others.delete(name);
   const renamed = [...others].flatMap((other) => scopedNamesIn(world, other).map(({ id }) => id));
@@ -75,7 +73,7 @@ export function listNodesToAsk(world: World, target: LogTarget): readonly string
   const known = new Set(target.placements.map(({ row }) => row.node));
   return world
     .by(agents, "contact", "reachable")
-    .filter(({ id, row }) => !known.has(id) && !row.observeOnly && agentSupports(world, id, "logSearch"))
+    .filter(({ id, row }) => !known.has(id) && !row.observeOnly && row.report !== null)
     .map(({ id }) => id);
 }
 
@@ -101,10 +99,8 @@ export function showLogSources(
   return { isApplication: target.isApplication, exists: target.exists, isOver: target.isOver, isComplete, nodes };
 }
 
-export function toSearchOrder(world: World, caller: Caller, name: string, request: LogSearchRequest): StreamOrder | Rejection {
+export function toSearchOrder(world: World, caller: Caller, name: string, request: LogSearchRequest): StreamOrder {
   const { node } = request;
-  if (isKnownToLack(world.get(agents, node)?.row, "logSearch"))
-    return reject("feature_level", `the agent of node ${node} is older than 0.7.0, and cannot search`, "aether cluster upgrade");
   const target = findLogTarget(world, caller, name, request.isApplication === true);
   const onNode = target.placements.filter(({ row }) => row.node === node).map(({ id }) => id);
   return { ...request, selector: { ...target.selector, placements: onNode } };

@@ -25,7 +25,7 @@ export type LogsRequest = typeof LogsRequest.Type;
 
 /**
  * The lines that one node has of the service, workload or application in the path. The answer is `SearchRecord`s. `instance` is a slot or a
- * placement, `lines` counts for all logs together, and `from` resumes a search. Feature level 7.
+ * placement, `lines` counts for all logs together, and `from` resumes a search.
  */
 export const LogSearchRequest = Schema.Struct({
   t: Schema.Literal("log-search"),
@@ -55,17 +55,14 @@ const Exec = Schema.Struct({
   ),
 });
 
-/** With `atRest`, `placement` names an instance, and the path lies in one of its volumes. Feature level 6. */
+/** With `atRest`, `placement` names an instance, and the path lies in one of its volumes. */
 const copy = { placement, path: Word, stale, atRest: Schema.optionalKey(Schema.Literal(true)) };
 
-/** The bytes of RFB (RFC 6143) to and from a machine's screen. Only a cluster of feature level 6 has machines with one. */
+/** The bytes of RFB (RFC 6143) to and from a machine's screen. */
 export const ConsoleRequest = Schema.Struct({ t: Schema.Literal("console"), placement, stale });
 export type ConsoleRequest = typeof ConsoleRequest.Type;
 
-/**
- * One TCP connection to the declared port of this name. With `dryRun` the member only checks the request: it connects and records nothing.
- * Feature level 7.
- */
+/** One TCP connection to the declared port of this name. With `dryRun` the member only checks the request: it connects and records nothing. */
 export const ForwardRequest = Schema.Struct({
   t: Schema.Literal("forward"),
   placement,
@@ -75,7 +72,7 @@ export const ForwardRequest = Schema.Struct({
 });
 export type ForwardRequest = typeof ForwardRequest.Type;
 
-/** With `atRest`: the archive becomes the whole content of the volume of this name, with its owners. Feature level 7. */
+/** With `atRest`: the archive becomes the whole content of the volume of this name, with its owners. */
 const WholeVolume = Schema.Struct({ name: Name, replaces: Schema.Boolean });
 
 export const AccessRequest = Schema.Union([
@@ -92,7 +89,7 @@ export type AccessRequest = typeof AccessRequest.Type;
 
 /**
  * The files of a backup. `job` is an open job of the kind `read`, and `path` has escapes. `list` and `list-all` give one `BackupFile` as
- * JSON on each line, and `download` gives a tar archive as a copy does. Feature level 7.
+ * JSON on each line, and `download` gives a tar archive as a copy does.
  */
 export const BackupRequest = Schema.Struct({
   t: Schema.Literal("backup"),

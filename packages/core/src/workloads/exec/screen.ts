@@ -3,7 +3,6 @@ import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import type { PlacementRow } from "../placement/state.ts";
 
-/** This also keeps the order from older agents, and its record from older members: a display needs feature level 6. */
 export function screenRefusal(world: World, placement: PlacementRow): Rejection | null {
   const vm = templateOf(world, placement)?.vm;
   if (vm?.display === true) return null;

@@ -1,6 +1,6 @@
 import { stringify } from "smol-toml";
 import { expect, it } from "vitest";
-import { specFeatureLevel } from "../spec/feature-level.ts";
+import { specFeatureLevel } from "../spec/feature-uses.ts";
 import { rootKeys } from "../spec/keys/table.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { secretPathsOf } from "../spec/secrets.ts";

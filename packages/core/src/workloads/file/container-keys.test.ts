@@ -1,8 +1,7 @@
 import { expect, it } from "vitest";
 import { hostAccessOf } from "../../identity/admin/host-access.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
-import { chooseStopSignal, fitSignalToLevel } from "../spec/image-signal.ts";
-import { keysOfLevel } from "../../testing/keys-of-level.ts";
+import { chooseStopSignal } from "../spec/image-signal.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
@@ -22,26 +21,7 @@ function read(text: string) {
   return { sources, spec: toSpec(file, Object.fromEntries(sources.map(({ key, text: name }) => [key, { digest: key, name }]))) };
 }
 
-it.each([
-  ["args", 'args = ["-v"]'],
-  ["working_dir", 'working_dir = "/srv"'],
-  ["read_only_root", "read_only_root = true"],
-  ["capabilities", 'capabilities = ["NET_ADMIN"]'],
-  ["drop_capabilities", 'drop_capabilities = ["ALL"]'],
-  ["sysctls", 'sysctls = { "net.core.somaxconn" = 1024 }'],
-  ["devices", 'devices = [{ source = "/dev/net/tun" }]'],
-  ["tmpfs", 'tmpfs = [{ path = "/cache" }]'],
-  ["assets", 'assets = [{ source = "./html", path = "/www" }]'],
-  ["wait_for", "wait_for = []"],
-  ["host_aliases", 'uses = ["a"]\nhost_aliases = { my_db = "a" }'],
-  ["a variable with . or - in its name", 'environment = { "discovery.type" = "single-node" }'],
-])("older members and agents refuse %s by name", (key, text) => {
-  const { spec } = read(image + text);
-  expect(keysOfLevel(6, spec)).toEqual([key]);
-  expect(requiredCapabilities(spec.template, undefined)).toContain(`level-6:${key}`);
-});
-
-it("a file that spells out the defaults gives the spec of earlier releases", () => {
+it("a file that spells out the defaults gives the same spec", () => {
   const defaults = "args = []\nread_only_root = false\ncapabilities = []\nsysctls = {}\ndevices = []\ntmpfs = []\nassets = []";
   expect(read(image + defaults)).toEqual(read(image));
 });
@@ -100,10 +80,4 @@ it.each([
   ['stop = { signal = "SIGQUIT" }', "SIGINT", "SIGQUIT"],
 ])("a file with %j and an image with the STOPSIGNAL %j stop by %s", (text, ofImage, signal) => {
   expect(chooseStopSignal(read(image + text).spec.template, ofImage)).toBe(signal);
-});
-
-it("a stated SIGTERM is stored as before below feature level 7", async () => {
-  const { spec } = read(`${image}stop = { signal = "SIGTERM" }`);
-  expect(await fitSignalToLevel(spec, () => Promise.resolve(6))).toEqual(read(image).spec);
-  expect(await fitSignalToLevel(spec, () => Promise.resolve(7))).toBe(spec);
 });

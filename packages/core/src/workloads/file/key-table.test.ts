@@ -32,8 +32,8 @@ describe("a key that is added to the table, and nowhere else", () => {
   });
 
   it("needs its feature level of members, and of agents if it is in the template", () => {
-    expect(report.swap.levels).toEqual({ keys: ["swap_limit"], member: 7, agent: 7 });
-    expect(report.packed.levels).toEqual({ keys: ["pack_tightly"], member: 7, agent: 3 });
+    expect(report.swap.levels).toEqual({ keys: ["swap_limit"], member: 9, agent: 9 });
+    expect(report.packed.levels).toEqual({ keys: ["pack_tightly"], member: 9, agent: undefined });
   });
 
   it("is refused to a tenant if it is only for operators", () => {
@@ -56,7 +56,7 @@ it("no two keys are stored in one field", () => {
   expect(paths.filter((path, index) => paths.indexOf(path) < index)).toEqual([]);
 });
 
-it("fields that no single key gives keep the places in which a dry run of 0.6.0 names them", () => {
+it("fields that no single key gives keep the places in which a dry run names them", () => {
   const job = toSpec({ schedule: "@daily", tenant: "shop", references: true }, {});
   expect(Object.keys(job).slice(0, 5)).toEqual(["type", "replicas", "schedule", "labels", "tenant"]);
   expect(Object.keys(job.template).slice(0, 4)).toEqual(["kind", "command", "references", "resources"]);

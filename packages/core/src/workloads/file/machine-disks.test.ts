@@ -17,7 +17,7 @@ function parse(volumes: string, more = "", source = "./pc.qcow2"): ParsedWorkloa
   if ("errors" in parsed) throw new Error(parsed.errors[0]?.message);
   return parsed.ok;
 }
-const fit = (parsed: ParsedWorkload, existing?: WorkloadSpec, featureLevel = 7) =>
+const fit = (parsed: ParsedWorkload, existing?: WorkloadSpec, featureLevel = 8) =>
   toSpec(fitToCluster(parsed, { featureLevel, existing }).file, { image });
 const driversOf = ({ template }: WorkloadSpec) => template.volumes.map(({ driver }) => driver);
 
@@ -35,9 +35,9 @@ describe("a machine's disks without a driver", () => {
     expect(driversOf(fit(parse(replicated, 'firmware = "uefi"')))).toEqual(["qcow2", "folder"]);
   });
 
-  it("stay as they are in a machine of 0.6.0, and below feature level 7", () => {
+  it("stay as they are in a machine that exists", () => {
     const released = toSpec(parse(root).file, { image });
-    expect([fit(parse(root), released), fit(parse(root), undefined, 6)]).toEqual([released, released]);
+    expect(fit(parse(root), released)).toEqual(released);
     expect(driversOf(fit(parse(`${root}, ${data}`), released))).toEqual(["folder", "folder"]);
   });
 
@@ -62,10 +62,10 @@ describe("a highly available machine without a grace in its file", () => {
     expect(graceOf(fit(parse(root, 'singleton = true\n[stop]\ngrace = "8s"')))).toBe(8_000);
   });
 
-  it("stays as it is in a machine of 0.6.0, which is told so, and below feature level 7", () => {
+  it("stays as it is in a machine with the short grace, which is told so", () => {
     const existing = toSpec(parsed.file, { image });
-    expect([graceOf(existing), fit(parsed, existing), fit(parsed, undefined, 6)]).toEqual([8_000, existing, existing]);
-    expect(fitToCluster(parsed, { featureLevel: 7, existing }).warnings).toEqual([expect.stringContaining("only 8s")]);
+    expect([graceOf(existing), fit(parsed, existing)]).toEqual([8_000, existing]);
+    expect(fitToCluster(parsed, { featureLevel: 8, existing }).warnings).toEqual([expect.stringContaining("only 8s")]);
   });
 });
 
@@ -84,7 +84,7 @@ it("[backup] can name all 16 disks of a machine", () => {
 
 describe("an image that is gone", () => {
   const existing = fit(parse(root));
-  const knownFor = (source: string) => fitToCluster(parse(root, "", source), { featureLevel: 7, existing }).knownImages;
+  const knownFor = (source: string) => fitToCluster(parse(root, "", source), { featureLevel: 8, existing }).knownImages;
 
   it("is the machine's own, if the file names it by its name or its digest", () => {
     expect(["../old/pc.qcow2", image.digest, "./other.qcow2"].map(knownFor)).toEqual([{ image }, { image }, {}]);
@@ -92,7 +92,7 @@ describe("an image that is gone", () => {
 
   it("needs no upload while the volume of each instance has data", () => {
     const unneeded = (usedVolumes: readonly string[], more = "") =>
-      fitToCluster(parse(root, more), { featureLevel: 7, existing, usedVolumes }).unneededImages;
+      fitToCluster(parse(root, more), { featureLevel: 8, existing, usedVolumes }).unneededImages;
     expect([unneeded(["pc.0.root"]), unneeded([]), unneeded(["pc.0.root"], "replicas = 2")]).toEqual([[image.digest], [], []]);
   });
 

@@ -38,7 +38,7 @@ const shortGraceWarning = 'the guest gets only 8s to shut down before its power 
 
 export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): ParsedWorkload {
   if (!dependsOnCluster(workload.file)) return workload;
-  const { featureLevel, existing, usedVolumes = [] } = facts;
+  const { existing, usedVolumes = [] } = facts;
   const file = withMachineDefaults(workload.file, facts);
   const known = workload.sources.flatMap((source) => {
     const image = existing && isDiskImage(file, source.key) ? findKnownImage(file, source, existing) : undefined;
@@ -46,15 +46,10 @@ export function fitToCluster(workload: ParsedWorkload, facts: ClusterFacts): Par
   });
   const knownImages = Object.fromEntries(known);
   const spec = toSpec(file, knownImages);
-  const needed = artifactsOfInstances(
-    workload.name,
-    spec,
-    spec.template,
-    (id) => levelSupports(featureLevel, "releasedImages") && usedVolumes.includes(id),
-  );
+  const needed = artifactsOfInstances(workload.name, spec, spec.template, (id) => usedVolumes.includes(id));
   const unneededImages = known.flatMap(([, { digest }]) => (needed.some((each) => each.digest === digest) ? [] : digest));
   const fitted = { ...workload, file, knownImages, unneededImages, hasDefaultRootSize: hasDefaultRootSize(workload.file, file) };
-  if (!levelSupports(featureLevel, "vmDefaults") || !hasShortMachineGrace(file)) return fitted;
+  if (!hasShortMachineGrace(file)) return fitted;
   return { ...fitted, warnings: [...(workload.warnings ?? []), shortGraceWarning] };
 }
 
@@ -111,13 +106,8 @@ function withKeptFirmware(file: WorkloadFile, { existing }: ClusterFacts): Workl
 }
 
 /** A machine that has the short grace keeps it, so that its unchanged file changes nothing. */
-function withUsualGrace(file: WorkloadFile, { featureLevel, existing }: ClusterFacts): WorkloadFile {
-  if (
-    !levelSupports(featureLevel, "vmDefaults") ||
-    !hasShortMachineGrace(file) ||
-    existing?.template.stop.graceMs === leasedStopGraceMs
-  )
-    return file;
+function withUsualGrace(file: WorkloadFile, { existing }: ClusterFacts): WorkloadFile {
+  if (!hasShortMachineGrace(file) || existing?.template.stop.graceMs === leasedStopGraceMs) return file;
   return { ...file, stop: { ...file.stop, grace: machineStopGraceMs } };
 }
 
@@ -126,8 +116,8 @@ function withUsualGrace(file: WorkloadFile, { featureLevel, existing }: ClusterF
  * with other drivers gets no qcow2 disk unasked. An entry that names another's volume means data that is there already, and so do
  * `mounted`.
  */
-function withDiskDrivers(file: WorkloadFile, { featureLevel, existing }: ClusterFacts, mounted: readonly string[]): WorkloadFile {
-  if (!levelSupports(featureLevel, "vmDefaults") || !hasMachineDisks(file)) return file;
+function withDiskDrivers(file: WorkloadFile, { existing }: ClusterFacts, mounted: readonly string[]): WorkloadFile {
+  if (!hasMachineDisks(file)) return file;
   const present = existing?.template.volumes.filter(({ path, ofApplication }) => path !== firmwarePath && !ofApplication) ?? [];
   const volumes = (file.volumes ?? []).map((entry) => {
     if ((entry.driver ?? entry.from ?? entry.volume) !== undefined || mounted.includes(entry.name ?? "")) return entry;

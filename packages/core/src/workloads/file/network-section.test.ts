@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { keysOfLevel } from "../../testing/keys-of-level.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
 
@@ -12,7 +11,6 @@ describe("[network]", () => {
     const parsed = parse("", `mac = "${mac}"\naddress = "192.168.1.50"`);
     const spec = "ok" in parsed ? toSpec(parsed.ok.file, {}) : expect.unreachable(JSON.stringify(parsed));
     expect(spec.template.vm?.network).toEqual({ name: "lan", mac: "00:50:56:9a:01:02", address: "192.168.1.50" });
-    expect(keysOfLevel(6, spec)).toContain("[network]");
   });
 
   it.each([

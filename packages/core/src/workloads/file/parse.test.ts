@@ -5,7 +5,6 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { replaceReferences } from "../../config/references.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
-import { keysOfLevel } from "../../testing/keys-of-level.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
 import { specOf } from "../spec/testing/specs.ts";
@@ -208,16 +207,16 @@ describe("a machine's devices", () => {
   const machine = 'kind = "vm"\nimage = "./a.qcow2"\n';
   const disk = '[[volumes]]\nname = "data"\nsize = "1GiB"\n';
 
-  it("are stored only where they differ from those of earlier releases", () => {
+  it("are stored only where they differ from the defaults", () => {
     const usual =
       'firmware = "bios"\nsecure_boot = false\ntpm = false\ndisk_bus = "virtio"\nnic_model = "virtio"\ndisplay = false';
     expect(read(machine + usual)).toEqual(read(machine));
     const spec = read(
       `cdrom = "./a.iso"\nsecure_boot = true\ntpm = true\ntpm_key = "\${secrets:tpm}"\ndisk_bus = "sata"\nnic_model = "e1000e"\n${disk}image = "./b"`,
     );
-    expect(keysOfLevel(6, spec).join(", ")).toBe(
-      "firmware, secure_boot, tpm, cdrom, disk_bus, nic_model, display, a volume without a path",
-    );
+    const devices = { firmware: "uefi", secureBoot: true, tpm: true, diskBus: "sata", nicModel: "e1000e", display: true };
+    expect(spec.template).toMatchObject({ vm: devices });
+    expect(spec.template.volumes[0]?.path).toBe("");
     expect(artifactsOf(spec.template).map(({ name }) => name)).toEqual(["cdrom", "volumes.0.image"]);
   });
 

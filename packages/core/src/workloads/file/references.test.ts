@@ -1,5 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { specFeatureLevel } from "../spec/feature-level.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
 
@@ -17,7 +16,7 @@ const declared =
   '\nuses = ["db"]\nports = [{ name = "http" }]\nvolumes = [{ name = "data", path = "/d", size = "1GiB" }]\nimage = "a"';
 
 describe("references to the instance", () => {
-  it("are left for the node, and take level 6", () => {
+  it("are left for the node", () => {
     const text = "${ports:http} $${ports:http} ${PORT} ${services:db.ports.admin}";
     const spec = parse(`command = ["a", "${text}"]\nenvironment.A = "${text}"${declared}`);
     expect(spec.template).toMatchObject({
@@ -25,17 +24,16 @@ describe("references to the instance", () => {
       command: ["a", text],
       environment: { A: text.replace("${P", "$$${P") },
     });
-    expect(specFeatureLevel(spec)).toBe(6);
   });
 
   it.each([
     ["${ports:-80} ${services:0:3} ${volumes:1} ${port:8080} ${service:name} ${services:regex} ${instance:pipe}", declared],
     ["${instance:local} ${services:db} ${ports:i}", ""],
-  ])("a file of 0.5.0 with %s gives the spec that it gave", (text, rest) => {
+  ])("%s is plain text", (text, rest) => {
     const spec = parse(`command = ["a", "${text} $\${ports:http}"]\nenvironment.A = "${text}"${rest}`);
     expect(spec.template.command).toEqual(["a", `${text} \${ports:http}`]);
     expect(spec.template.environment).toEqual({ A: text.split("${").join("$${") });
-    expect(specFeatureLevel(spec)).toBeLessThan(6);
+    expect(spec.template.references).toBeUndefined();
   });
 
   it.each([

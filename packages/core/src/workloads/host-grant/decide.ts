@@ -1,8 +1,6 @@
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { nothing, reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { hostAccessKinds } from "../spec/privileges.ts";
 import { GrantHostAccess, RevokeHostAccess } from "./commands.ts";
 import { HostGrantRemoved, HostGrantSet } from "./events.ts";
@@ -17,7 +15,6 @@ export const hostGrantRules = [
   GrantHostAccess.decidedBy((world, { id, access: added }, context) => {
     const revoked = callerRefusal(world, context);
     if (revoked !== null) return revoked;
-    if (!supports(world, "hostAccess")) return refuseFeature("hostAccess");
     const tenant = world.by(services, "application", id)[0]?.row.tenant ?? null;
     if (tenant !== null)
       return reject("forbidden", `${id} belongs to tenant ${tenant}, and no tenant gets host access`, "run it without a tenant");

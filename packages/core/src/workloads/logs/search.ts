@@ -24,11 +24,11 @@ export interface LogSelector {
   readonly application?: string;
   /** Ids of services and jobs, and names of workloads. */
   readonly names: readonly string[];
-  /** The names that their application has and had, or "" for none. A log with another is of an id's earlier holder. Level 8. */
+  /** The names that their application has and had, or "" for none. A log with another is of an id's earlier holder. */
   readonly owners?: readonly string[];
-  /** Of a caller with a scope: a log of a tenant, or without an application, is not selected by its name. Level 8. */
+  /** Of a caller with a scope: a log of a tenant, or without an application, is not selected by its name. */
   readonly needsOwner?: true;
-  /** The ids of services and jobs that were in `application` until theirs was renamed. Level 8. */
+  /** The ids of services and jobs that were in `application` until theirs was renamed. */
   readonly renamed?: readonly string[];
   /** Those that the member knows to be meant. Their logs may have no labels. */
   readonly placements: readonly string[];
@@ -40,7 +40,7 @@ export function selectsLog(selector: LogSelector, log: { placement: string; labe
   if (selector.placements.includes(log.placement)) return true;
   if (selector.renamed?.includes(scope) === true) return false;
   if (selector.needsOwner === true && (application === null || tenant !== null)) return false;
-  // An instance that started below level 7 has labels without its application.
+  // A stored log's labels may lack its application.
   if (application !== null && selector.owners?.includes(application) === false) return false;
   if (selector.tenant !== undefined && selector.tenant !== tenant) return false;
   const names = log.isLabelled ? [scope, workload] : [workload, workload.replace(/-r\d+$/, "")];

@@ -26,7 +26,7 @@ export const LogSources = named(
       Schema.Struct({
         node: Schema.String,
         placements: Schema.Array(KnownPlacement),
-        /** The node is no longer in the cluster, so its logs cannot be read. Since 0.8.0. */
+        /** The node is no longer in the cluster, so its logs cannot be read. */
         hasLeft: Schema.optionalKey(Schema.Literal(true)),
       }),
     ),

@@ -40,14 +40,14 @@ export function reviewCatalogOwner(world: World, id: string): readonly DomainEve
   if (volume?.row.wanted === "kept") return keptFor === undefined ? [] : keepFor(world, id, null);
   if (keptFor !== undefined) return [];
   if (volume !== undefined) return keepCatalogForOwner(world, volume);
-  // An earlier release has deleted the volume. If its service is gone too, only the label of a set says whose it was.
+  // The volume is gone, and its catalog names no owner. If its service is gone too, only the label of a set says whose it was.
   const application = ownerNamesOf(world, id)?.[0] ?? backups.findLast(({ set }) => set !== undefined)?.set?.application;
   if (application !== undefined) return keepFor(world, id, application);
   // The id's next holder would take these backups for its own, and prune them. They stay in the repository, where a restore finds them.
-  return supports(world, "dataOwners") ? [VolumeBackupsForgotten.of(id, {})] : [];
+  return [VolumeBackupsForgotten.of(id, {})];
 }
 
 function keepFor(world: World, volume: string, application: string | null | undefined): readonly DomainEvent[] {
-  if (application === undefined || world.get(catalogs, volume) === undefined || !supports(world, "dataOwners")) return [];
+  if (application === undefined || world.get(catalogs, volume) === undefined) return [];
   return [VolumeBackupsKeptFor.of(volume, { application })];
 }

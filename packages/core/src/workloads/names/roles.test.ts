@@ -1,11 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { AddressSet } from "../../delivery/discovery/events.ts";
 import { wantedAddress } from "../../delivery/discovery/wanted-address.ts";
 import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
 import { StakesBench } from "../../sources/testing/stakes-bench.ts";
-import { needsIn } from "../secret/needs.ts";
 import { asWritten } from "../spec/bindings.ts";
-import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { workloads } from "../workload/state.ts";
 
 const ports = 'ports = [{ name = "sql", protocol = "tcp" }, { name = "api" }]';
@@ -58,30 +55,12 @@ it.each([
   expect(() => new StakesBench().run({ "db.toml": workloadText(`${ports}\nroles = [${roles}]`) })).toThrow(message);
 });
 
-it("refuses roles below feature level 7", () => {
-  expect(new StakesBench(6).plan({ "db.toml": workloadText(withRoles) }).join()).toContain("[[roles]]");
-});
-
-it("keeps a workload with roles off an older agent, which could not read its placement", () => {
-  const bench = new StakesBench();
-  bench.run({ "db.toml": workloadText(withRoles) });
-  expect(requiredCapabilities(templateOf(bench, "db"), undefined)).toContain("level-7:[[roles]]");
-});
-
-it("hides a role with a command from older agents, and keeps its callers off them", () => {
+it("lists a role with a command apart in the service's address", () => {
   const db = workloadText(`${ports}\nroles = [{ name = "primary", command = "ask \${ports:sql}" }]`);
-  expect(new StakesBench(7).plan({ "db.toml": db }).join()).toContain("a role with a command");
-  const bench = new StakesBench(8);
+  const bench = new StakesBench();
   bench.run({ "db.toml": db, "app.toml": workloadText('uses = ["db-primary"]') });
   expect(templateOf(bench, "db").references).toBe(true);
   const address = wantedAddress(bench.world, "db")!;
   const commandRoles = [{ name: "primary", check: { port: "sql", timeoutMs: 1_000 } }];
   expect(address.sides).toEqual([{ workload: "db", weight: 10_000, commandRoles }]);
-  bench.world.apply([AddressSet.of("db", { address })]);
-  expect(needsIn(bench.world, bench.world.get(workloads, "app")!.row.spec).join()).toContain("level-8:");
-});
-
-it("refuses a reference to one peer below feature level 8", () => {
-  const db = workloadText('environment = { FIRST = "${peers.0:<address>}" }\n[peers]');
-  expect(new StakesBench(7).plan({ "db.toml": db }).join()).toContain("a reference to one peer");
 });

@@ -1,6 +1,6 @@
 import { viewKey } from "../../kernel/view-key.ts";
 
-/** What every agent gets of a service or a job, under its id, in `broadcast` frames. Level 7. */
+/** What every agent gets of a service or a job, under its id, in `broadcast` frames. */
 export interface NameInView {
   readonly application: string;
   /** Absent if its id is its name. */

@@ -41,7 +41,7 @@ export function chooseTypable(id: string, matches: readonly NameMatch[]): string
   return matches.length === 1 && withoutApplication(own.fullName) === id ? id : own.fullName;
 }
 
-/** The commands whose first argument is a name, also as 0.5.0 spelled them. cli/src/names.test.ts compares this with the table of commands. */
+/** The commands whose first argument is a name. cli/src/names.test.ts compares this with the table of commands. */
 const commandsByKind: Readonly<Record<NameKind, string>> = {
   workload: [
     "logs|exec|shell|forward|network (?:check|refusal list)|service show|volume (?:job )?list",

@@ -1,9 +1,7 @@
 /** The rules of networks, and what a workload may ask of one. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { ipText, parseSubnet, subnetsOverlap } from "../../kernel/ip.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
@@ -27,7 +25,6 @@ export const noNetwork = (name: string): Rejection =>
 
 export const networkRules = [
   SetVmNetwork.decidedBy((world, { id, network }) => {
-    if (!supports(world, "vmNetworks")) return refuseFeature("vmNetworks");
     const before = world.get(vmNetworks, id)?.row;
     if (isSameJson(before, network)) return { events: [] };
     if (before === undefined && world.count(vmNetworks) >= networksMax)

@@ -1,4 +1,4 @@
-/** A bridged NIC as its placement has it. All of it has feature level 6. */
+/** A bridged NIC as its placement has it. */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching } from "../../kernel/fields.ts";
 import { Ipv4, Name, UnicastMac } from "../spec/spec.ts";
@@ -34,6 +34,6 @@ export const nicFields = {
 export const Nic = Schema.Struct({ ...nicFields, ...segmentFields, found: optional(FoundAddress) });
 export type Nic = typeof Nic.Type;
 
-/** The id of the row of an instance's further NIC. The first NIC's row has the instance's name, and counts as number 1. Level 7. */
+/** The id of the row of an instance's further NIC. The first NIC's row has the instance's name, and counts as number 1. */
 export const furtherNicId = (instance: string, index: number): string => `${instance}/${index + 2}`;
 export const instanceOfNic = (id: string): string => id.split("/", 1).join();

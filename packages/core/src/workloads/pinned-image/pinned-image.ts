@@ -2,7 +2,6 @@
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing } from "../../kernel/command.ts";
 import type { Condition, Finding } from "../../kernel/condition.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { RecordPinnedImage } from "./commands.ts";
@@ -24,8 +23,8 @@ const record = RecordPinnedImage.decidedBy((world, { id, reference, kept: isWant
 const view: NounView<PinnedImageRow, { readonly digest: string }> = {
   key: keptImagesInView,
   to: "all",
-  render({ reference, kept }, level) {
-    if (!kept || !levelSupports(level, "pinnedImages")) return undefined;
+  render({ reference, kept }) {
+    if (!kept) return undefined;
     return { digest: reference.slice(reference.indexOf("@") + 1) };
   },
 };

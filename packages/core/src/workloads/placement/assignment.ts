@@ -26,35 +26,29 @@ export interface Assignment {
   readonly index: number;
   /** When it changes, the node restarts the instance in place. */
   readonly run: number;
-  /** When it changes, the node rewrites the files with secrets, and signals the instance if any differs. Level 4. */
+  /** When it changes, the node rewrites the files with secrets, and signals the instance if any differs. */
   readonly secretsChanged?: { readonly at: number; readonly signal: typeof ReloadSignal.Type };
-  /** The node loads this while the instance runs on, and reports `preloaded`. Level 6. */
+  /** The node loads this while the instance runs on, and reports `preloaded`. */
   readonly preload?: Preload;
-  /** With `[peers]`, the program starts only once this is there. Level 7. */
+  /** With `[peers]`, the program starts only once this is there. */
   readonly admission?: Admission;
   /** The due time that a scheduled job runs for, Unix milliseconds. */
   readonly dueAt: number | null;
   readonly tenant: string | null;
-  /** The id of the service or job of an application that it runs for. In DNS, the names of that application apply. Level 7. */
+  /** The id of the service or job of an application that it runs for. In DNS, the names of that application apply. */
   readonly scope?: string;
-  /** The names under which the node keeps its log. `release` is null for a job. Level 7. */
+  /** The names under which the node keeps its log. `release` is null for a job. */
   readonly origin?: { readonly application: string; readonly service: string; readonly release: number | null };
   readonly vlan: number | null;
-  /** The first NIC of a bridged machine. Level 6. */
+  /** The first NIC of a bridged machine. */
   readonly nic?: Nic;
-  /** One for each entry of `template.vm.nics`. Level 7. */
+  /** One for each entry of `template.vm.nics`. */
   readonly furtherNics?: readonly Nic[];
-  /**
-   * What the node must provide to isolate the instance from other tenants. The node checks this again before it accepts the placement.
-   * Level 6.
-   */
+  /** What the node must provide to isolate the instance from other tenants. The node checks this again before it accepts the placement. */
   readonly isolation?: readonly string[];
-  /**
-   * It came by this live migration, so its disks exist and must not be recreated. `wasReady`: the guest passed its checks at the source.
-   * Level 6.
-   */
+  /** It came by this live migration, so its disks exist and must not be recreated. `wasReady`: the guest passed its checks at the source. */
   readonly arrival?: { readonly migration: string; readonly wasReady: boolean };
-  /** The attached volumes that the node is to close. Those that it is to open are in `template.volumes`. Level 6. */
+  /** The attached volumes that the node is to close. Those that it is to open are in `template.volumes`. */
   readonly unplugs?: readonly { readonly volume: string; readonly index: number; readonly force: boolean }[];
   /** The ended placements on this node whose own files it starts with, newest first. Level 9. */
   readonly takesFilesOf?: readonly string[];

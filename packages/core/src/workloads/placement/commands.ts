@@ -6,9 +6,9 @@ import { LastLines, PlacementReport, VolumePaths } from "./report.ts";
 
 const Receipt = Schema.Struct({
   ...PlacementReport.fields,
-  /** Of the volumes whose orders ask for them. They go into the volumes' rows, and not into the placement's. Level 7. */
+  /** Of the volumes whose orders ask for them. They go into the volumes' rows, and not into the placement's. */
   paths: Schema.optionalKey(listOf(VolumePaths, 8)),
-  /** Of its latest failure. They get an event of their own, so that later reports do not repeat them in the log. Level 7. */
+  /** Of its latest failure. They get an event of their own, so that later reports do not repeat them in the log. */
   lastLines: Schema.optionalKey(LastLines),
 });
 

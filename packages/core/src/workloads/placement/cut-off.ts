@@ -3,26 +3,24 @@
  * members cannot disagree on it, whatever changes while they are apart.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
-import { effectiveFenceLevels, isVerified, verifiesDevices } from "../../fencing/levels/state.ts";
-import { levelSupports } from "../../kernel/features.ts";
+import { effectiveFenceLevels, isVerified } from "../../fencing/levels/state.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { poolOf, poolRules } from "../pool/state.ts";
 import { isSingleton, isTiedToNode, type WhenCutOff } from "../spec/lease.ts";
-import { workloads, type WorkloadRow } from "../workload/state.ts";
-import { placements, type PlacementRow } from "./state.ts";
+import type { WorkloadRow } from "../workload/state.ts";
+import type { PlacementRow } from "./state.ts";
+import { stopsWithoutChoice } from "../../old-data/cut-off-choice.ts";
 
-/** For a new placement on a node. Undefined when it is no singleton, stays, or stops as it did before feature level 6. */
+/** For a new placement on a node. Undefined when it is no singleton, stays, or stops without a recorded choice. */
 export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (node: string) => WhenCutOff | undefined {
   const { type, template } = workload.row.spec;
-  if (!isSingleton(workload.row.spec) || template.stay === true || !supports(world, "cutOffPolicy")) return () => undefined;
-  const stop = predatesChoice(world, workload) ? undefined : "stop";
+  if (!isSingleton(workload.row.spec) || template.stay === true) return () => undefined;
+  const stop = stopsWithoutChoice(world, workload) ? undefined : "stop";
   return (node) => {
     if (template.whenCutOff !== undefined) return template.whenCutOff;
     if (template.failoverMs !== undefined) return "stop";
     const agent = world.get(agents, node)?.row;
-    // An older agent stops every singleton.
-    if (agent === undefined || !levelSupports(agent.report?.state.level, "cutOffPolicy")) return stop;
+    if (agent?.report == null) return stop;
     if (type === "daemon" || isTiedToNode(template)) return "run";
     const { whenCutOff = "auto" } = poolRules(world, poolOf(world, agent.profile));
     if (whenCutOff !== "auto") return whenCutOff === "run" ? "run" : stop;
@@ -34,18 +32,7 @@ export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (nod
 function isFencedByDevice(world: World, node: string): boolean {
   const levels = effectiveFenceLevels(world, node);
   if (!levels.every((level) => level.type !== "lease")) return false;
-  return levels.some((level) => !verifiesDevices(world) || isVerified(world, node, level));
-}
-
-/**
- * Whether the workload has a placement that stops when cut off and was made without a recorded choice, as before level 6. Its successors
- * record none either, also those of the service's next release.
- */
-function predatesChoice(world: World, workload: Stored<WorkloadRow>): boolean {
-  const { service } = workload.row.spec;
-  return (service === undefined ? [workload] : world.by(workloads, "service", service)).some(({ id }) =>
-    world.by(placements, "workload", id).some(({ row }) => stopsWhenCutOff(row) && row.whenCutOff === undefined),
-  );
+  return levels.some((level) => isVerified(world, node, level));
 }
 
 export const stopsWhenCutOff = ({ singleton, stay, whenCutOff }: PlacementRow): boolean =>

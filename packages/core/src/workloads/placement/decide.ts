@@ -1,7 +1,7 @@
 /** The rules for an agent's receipt about a placement, and for an operator's request to move one. */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { logSectionIn } from "../../config/log-settings.ts";
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
@@ -16,7 +16,7 @@ import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { answerTo, withDisks } from "./disks.ts";
 import { PlacementDiskReleased, PlacementLinesKept, PlacementMoveRequested, PlacementReported } from "./events.ts";
 import { lastLinesLimits } from "./last-lines.ts";
-import type { PlacementReport, VolumePaths } from "./report.ts";
+import type { VolumePaths } from "./report.ts";
 import { isActive, placements, runKey, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
@@ -24,8 +24,7 @@ import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
 import { hasLastingRootDisk, keepsRootDisk } from "./own-files.ts";
 
 export const placementReportRule = ReportPlacement.decidedBy(
-  (world, { id, stamp, state: { paths = [], lastLines = [], ...reported } }, { actor }) => {
-    const state = supports(world, "vmPowerReports") ? reported : withoutPowerFacts(reported);
+  (world, { id, stamp, state: { paths = [], lastLines = [], ...state } }, { actor }) => {
     const row = world.get(placements, id)?.row;
     if (row === undefined || !speaksFor(world, actor, row))
       return reject("forbidden", `agent ${actor.name} has no placement ${id}`);
@@ -53,13 +52,6 @@ export const placementRules = [
     return { events: row.moving ? [] : [PlacementMoveRequested.of(id, {})] };
   }),
 ];
-
-/** An agent reports these facts of a machine at any level. A member of 0.6.0 would drop them, and its rows would then differ. */
-function withoutPowerFacts({ powerCuts: _powerCuts, isPaused: _isPaused, ...state }: PlacementReport): PlacementReport {
-  if (state.machine === undefined) return state;
-  const { addressBits: _addressBits, ...machine } = state.machine;
-  return { ...state, machine };
-}
 
 export const isMovable = (world: World, row: PlacementRow): boolean =>
   row.workloadType === "service" &&
@@ -113,7 +105,7 @@ const isOnlyUnrefusedUser = (world: World, volume: string): boolean =>
 
 /** The first paths that are reported for a volume hold for its whole life. A node speaks only for the volumes that its placement writes to. */
 function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths[]): readonly DomainEvent[] {
-  if (paths.length === 0 || !supports(world, "volumePaths")) return [];
+  if (paths.length === 0) return [];
   const written = (templateOf(world, row)?.volumes ?? []).filter((entry) => !isReader(entry));
   return volumesOf(world, row.workload, row.slot, written).flatMap(({ id, row: { processPaths } }) => {
     const reported = paths.find(({ volume }) => volume === id);
@@ -124,7 +116,7 @@ function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths
 
 /** A crash loop that prints the same each time writes its lines once. */
 function linesEvents(world: World, id: string, row: PlacementRow, lines: readonly string[]): readonly DomainEvent[] {
-  if (lines.length === 0 || !supports(world, "lastLines")) return [];
+  if (lines.length === 0) return [];
   if (logSectionIn(theCluster(world)?.row.configuration).last_lines === false) return [];
   if (isSameJson(lines, row.lastLines?.lines ?? [])) return [];
   const hasRoom = row.lastLines !== undefined || world.countBy(placements, "lastLines", runKey(row)) < lastLinesLimits.instances;

@@ -2,7 +2,6 @@
  * The standalone volumes that are attached to machines (docs/internals/storage/attachments.md). To rules and agents each looks like one
  * more plain disk of the template, so that it is reserved, claimed, fenced and migrated like the others.
  */
-import { featureNeed } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
@@ -47,11 +46,8 @@ export function whyNoDisks({ type, template }: Pick<WorkloadSpec, "type" | "temp
   return isShared(driver) && !template.singleton ? "is no singleton, as the writer of shared storage must be" : null;
 }
 
-/** What a node must provide, besides the data of a volume that has been used. An older agent says that it does not know the first. */
-export const attachmentNeeds = (storage: Storage): readonly string[] => [
-  featureNeed("standaloneVolumes", "volume create"),
-  `driver:${storageKey(storage)}`,
-];
+/** What a node must provide, besides the data of a volume that has been used. */
+export const attachmentNeeds = (storage: Storage): readonly string[] => [`driver:${storageKey(storage)}`];
 
 /** The node's answer to the newest order for the disk. */
 export const answerTo = ({ report }: Pick<PlacementRow, "report">, { volume, index }: PluggedDisk): DiskReport | undefined =>

@@ -47,28 +47,28 @@ export const madeFields = {
   exclusive: optional(Schema.Literal(true)),
   singleton: optional(Schema.Literal(true)),
   stay: optional(Schema.Literal(true)),
-  /** Of a singleton, from level 6 on. `run`: it outlasts its node's lease. */
+  /** Of a singleton. `run`: it outlasts its node's lease. */
   whenCutOff: optional(Schema.Literals(["stop", "run"])),
-  /** The feature level that an agent needs for its template. Default 3. */
+  /** The feature level that an agent needs for its template. Absent if every agent can run it. */
   level: optional(Index),
   /** How many placements of the instance were refused in a row before it. */
   refusals: optional(Index),
   dueAt: optional(Timestamp),
   tenant: optional(Name),
   vlan: optional(Index),
-  /** Of a bridged machine. Level 6. */
+  /** Of a bridged machine. */
   nic: optional(Nic),
-  /** Of a machine with `[[nics]]`, in their order. Level 7. */
+  /** Of a machine with `[[nics]]`, in their order. */
   furtherNics: optional(listOf(Nic, furtherNicsMax)),
-  /** So many revisions of its workload wait for its next restart. A migration passes this on. Level 7. */
+  /** So many revisions of its workload wait for its next restart. A migration passes this on. */
   deferredRevisions: optional(Index),
-  /** It continues a guest that has migrated live. Level 6. */
+  /** It continues a guest that has migrated live. */
   arrival: optional(Schema.Struct({ migration: text(8), wasReady: Schema.Boolean })),
-  /** The standalone volumes that its machine may have open. Level 6. */
+  /** The standalone volumes that its machine may have open. */
   disks: optional(listOf(PluggedDisk, pluggedDisksMax)),
-  /** It is exclusive only while it has such disks. Level 6. */
+  /** It is exclusive only while it has such disks. */
   exclusiveForDisks: optional(Schema.Literal(true)),
-  /** Its volumes that migrations have taken from the storage which its template names. Level 6. */
+  /** Its volumes that migrations have taken from the storage which its template names. */
   rebound: optional(Schema.Array(Rebound)),
   /** The ended placements on its node whose own files it starts with, newest first. Level 9. */
   takesFilesOf: optional(Schema.Array(text(200))),

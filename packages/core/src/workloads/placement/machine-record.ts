@@ -15,7 +15,7 @@ export interface MachineRecord {
   readonly cpuModel: string;
   /** What the guest's CPU has, sorted. QEMU does not compare these, and a guest dies on a CPU that lacks one. */
   readonly cpuFlags: readonly string[];
-  /** The width of its physical addresses. A guest may crash on a CPU with narrower ones. Level 7. */
+  /** The width of its physical addresses. A guest may crash on a CPU with narrower ones. */
   readonly addressBits?: number;
   /** The drives that are mirrored, with their virtual sizes. */
   readonly disks: readonly { readonly id: string; readonly bytes: number }[];
@@ -23,7 +23,7 @@ export interface MachineRecord {
   readonly services?: readonly { readonly name: string; readonly host: string }[];
   /** Why it cannot move: QEMU's reasons and the agent's. Each is a clause: "it has qcow2 snapshots". */
   readonly blockers: readonly string[];
-  /** How its guest is joined to the private network. A target gives it the same link. Level 7. */
+  /** How its guest is joined to the private network. A target gives it the same link. */
   readonly link?: "veth" | "tap" | "host";
 }
 
@@ -41,10 +41,9 @@ export const pluggedDrive = (slot: number): string => `plug${slot}`;
 export const serialOf = (volume: string): string =>
   volume.length <= 20 ? volume : `${volume.slice(0, 7)}_${hash("sha256", volume).slice(0, 12)}`;
 
-/** What a target must meet besides the needs of the template. An agent that cannot receive a machine knows neither need. */
+/** What a target must meet besides the needs of the template. */
 export const machineNeeds = ({ type, accelerator, cpuModel, cpuFlags, addressBits, link }: MachineRecord): readonly string[] => [
   `machine-type:${type}`,
-  // An agent of 0.6.0 reads only the first three words.
   `machine-cpu:${[accelerator, cpuModel, cpuFlags.join(","), addressBits ?? []].flat().join(" ")}`,
   // A guest on a tap takes its private address and its tracked connections along.
   ...(link === "tap" ? [ownNetworkNeed, "program:conntrack"] : []),

@@ -16,7 +16,7 @@ export const Health = Schema.Literals(["unchecked", "unknown", "healthy", "unhea
 
 const MachineWord = matching(/^[\w.+-]{1,64}$/, "a name of QEMU");
 
-/** A `NetworkLink`. Level 7. */
+/** A `NetworkLink`. */
 const Link = Schema.Literals(["veth", "tap", "host"]);
 
 const Ports = listOf(Schema.Struct({ name: Name, port: between(1, 65_535) }), 32);
@@ -74,31 +74,31 @@ export const PlacementReport = Schema.Struct({
   /** IP address at which its ports answer; empty until it is known. */
   host: matching(/^[0-9A-Fa-f.:]{0,45}$/, "an IP address"),
   ports: Ports,
-  /** How it is joined to its node's router. With an interface, `host` is its private address and `ports` are its own. Level 7. */
+  /** How it is joined to its node's router. With an interface, `host` is its private address and `ports` are its own. */
   link: Schema.optionalKey(Link),
-  /** Of an instance with an interface: the ports at which its node publishes it. Level 7. */
+  /** Of an instance with an interface: the ports at which its node publishes it. */
   published: Schema.optionalKey(Ports),
-  /** The roles whose checks it passes. Absent if its template has none. Level 7. */
+  /** The roles whose checks it passes. Absent if its template has none. */
   roles: Schema.optionalKey(listOf(Name, rolesMax)),
   /** Limits that this node cannot enforce. */
   unenforced: listOf(Schema.Literals(["cpu", "memory", "disk"]), 3),
-  /** Of a bridged machine: the address that its guest has, unless the cluster gave it that. Level 6. */
+  /** Of a bridged machine: the address that its guest has, unless the cluster gave it that. */
   found: Schema.optionalKey(FoundAddress),
-  /** How the load of the assignment's `preload` has ended. After a fault the node tries again. Level 6. */
+  /** How the load of the assignment's `preload` has ended. After a fault the node tries again. */
   preloaded: Schema.optionalKey(Schema.Struct({ revision: Index, fault: Schema.NullOr(text(500)) })),
-  /** With `[peers]`: what its volumes held before its first start. `none`: it has no volume that could tell. Level 7. */
+  /** With `[peers]`: what its volumes held before its first start. `none`: it has no volume that could tell. */
   peerData: Schema.optionalKey(Schema.Literals(["data", "empty", "none"])),
-  /** How its latest attempt at a hook of `[peers]` has ended. After a fault the node tries again. Level 7. */
+  /** How its latest attempt at a hook of `[peers]` has ended. After a fault the node tries again. */
   peerHook: Schema.optionalKey(Schema.Struct({ ...peerHookFields, fault: Schema.NullOr(text(500)) })),
-  /** Of a running QEMU machine, at level 6. */
+  /** Of a running QEMU machine. */
   machine: Schema.optionalKey(Machine),
   /** What its node keeps for the instance when the placement ends: see own-files.ts. Level 9. */
   ownFiles: Schema.optionalKey(Schema.Literals(["container", "root-disk"])),
-  /** Of a machine. Level 7. */
+  /** Of a machine. */
   powerCuts: Schema.optionalKey(PowerCuts),
-  /** Its guest stands still because a disk's storage is full, and `message` names the disk. Level 7. */
+  /** Its guest stands still because a disk's storage is full, and `message` names the disk. */
   isPaused: Schema.optionalKey(Schema.Boolean),
-  /** Of attached volumes. After a recovery a machine may have some that no order names. Level 6. */
+  /** Of attached volumes. After a recovery a machine may have some that no order names. */
   disks: Schema.optionalKey(listOf(DiskReport, 2 * pluggedDisksMax)),
 });
 export type PlacementReport = typeof PlacementReport.Type;

@@ -1,6 +1,5 @@
 /** A placement: one assignment of an instance to a node. Until it has ended it holds its reservation. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
-import { levelFor } from "../../kernel/features.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
 import type { Nic } from "../network/nic.ts";
@@ -10,6 +9,7 @@ import type { PlacementReport } from "./report.ts";
 import { isFinal, livePhases, type finalPhases } from "./transitions.ts";
 import type { Template } from "../spec/spec.ts";
 import { volumeIdOf, withStorage } from "../spec/storage.ts";
+import { levelWithDisks } from "../../old-data/disk-level.ts";
 
 type Made = Omit<typeof PlacementMade.Type, "type" | "v" | "id">;
 
@@ -248,8 +248,7 @@ export function evolvePlacement(
 function withDiskOrder(row: PlacementRow, event: typeof PlacementDiskOrdered.Type, index: number): PlacementRow {
   const { type: _type, v: _v, id: _id, ...disk } = event;
   const disks = [...disksWithout(row, disk.volume), { ...disk, index }];
-  // Attached disks need an agent of level 6. The template may need a newer one.
-  const level = Math.max(row.level ?? 0, levelFor("standaloneVolumes"));
+  const level = levelWithDisks(row.level);
   return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level, disks };
 }
 

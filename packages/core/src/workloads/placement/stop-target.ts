@@ -1,4 +1,3 @@
-import { supports } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloads } from "../workload/state.ts";
 import type { Placement } from "./state.ts";
@@ -7,5 +6,5 @@ import type { Placement } from "./state.ts";
 export function stopTargetOf(world: World, { row }: Placement): string {
   const spec = world.get(workloads, row.workload)?.row.spec;
   const hasOthers = spec?.type === "daemon" || (spec?.type === "service" && spec.replicas > 1);
-  return hasOthers && supports(world, "stopsAndStarts") ? `${row.workload}.${row.slot}` : row.workload;
+  return hasOthers ? `${row.workload}.${row.slot}` : row.workload;
 }

@@ -25,7 +25,7 @@ export interface UsageSeriesQuestion {
   readonly lastMs: number;
 }
 
-/** For metrics. It has no body, and the answer is by placement. Agents know it from 0.7.0 on. */
+/** For metrics. It has no body, and the answer is by placement. */
 export const usageTotalsTopic = "usage-totals";
 
 export interface UsageTotals extends Omit<InstanceUsage, "cpuMillis"> {

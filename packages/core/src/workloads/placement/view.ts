@@ -1,6 +1,4 @@
 import { agents } from "../../cluster/agent/state.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
-import { levelFor, levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { scopeOfWorkload } from "../names/view.ts";
@@ -15,17 +13,17 @@ import { placementsInView } from "./view-key.ts";
 export const placementView: NounView<PlacementRow, PlacementView> = {
   key: placementsInView,
   to: { index: "view" },
-  needs: (row) => (row.ended !== null ? 0 : Math.max(row.level ?? 0, row.secretsChanged === undefined ? 0 : levelFor("secrets"))),
-  render: (row, level, world): PlacementView | undefined => {
+  needs: (row) => (row.ended !== null ? 0 : (row.level ?? 0)),
+  render: (row, _level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
-    return renderAssignment(world, row, level) ?? { wanted: "ended", ...(keptFilesOf(row) && { keepsFiles: true }) };
+    return renderAssignment(world, row) ?? { wanted: "ended", ...(keptFilesOf(row) && { keepsFiles: true }) };
   },
   receipt: ReportPlacement.type,
   sharesEntry: true,
 };
 
 /** Undefined when it has ended. */
-export function renderAssignment(world: World, row: PlacementRow, level = featureLevelOf(world)): Assignment | undefined {
+export function renderAssignment(world: World, row: PlacementRow): Assignment | undefined {
   const { workload, slot, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;
   const { kept = [], leaving = [] } = Object.groupBy(row.disks ?? [], ({ unplug }) =>
     unplug === undefined ? "kept" : "leaving",
@@ -35,7 +33,7 @@ export function renderAssignment(world: World, row: PlacementRow, level = featur
   const isolation = tenant === null ? [] : isolationNeeds(world, workload, template);
   const unplugs = leaving.map(({ volume, index, unplug }) => ({ volume, index, force: unplug === "force" }));
   const wanted = row.stop === null ? "running" : "stopped";
-  const scope = levelSupports(level, "scopedNames") ? scopeOfWorkload(world, workload) : undefined;
+  const scope = scopeOfWorkload(world, workload);
   const origin = scope === undefined ? undefined : originOf(world, scope, workload, template);
   return {
     wanted,

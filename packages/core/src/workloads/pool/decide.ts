@@ -1,7 +1,5 @@
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { RemovePool, SetPool } from "./commands.ts";
 import { PoolRemoved, PoolSet } from "./events.ts";
 import { pools } from "./state.ts";
@@ -10,12 +8,6 @@ const poolsMax = 100;
 
 export const poolRules = [
   SetPool.decidedBy((world, { id, pool: { whenCutOff = "auto", ...rules } }) => {
-    if (whenCutOff !== "auto" && !supports(world, "cutOffPolicy")) return refuseFeature("cutOffPolicy", "when_cut_off");
-    if (
-      (rules.rebalanceEveryMs ?? rules.rebalanceGainMin ?? rules.rebalanceMovesMax) !== undefined &&
-      !supports(world, "rebalancing")
-    )
-      return refuseFeature("rebalancing");
     const pool = whenCutOff === "auto" ? rules : { ...rules, whenCutOff };
     const row = world.get(pools, id)?.row;
     if (row === undefined && world.count(pools) >= poolsMax)

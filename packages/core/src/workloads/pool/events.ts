@@ -24,9 +24,9 @@ export const Pool = Schema.Struct({
   /** While at least so many nodes, and more than this share, are silent, none is fenced. */
   fenceGuardNodes: between(1, 100_000),
   fenceGuardPercent: between(0, 100),
-  /** What singletons that could move do without a lease, unless their template says. Left out: "auto". Level 6. */
+  /** What singletons that could move do without a lease, unless their template says. Left out: "auto". */
   whenCutOff: Schema.optionalKey(Schema.Literals(["auto", "stop", "run"])),
-  /** With an interval the leader rebalances the pool by itself, by live migrations only. Level 6. */
+  /** With an interval the leader rebalances the pool by itself, by live migrations only. */
   rebalanceEveryMs: Schema.optionalKey(between(60_000, 7 * 86_400_000)),
   rebalanceGainMin: Schema.optionalKey(between(1, 1_000)),
   rebalanceMovesMax: Schema.optionalKey(between(1, 5)),

@@ -2,7 +2,6 @@
  * The noun `roster` (docs/internals/workloads/peers.md). The scheduler keeps it. No backup holds it: a lost roster is made again from the
  * volumes.
  */
-import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { rosterEvents } from "./events.ts";
 import { evolveRoster, rosters } from "./state.ts";
@@ -17,6 +16,6 @@ export const roster = defineNoun({
     key: rostersInView,
     to: "all",
     broadcast: true,
-    render: (row, level) => (levelSupports(level, "peers") ? row : undefined),
+    render: (row) => row,
   },
 });

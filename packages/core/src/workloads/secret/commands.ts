@@ -8,7 +8,7 @@ const byPeople = { roles: ["operator"], tenants: "own", id: SecretPath } as cons
 /** The member that got the value has sealed it: no command holds plaintext. */
 export const SetSecret = defineCommand({ ...byPeople, type: "SetSecret", fields: { sealed: Sealed } });
 /**
- * Feature level 7. Sets the value unless somebody has set another by hand. With `forRelease`, of level 9, a changed value is only proposed.
+ * Sets the value unless somebody has set another by hand. With `forRelease`, of level 9, a changed value is only proposed.
  * Answer: `OfferAnswer`.
  */
 export const OfferSecret = defineCommand({

@@ -64,7 +64,6 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
   }),
   ResealSecret.decidedBy((world, { id, sealed, earlier }) => {
     if (sealedAt(world, id) === undefined) return noSecret(id);
-    if (earlier !== undefined && !supports(world, "secretsWithData")) return refuseFeature("secretsWithData");
     return { events: [SecretResealed.of(id, { sealed, ...(earlier && { earlier }) })] };
   }),
   ReconcileSecret.decidedBy((world, { id }, { at }) => {
@@ -122,8 +121,7 @@ export function decideSetSecret(world: World, id: string, sealed: Sealed): Decis
   const locksBackups = repositoryPasswordRefusal(world, id, sealed);
   if (locksBackups !== null) return locksBackups;
   const set = SecretSet.of(id, { sealed });
-  if (row?.sealed != null && supports(world, "secretsWithData") && listHolders(world, id).length > 0)
-    return { events: [SecretValueKept.of(id, {}), set] };
+  if (row?.sealed != null && listHolders(world, id).length > 0) return { events: [SecretValueKept.of(id, {}), set] };
   if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < limitOf(tenant)) return { events: [set] };
   const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);
   return oldest === undefined ? tooManySecrets(tenant) : { events: [set, SecretForgotten.of(oldest.id, {})] };

@@ -21,7 +21,7 @@ export const earlierValuesMax = 8;
 /** A value that a secret had between two times. */
 const EarlierValue = Schema.Struct({ sealed: Sealed, since: Timestamp, until: Timestamp });
 export type EarlierValue = typeof EarlierValue.Type;
-/** `earlier` replaces the row's earlier values. Feature level 8. */
+/** `earlier` replaces the row's earlier values. */
 export const resealedFields = { sealed: Sealed, earlier: Schema.optionalKey(listOf(EarlierValue, earlierValuesMax)) };
 
 export const SecretSet = defineEvent({ type: "SecretSet", fields: { sealed: Sealed } });

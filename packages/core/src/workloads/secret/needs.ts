@@ -1,27 +1,13 @@
 import { arePortsPrivate, networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { supports } from "../../cluster/cluster/state.ts";
-import { addresses } from "../../delivery/discovery/state.ts";
-import { featureNeed } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
-import { artifacts } from "../artifact/state.ts";
-import { artifactsOf } from "../spec/artifacts.ts";
 import { storeFor } from "../secret-store/state.ts";
-import { hasShadowingName } from "../names/view.ts";
-import { scopedNamesNeed } from "../spec/needs.ts";
 import { isolationNeeds } from "../placement/isolation.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
-import {
-  asksForInterface,
-  hasMetricsPort,
-  needsPrivateNetwork,
-  ownNetworkNeed,
-  privateNetworkNeed,
-} from "../spec/private-network.ts";
+import { asksForInterface, needsPrivateNetwork, ownNetworkNeed, privateNetworkNeed } from "../spec/private-network.ts";
 import { needsPortFilter, privatePortsNeed } from "../spec/private-ports.ts";
-import { roleOfUsed, serviceOfUsed } from "../spec/roles.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
-import { loginPathsOf } from "./registry-login.ts";
 import { sealedAt } from "./state.ts";
 import { tenants } from "../tenant/state.ts";
 import { vmNetworks } from "../network/state.ts";
@@ -39,19 +25,6 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
     ...closureNeeds(world, spec),
     ...vlanNeeds(world, spec),
     ...(asksForInterface(template) ? [ownNetworkNeed] : []),
-    ...(hasShadowingName(world, spec) ? [scopedNamesNeed] : []),
-    // On an older agent the address of such a role would lead nowhere.
-    ...(template.uses?.some((id) => isCommandRole(world, id))
-      ? [featureNeed("commandRoles", "the use of a role with a command")]
-      : []),
-    // An older agent would pull without the login, and share the image with all tenants.
-    ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
-      ? [featureNeed("registryLogins", "a registry's login")]
-      : []),
-    // An older agent would wait for an image that the cluster has released.
-    ...(lacksImage(world, spec) ? [featureNeed("releasedImages", "a machine without its first image")] : []),
-    // An older agent is not sent such a placement. The need stands here because those of a template are limited, also in a stored spec.
-    ...(hasMetricsPort(template) || template.scrapesMetrics === true ? [featureNeed("workloadMetrics", "metrics")] : []),
     ...networks.map((network) => `network:${network.interface ?? ""}:${network.vlan ?? ""}`),
   ];
   const asked = new Set(needs.map((need) => (isSecretNeed(need) && isGiven(need.slice("secret:".length)) ? fetchNeed : need)));
@@ -62,11 +35,6 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = "", generat
 /** A bid names the needs that its node lacks, and must fit into one frame. The start finds a further file that is missing. */
 const fileNeedsMax = 200;
 const isSecretNeed = (need: string): boolean => need.startsWith("secret:");
-
-const lacksImage = (world: World, { template }: WorkloadSpec): boolean =>
-  template.kind === "vm" &&
-  template.volumes.length > 0 &&
-  artifactsOf(template).some(({ digest }) => world.get(artifacts, digest) === undefined);
 
 /** What keeps strangers and other tenants from the workload's ports, and it from theirs. */
 function closureNeeds(world: World, spec: WorkloadSpec): readonly string[] {
@@ -79,10 +47,4 @@ function vlanNeeds(world: World, { template, tenant }: WorkloadSpec): readonly s
   const vlan = tenant === undefined ? null : (world.get(tenants, tenant)?.row.vlan ?? null);
   if (vlan === null || template.kind === "process" || template.vm?.network !== undefined) return [];
   return supports(world, "vlanNeeds") ? [`vlan:${vlan}:${template.kind}`] : [];
-}
-
-function isCommandRole(world: World, used: string): boolean {
-  const role = roleOfUsed(used);
-  const sides = role === undefined ? [] : (world.get(addresses, serviceOfUsed(used))?.row.sides ?? []);
-  return sides.some(({ commandRoles = [] }) => commandRoles.some(({ name }) => name === role));
 }

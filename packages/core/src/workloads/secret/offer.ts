@@ -4,8 +4,8 @@
  * come back with restored data stays until the files change, because they still have the password that the restore has taken back.
  */
 import { supports } from "../../cluster/cluster/state.ts";
-import { reject, type Decision } from "../../kernel/command.ts";
-import { levelFor, refuseFeature } from "../../kernel/features.ts";
+import type { Decision } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import type { OfferSecret } from "./commands.ts";
 import { SecretOffered, SecretProposed, type Sealed } from "./events.ts";
@@ -22,12 +22,6 @@ export function decideOffer(
   decideSet: (world: World, id: string, sealed: Sealed) => Decision,
   actor: Identity,
 ): Decision {
-  if (!supports(world, "offeredSecrets"))
-    return reject(
-      "conflict",
-      `an offer needs feature level ${levelFor("offeredSecrets")}`,
-      "set the secret: aether secret set --help",
-    );
   if (forRelease === true && !supports(world, "projectValues")) return refuseFeature("projectValues");
   const row = world.get(secrets, id)?.row;
   // An offer tells whether its value is right. Any other caller could read the secret anyway, through a workload or a member's machine.

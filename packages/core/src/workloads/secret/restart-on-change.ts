@@ -1,9 +1,6 @@
 /** What a changed secret does to the workloads that name it. */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { featureLevelOf, supports } from "../../cluster/cluster/state.ts";
-import { reject, type Rejection } from "../../kernel/command.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelFor, levelSupports } from "../../kernel/features.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { PlacementSecretsChanged } from "../placement/events.ts";
 import { isActive, placements } from "../placement/state.ts";
@@ -15,14 +12,6 @@ import { templateAt, workloads, type WorkloadRow } from "../workload/state.ts";
 export type Reaction = NonNullable<WorkloadSpec["onSecretChange"]>;
 
 const eventsMax = 1_000;
-
-/** Refuses `on_secret_change` while the feature level still allows members of 0.3.0, which do not know the field. */
-export function reactionRefusal(world: World, { onSecretChange }: WorkloadSpec): Rejection | null {
-  const level = featureLevelOf(world);
-  if (onSecretChange === undefined || levelSupports(level, "secrets")) return null;
-  const hint = "once every member runs the new version: aether cluster upgrade --finalize";
-  return reject("feature_level", `on_secret_change needs feature level ${levelFor("secrets")}, the cluster is at ${level}`, hint);
-}
 
 /** A variable cannot change in a running program, so a secret in one restarts it. A job is never run again for a secret. */
 export function chooseReaction(world: World, { id, row: workload }: Stored<WorkloadRow>, path: string): Reaction {
@@ -59,7 +48,7 @@ export function announce(
   return [...events, told({})];
 }
 
-/** An instance that was placed after the change has fetched the new value. An older agent fetches none. */
+/** An instance that was placed after the change has fetched the new value. */
 export function planSecretChange(world: World, workload: Stored<WorkloadRow>, path: string, at: number): readonly DomainEvent[] {
   const signal = chooseReaction(world, workload, path);
   if (signal === "none") return [];
@@ -75,8 +64,7 @@ export function planSecretChange(world: World, workload: Stored<WorkloadRow>, pa
     const cause = supports(world, "keptRootDisks") ? ({ forSecret: true } as const) : {};
     return behind.length === 0 ? [] : [WorkloadRestarted.of(workload.id, cause)];
   }
-  return behind.flatMap(({ id, row }) => {
-    const canFetch = agentSupports(world, row.node, "secrets");
-    return canFetch && (row.secretsChanged?.at ?? 0) < at ? PlacementSecretsChanged.of(id, { at, signal }) : [];
-  });
+  return behind.flatMap(({ id, row }) =>
+    (row.secretsChanged?.at ?? 0) < at ? PlacementSecretsChanged.of(id, { at, signal }) : [],
+  );
 }

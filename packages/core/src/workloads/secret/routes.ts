@@ -22,7 +22,7 @@ const listed = {
   usedBy: Schema.Array(Schema.String),
   /** The application whose deployments have given it its value, from the files of a project. From 0.9.0 on. */
   project: Schema.optionalKey(Schema.String),
-  /** Those of `usedBy` whose id is not their name, each with the full name in its place. From 0.7.0 on. */
+  /** Those of `usedBy` whose id is not their name, each with the full name in its place. */
   userNames: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
 };
 const SecretListed = named("SecretListed", Schema.Struct(listed));
@@ -34,7 +34,7 @@ const SecretShown = named(
     ...listed,
     /** What a change does to each running workload: restart, a signal, or none. */
     onChange: Schema.Record(Schema.String, Schema.String),
-    /** The volumes whose data may hold its value. Absent if there are none. From 0.8.0 on. */
+    /** The volumes whose data may hold its value. Absent if there are none. */
     heldBy: Schema.optionalKey(Schema.Array(Schema.String)),
     /** Newest first. */
     history: Schema.Array(Change),

@@ -26,7 +26,7 @@ export interface SecretRow {
   readonly offered?: string;
   /** The present value has come back with restored data. Level 9. */
   readonly cameWithData?: true;
-  /** Of a secret that data holds, or that releases have changed. Newest first. Level 8. */
+  /** Of a secret that data holds, or that releases have changed. Newest first. */
   readonly earlier?: readonly EarlierValue[];
   /** A value that waits for its deployment. Level 9. */
   readonly proposed?: Sealed;

@@ -27,8 +27,8 @@ export const findCommandFault = ({ artifact, command }: Template, unpack: boolea
 const handlesArchives = /\b(?:tar|bsdtar|unzip|tarfile|zipfile)\b|\.(?:tgz|tzst|zip)\b/i;
 
 /**
- * When the file does not say. Up to 0.5.0 nothing was unpacked, so workloads unpack or run their archive themselves, and `unzip` would
- * stop at files that are there already. Such a workload names the archive somewhere, or its command has the tool.
+ * When the file does not say. A workload may unpack or run its archive itself, and `unzip` would stop at files that are there already.
+ * Such a workload names the archive somewhere, or its command has the tool.
  */
 export function unpacksByDefault({ artifact, command, init, environment, files }: Template): boolean {
   if (artifact === undefined || command.length === 0 || !isArchive(artifact.name)) return false;

@@ -24,6 +24,6 @@ export function listCommands(template: Template): readonly TemplateCommand[] {
   return all.flatMap(({ path, words }) => (words === undefined ? [] : { path, words }));
 }
 
-/** The commands in which `${secrets:…}` is a reference. Without `commandSecrets` it is plain text, as it was for earlier releases. */
+/** The commands in which `${secrets:…}` is a reference. Without `commandSecrets` it is plain text. */
 export const listCommandsWithSecrets = (template: Template): readonly TemplateCommand[] =>
   template.commandSecrets === true ? listCommands(template) : [];

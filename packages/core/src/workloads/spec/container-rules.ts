@@ -4,20 +4,16 @@ import type { Fault } from "../../config/toml/file.ts";
 import { parseIp } from "../../kernel/ip.ts";
 import { HostName, ulimitNames } from "./container.ts";
 import { placedKeys } from "./keys/places.ts";
-import { containerRefusalOrder, inOrder } from "./keys/released-order.ts";
 import type { Template } from "./spec.ts";
 import { limitsOf } from "./limits.ts";
 import { sharedNetworkFaults } from "./shared-network.ts";
 import { listUlimits, unlimited } from "./ulimits.ts";
 
 /** By a key of the file: its field in `container`. */
-const containerFields: Readonly<Record<string, string>> = inOrder(
-  containerRefusalOrder,
-  Object.fromEntries(
-    placedKeys
-      .filter(({ storedPath }) => storedPath[1] === "container" && storedPath.length === 3)
-      .map(({ filePath, storedPath }) => [filePath[0], storedPath[2]]),
-  ),
+const containerFields: Readonly<Record<string, string>> = Object.fromEntries(
+  placedKeys
+    .filter(({ storedPath }) => storedPath[1] === "container" && storedPath.length === 3)
+    .map(({ filePath, storedPath }) => [filePath[0], storedPath[2]]),
 );
 
 const isHostName: (name: string) => boolean = Schema.is(HostName);

@@ -3,9 +3,7 @@ import * as Result from "effect/Result";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { normaliseSchedule } from "./cron.ts";
-import { keysOfLevel } from "../../testing/keys-of-level.ts";
 import { cronFault, nextDueTime } from "./schedule.ts";
-import { specOf } from "./testing/specs.ts";
 
 function dueTimes(written: string, from: string, count: number): readonly string[] {
   let at = Date.parse(`${from}Z`);
@@ -13,8 +11,6 @@ function dueTimes(written: string, from: string, count: number): readonly string
     new Date((at = nextDueTime(normaliseSchedule(written), at) ?? 0)).toISOString().slice(0, 16),
   );
 }
-const isExtendedSchedule = (written: string): boolean =>
-  keysOfLevel(6, specOf({ schedule: normaliseSchedule(written) })).length > 0;
 
 it.each([
   ["0 9 * * SAT-SUN", "0 9 * * 6,0"],
@@ -25,8 +21,8 @@ it.each([
   ["@Annually", "0 0 1 1 *"],
   ["@daily", "0 0 * * *"],
   [" 0  9 * * tue", " 0  9 * * tue"],
-])("%j is stored as %j, which members of every release evaluate", (written, cron) => {
-  expect([normaliseSchedule(written).cron, isExtendedSchedule(written)]).toEqual([cron, false]);
+])("%j is stored as %j", (written, cron) => {
+  expect(normaliseSchedule(written).cron).toBe(cron);
 });
 
 // 1 January 2028 is a Saturday, in a leap year.
@@ -43,9 +39,8 @@ it.each([
   ["CRON_TZ=Pacific/Auckland 0 0 L * *", ["2028-01-30T11:00", "2028-02-28T11:00"]],
   ["TZ=America/Los_Angeles 0 23 L * *", ["2028-01-01T07:00", "2028-02-01T07:00"]],
   ["@every 90m", ["2028-01-01T01:30", "2028-01-01T03:00"]],
-])("%j is due on the right days, and needs level 6", (written, expected) => {
+])("%j is due on the right days", (written, expected) => {
   expect(dueTimes(written, "2028-01-01T00:00", expected.length)).toEqual(expected);
-  expect(isExtendedSchedule(written)).toBe(true);
 });
 
 it.each([
@@ -67,7 +62,7 @@ it.each([
   expect(`${message}; ${hint}`).toMatch(words);
 });
 
-it("any schedule is refused, or moves forward; and one that earlier releases took is stored unchanged", () => {
+it("any schedule is refused, or moves forward; and a plain one is stored unchanged", () => {
   const usual = fc.constantFrom("*", "1", "5", "*/2", "1-5", "2/3", "7", "1,3");
   const odd = fc.constantFrom(..."0 31 60 ? L LW 31W 5L 5#5 SAT-SUN mon-fri DEC 7-1 5-2/2 */0 */7 *,1 1, - # L/2 007".split(" "));
   const field = fc.oneof({ arbitrary: usual, weight: 4 }, odd);

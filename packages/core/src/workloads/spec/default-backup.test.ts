@@ -7,7 +7,7 @@ import { operator } from "../../testing/rules-bench.ts";
 import { WorkloadDeclared } from "../workload/events.ts";
 import { workloads } from "../workload/state.ts";
 import { fitBackupToLevel } from "./backup-keys.ts";
-import { specFeatureLevel } from "./feature-level.ts";
+import { specFeatureLevel } from "./feature-uses.ts";
 import type { WorkloadSpec } from "./spec.ts";
 
 const nightly = { cron: "30 2 * * *", timeZone: "UTC" };

@@ -1,6 +1,5 @@
 /** The tag that an image's digest was found under. It stands outside the template, so that no change of it restarts an instance. */
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { WorkloadSpec } from "./spec.ts";
 
 /** `written` is an image's name in a file. Undefined if that has only a digest. */
@@ -18,13 +17,9 @@ export const withoutImageTag = (reference: string): string => reference.replace(
 
 const withoutTag = ({ imageTag: _imageTag, ...spec }: WorkloadSpec): WorkloadSpec => spec;
 
-/** Files of earlier releases have tags, so a cluster that cannot store one gets the spec without it. */
-export const fitTagToLevel = async (spec: WorkloadSpec, readLevel: () => Promise<number>): Promise<WorkloadSpec> =>
-  spec.imageTag === undefined || levelSupports(await readLevel(), "imageTags") ? spec : withoutTag(spec);
-
 /**
- * Earlier releases neither store nor send a tag. If that counted as a difference, an unchanged file would be a change after an upgrade,
- * and applying it would start a workload that somebody has stopped.
+ * A stored spec may lack the tag. If that counted as a difference, an unchanged file would be a change, and applying it would start a
+ * workload that somebody has stopped.
  */
 export function unlessOnlyTagIsMissing(wanted: WorkloadSpec, stored: WorkloadSpec | undefined): WorkloadSpec {
   if (stored === undefined || (wanted.imageTag === undefined) === (stored.imageTag === undefined)) return wanted;

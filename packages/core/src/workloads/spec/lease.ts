@@ -28,7 +28,7 @@ export const isPortable = (volume: Template["volumes"][number]): boolean =>
   !isReader(volume) && (isShared(volume.driver) || volume.driver === "drbd" || volume.replication !== undefined);
 
 /**
- * The default grace of a singleton that needs its lease, and below feature level 7 its longest. A longer one does not touch the proof: an
- * agent cuts any grace short when the lease ends.
+ * The default grace of a singleton that needs its lease. A longer one does not touch the proof: an agent cuts any grace short when
+ * the lease ends.
  */
 export const leasedStopGraceMs = 8_000;

@@ -9,7 +9,6 @@ import { devicePaths, extraCapabilities, hasContainerNetwork, listHostAccess } f
 import { secretPathsOf } from "./secrets.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
-import { hasVolumeSettings } from "./volume-rules.ts";
 
 /** `levelNeeds` name the template's newer keys. Members pass them (required-capabilities.ts); an agent that has the template needs none. */
 export function listNeeds(template: Template, tenant: string | undefined, levelNeeds: readonly string[]): readonly string[] {
@@ -23,8 +22,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...volumes.map((volume) => `driver:${storageKey(volume)}`),
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(kind === "process" && volumes.some(({ readOnly }) => readOnly === true) ? [readOnlyVolumesNeed] : []),
-      ...(hasVolumeSettings(template) ? ["volume-settings"] : []),
-      ...(hasNameSettings(template) ? ["names"] : []),
+      ...((template.uses ?? template.dns) === undefined ? [] : ["names"]),
       ...levelNeeds,
       ...mounts.map(({ source }) => `folder:${source}`),
       ...devicePaths(template).map((path) => `device:${path}`),
@@ -46,7 +44,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
 const portNeed = (key: string, isPublished: boolean): string =>
   isPublished && key.startsWith("53/") ? `port:${key}/published` : `port:${key}`;
 
-/** Of a process with a read-only volume. It is a need that all agents know: older ones look for the program, and newer ones try it out. */
+/** Of a process with a read-only volume. The agent tries the program out. */
 export const readOnlyVolumesNeed = "program:/usr/bin/unshare";
 
 /** The need by which a bid asks for each feature that a node tries out first. A bid does not wait for the trial. */
@@ -70,12 +68,6 @@ export function listTriedFeatures({ kind, vm, volumes }: Template): readonly (ke
 
 export const listTriedNeeds = (template: Template): readonly string[] =>
   listTriedFeatures(template).map((feature) => triedNeeds[feature]);
-
-/** `uses` and `dns` need feature level 4. */
-export const hasNameSettings = ({ uses, dns }: Template): boolean => uses !== undefined || dns !== undefined;
-
-/** The need of a workload for which a name is not an id. An older agent does not know the need, and so does not bid. */
-export const scopedNamesNeed = "scoped-names";
 
 /** Nodes give these to instances. They lie below the ports that Linux gives to outgoing connections. */
 export const dynamicPorts = [20_000, 32_000] as const;

@@ -1,4 +1,4 @@
-/** A machine's bridged NIC, in a network that an operator has declared (docs/guides/workloads/vm-networks.md). Feature level 6. */
+/** A machine's bridged NIC, in a network that an operator has declared (docs/guides/workloads/vm-networks.md). */
 import type { Fault } from "../../config/toml/file.ts";
 import type { WorkloadSpec } from "./spec.ts";
 

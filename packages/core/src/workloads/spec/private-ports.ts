@@ -1,7 +1,7 @@
 /** Which ports take connections only from the cluster's nodes (docs/internals/workloads/private-ports.md). Agents load this file. */
 import type { Template } from "./spec.ts";
 
-/** The need of a workload whose node must filter for it. An older agent does not know the need, and so does not bid. */
+/** The need of a workload whose node must filter for it. */
 export const privatePortsNeed = "private-ports";
 
 /** With this label set to "yes", a node that cannot filter runs such workloads with their ports open. */

@@ -1,6 +1,6 @@
 /**
  * `${ports:…}`, `${volumes:…}`, `${instance:…}`, `${peers:…}` and `${services:…}`: what the node fills in at each start. They count
- * only in a template with `references`, because earlier releases passed such text on as it was.
+ * only in a template with `references`. In any other, such text is plain.
  */
 import { seenName, writtenName } from "./bindings.ts";
 import type { Template } from "./spec.ts";

@@ -15,17 +15,13 @@ const monthsMax = 41 * 12;
 
 /** The first due time later than `after`, in Unix milliseconds. Null when the schedule is malformed or never comes due. */
 export function nextDueTime({ cron, timeZone }: Schedule, after: number): number | null {
-  if (!isExtendedSchedule({ cron, timeZone })) return nextPlain(cron, timeZone, after);
+  if (Result.isSuccess(Cron.parse(cron))) return nextPlain(cron, timeZone, after);
   const reading = readCron(cron);
   if ("message" in reading) return null;
   // Counted from 1970, so that neither a new leader nor a changed file shifts it.
   if ("everyMs" in reading) return (Math.floor(after / reading.everyMs) + 1) * reading.everyMs;
   return nextByMonth(reading.fields, timeZone, after);
 }
-
-/** Members below feature level 6 evaluate only the schedules that Effect's Cron can parse. */
-export const isExtendedSchedule = (schedule: Schedule | undefined): boolean =>
-  schedule !== undefined && Result.isFailure(Cron.parse(schedule.cron));
 
 export function cronFault(cron: string): CronFault | undefined {
   if (nextDueTime({ cron, timeZone: "UTC" }, 0) !== null) return undefined;

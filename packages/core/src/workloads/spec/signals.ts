@@ -1,7 +1,7 @@
 /** The signals that can stop an instance. Agents load this file, so it imports nothing of Effect. */
 
-/** Those of every release, with their numbers on Linux. */
-const usualSignals = {
+/** With their numbers on Linux. */
+const namedSignals = {
   SIGTERM: 15,
   SIGINT: 2,
   SIGQUIT: 3,
@@ -10,11 +10,15 @@ const usualSignals = {
   SIGUSR2: 12,
   SIGWINCH: 28,
   SIGKILL: 9,
+  SIGABRT: 6,
+  SIGPIPE: 13,
+  SIGALRM: 14,
+  SIGCONT: 18,
+  SIGPWR: 30,
 } as const;
-const rareSignals = { SIGABRT: 6, SIGPIPE: 13, SIGALRM: 14, SIGCONT: 18, SIGPWR: 30 } as const;
 
 type RealTimeSignal = "SIGRTMIN" | "SIGRTMAX" | `SIGRTMIN+${number}` | `SIGRTMAX-${number}`;
-export type StopSignal = keyof typeof usualSignals | keyof typeof rareSignals | RealTimeSignal;
+export type StopSignal = keyof typeof namedSignals | RealTimeSignal;
 
 /** Docker and the shells count the lower half up from SIGRTMIN, and the upper half down from SIGRTMAX. They know no other spelling. */
 const realTimeSignals: readonly (readonly [RealTimeSignal, number])[] = [
@@ -24,13 +28,10 @@ const realTimeSignals: readonly (readonly [RealTimeSignal, number])[] = [
   ["SIGRTMAX", 64],
 ];
 
-const numbers = new Map<string, number>([...Object.entries({ ...usualSignals, ...rareSignals }), ...realTimeSignals]);
+const numbers = new Map<string, number>([...Object.entries(namedSignals), ...realTimeSignals]);
 
 export const stopSignals = [...numbers.keys()] as readonly StopSignal[];
-export const stopSignalsText = `${Object.keys({ ...usualSignals, ...rareSignals }).join(", ")}, or a real-time signal such as SIGRTMIN+3`;
-
-/** All others need feature level 7. */
-export const isUsualSignal = (signal: string): boolean => Object.hasOwn(usualSignals, signal);
+export const stopSignalsText = `${Object.keys(namedSignals).join(", ")}, or a real-time signal such as SIGRTMIN+3`;
 
 /** Undefined for a signal that has a name of its own, which is then the portable way to send it. */
 export const realTimeNumber = (signal: string): number | undefined =>

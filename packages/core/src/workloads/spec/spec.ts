@@ -64,7 +64,7 @@ export const Template = Schema.Struct(
     vm: optional(Machine),
     /** Absent if all keys of a container have their defaults. */
     container: optional(Container),
-    /** Its commands, and the texts that may hold secrets, refer to the instance: see references.ts. Feature level 6. */
+    /** Its commands, and the texts that may hold secrets, refer to the instance: see references.ts. */
     references: optional(Schema.Literal(true)),
     /** Its commands and backup hooks may hold `${secrets:…}`, and are stored as its variables are: `$${` is a plain `${`. Feature level 9. */
     commandSecrets: optional(Schema.Literal(true)),
@@ -72,7 +72,7 @@ export const Template = Schema.Struct(
     hasOwnLiterals: optional(Schema.Literal(true)),
     /** Set by the cluster: the release that last brought other values of a project (application/project-values.ts). Feature level 9. */
     valuesOfRelease: optional(Schema.Int),
-    /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
+    /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). */
     checkRoute: optional(
       Schema.Struct({
         host: matching(/^[a-z0-9.-]{1,253}$/, "a DNS name"),
@@ -80,7 +80,7 @@ export const Template = Schema.Struct(
         port: optional(matching(/^[\w-]{1,64}$/, "the name of a port")),
       }),
     ),
-    /** Set by the cluster: the names that the file wrote, where this template has other ids in their place (bindings.ts). Feature level 7. */
+    /** Set by the cluster: the names that the file wrote, where this template has other ids in their place (bindings.ts). */
     bindings: optional(listOf(NameBinding, 128)),
   }),
 );
@@ -100,17 +100,17 @@ export const WorkloadSpec = Schema.Struct(
     /** `by` is "node" or a label's key. Instances go where fewest of them are; `strict`: never two to one value. */
     spread: optional(Schema.Struct({ ...storedFields(rootKeys, "spread.") })),
     template: Template,
-    /** A daemon's file states `max_unavailable = 1`, so host rollouts keep to it, as to any higher number. Feature level 6. */
+    /** A daemon's file states `max_unavailable = 1`, so host rollouts keep to it, as to any higher number. */
     limitsRollouts: optional(Schema.Literal(true)),
     /** Set by the cluster: the service of an application that it is a release of. */
     service: optional(Name),
-    /** Set by the cluster: the application that it is a job of. Feature level 6. */
+    /** Set by the cluster: the application that it is a job of. */
     application: optional(Name),
     /** Of an application's job: the services whose new releases wait for a run of it. */
     before: optional(listOf(Name, 32)),
-    /** Set by the cluster: a job's name within its application, if that is not its id. Feature level 7. */
+    /** Set by the cluster: a job's name within its application, if that is not its id. */
     shortName: optional(Name),
-    /** Of an image in a registry: see image-tag.ts. Feature level 8. */
+    /** Of an image in a registry: see image-tag.ts. */
     imageTag: optional(matching(/^\w[\w.-]{0,127}$/, "the tag of an image")),
   }),
 );

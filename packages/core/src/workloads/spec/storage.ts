@@ -92,13 +92,10 @@ export const applicationSlot = "_app";
 export const applicationVolumeIds = ({ volumes }: { readonly volumes: readonly VolumeUse[] }): readonly string[] =>
   volumes.flatMap(({ ofApplication }) => ofApplication?.id ?? []);
 
-/** Containers and machines have more, from feature level 7 on. The record of a process's paths has room for so many. */
+/** Containers and machines have more. The record of a process's paths has room for so many. */
 export const plainVolumesMax = 8;
 /** The disks of a QEMU machine of the type q35. The volume for its firmware's state comes on top. */
 export const machineDisksMax = 16;
-
-export const hasManyVolumes = ({ volumes }: { readonly volumes: readonly unknown[] }): boolean =>
-  volumes.length > plainVolumesMax;
 
 /** Aether's own names in the top folder of a container's volume (docs/internals/storage/volume-filling.md). */
 export const fillingNames = {

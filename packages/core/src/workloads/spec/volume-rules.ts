@@ -13,7 +13,7 @@ import { firmwarePath } from "./firmware.ts";
 import { isPortable } from "./lease.ts";
 import type { SpecFault } from "./fault.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
-import { hasManyVolumes, isReader, isShared, machineDisksMax, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
+import { isReader, isShared, machineDisksMax, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
 
 type Entry = Template["volumes"][number];
 /** `path` starts at the entry. */
@@ -51,7 +51,7 @@ export function* volumeFaults(spec: WorkloadSpec): Iterable<SpecFault> {
 
 function* countFaults(template: Template): Iterable<SpecFault> {
   const { kind, vm, volumes, mounts } = template;
-  if (kind === "container" || !hasManyVolumes(template)) return;
+  if (kind === "container" || template.volumes.length <= plainVolumesMax) return;
   const disks = volumes.filter(({ path }) => path !== firmwarePath).length;
   if (vm?.engine !== "qemu" || vm.machine !== "q35")
     yield {
@@ -238,12 +238,4 @@ export function whyNotDrbd(spec: WorkloadSpec, entry: Entry): string | null {
   if (firstFault === undefined) return whyNotShared(spec);
   const [, message] = firstFault;
   return message;
-}
-
-/** Whether a volume uses something of feature level 4, which older members and agents must not be given. */
-export const hasVolumeSettings = ({ volumes }: Pick<Template, "volumes">): boolean => volumes.some(hasSettings);
-
-function hasSettings({ driver, replication, location, from, owner, mode, readOnly }: Entry): boolean {
-  if (driver === "qcow2" || (driver === "zfs" && replication !== undefined)) return true;
-  return (location ?? from ?? owner ?? mode ?? readOnly) !== undefined;
 }

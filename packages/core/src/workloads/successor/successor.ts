@@ -26,7 +26,7 @@ const view: NounView<SuccessorRow, LoadOrder> = {
   key: successorsInView,
   to: { index: "node" },
   render({ replaces, revision, node, incarnation, inputs, chosen, tenant = null }, level, world) {
-    if (inputs === undefined || !levelSupports(level, "successors")) return undefined;
+    if (inputs === undefined) return undefined;
     if (world.get(agents, node)?.row.incarnation !== incarnation) return undefined;
     const workload = world.get(workloads, workloadOf(replaces))?.row;
     const template = workload && templateAt(workload, revision);

@@ -1,9 +1,7 @@
 /** Who may declare which backup policy. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../placement/state.ts";
@@ -16,7 +14,6 @@ import { workloads } from "../workload/state.ts";
 export function backupPolicyRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   const { backup } = spec;
   if (backup === undefined) return null;
-  if (!supports(world, "volumeBackups")) return refuseFeature("volumeBackups", "[backup]");
   const isScheduled = (backup.schedule ?? backup.drillSchedule) !== undefined;
   if (isScheduled && backupPolicyOf(world, spec)?.repository === undefined)
     return reject(

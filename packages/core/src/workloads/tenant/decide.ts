@@ -17,7 +17,6 @@ import { gitSources } from "../../sources/git-source/state.ts";
 import { RemoveTenant, SetTenant } from "./commands.ts";
 import { TenantRemoved, TenantSet } from "./events.ts";
 import { grantsRefusal } from "./grants.ts";
-import { memberQuotasRefusal } from "./quotas.ts";
 import { tenants } from "./state.ts";
 
 export const tenantRules = [
@@ -25,7 +24,7 @@ export const tenantRules = [
     const holder = world.by(tenants, "vlan", String(tenant.vlan)).find((other) => other.id !== id);
     if (holder !== undefined) return reject("conflict", `tenant ${holder.id} has VLAN ${tenant.vlan}`, "choose another number");
     if (isSameJson(world.get(tenants, id)?.row, tenant)) return { events: [] };
-    return memberQuotasRefusal(world, tenant) ?? grantsRefusal(world, id, tenant) ?? { events: [TenantSet.of(id, { tenant })] };
+    return grantsRefusal(world, id, tenant) ?? { events: [TenantSet.of(id, { tenant })] };
   }),
   RemoveTenant.decidedBy((world, { id }) => {
     if (world.get(tenants, id) === undefined) return reject("not_found", `there is no tenant ${id}`, "see: aether tenant list");

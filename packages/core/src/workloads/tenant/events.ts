@@ -26,12 +26,12 @@ export const Policy = Schema.Struct({
   kinds: listOf(Kind, 3),
   pools: listOf(GroupName, 100),
   priorityMax: between(0, 100),
-  // Feature level 6: see grants.ts.
+  // See grants.ts.
   hosts: Schema.optionalKey(listOf(HostGrant, 256)),
   ports: Schema.optionalKey(listOf(PortRange, 64)),
   stay: Schema.optionalKey(Schema.Literal(true)),
   networks: Schema.optionalKey(listOf(Name, 64)),
-  // Feature level 6: see policy.ts.
+  // See policy.ts.
   capabilities: Schema.optionalKey(listOf(Capability, 48)),
   devices: Schema.optionalKey(listOf(DevicePath, 64)),
   sysctls: Schema.optionalKey(listOf(SysctlName, 64)),
@@ -45,7 +45,7 @@ export const Tenant = Schema.Struct({
     memoryBytes: limit,
     diskBytes: limit,
     instances: limit,
-    // Feature level 7: see quotas.ts, which also has their defaults.
+    // See quotas.ts, which also has their defaults.
     artifactBytes: limit,
     requestsPerSecond: Schema.optionalKey(between(1, 1_000_000)),
   }),

@@ -1,8 +1,6 @@
 /** Host names, ports and `stay` are granted by a tenant's policy, since the cluster has each only once (docs/internals/workloads/tenancy.md). */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { isPortOfOthers } from "./ports.ts";
@@ -25,7 +23,7 @@ interface Claim {
 }
 
 export const grantKeys = ["hosts", "ports", "stay", "networks", "capabilities", "devices", "sysctls"] as const;
-export const hasGrants = ({ policy }: Tenant): boolean => grantKeys.some((key) => policy?.[key] !== undefined);
+const hasGrants = ({ policy }: Tenant): boolean => grantKeys.some((key) => policy?.[key] !== undefined);
 
 /**
  * Refuses a tenant's workload that claims what the policy does not grant. A workload keeps the claims that it already has, from before
@@ -73,7 +71,6 @@ export function findUngrantedClaims(world: World, tenant: string): readonly stri
 /** Why this tenant cannot have these grants. */
 export function grantsRefusal(world: World, id: string, tenant: Tenant): Rejection | null {
   if (!hasGrants(tenant)) return null;
-  if (!isInForce(world)) return refuseFeature("tenantGrants");
   const { hosts = [], ports = [] } = tenant.policy ?? {};
   const others = [...world.all(tenants)].filter((other) => other.id !== id).toSorted((a, b) => (a.id < b.id ? -1 : 1));
   for (const { id: other, row } of others) {
@@ -89,16 +86,13 @@ function refusal(world: World, tenant: string, claims: readonly Claim[], held: r
   const grants = world.get(tenants, tenant)?.row.policy ?? {};
   const kept = new Set(held.map(({ text }) => text));
   const lacking = claims.filter(({ text, isGranted }) => !kept.has(text) && !isGranted(grants));
-  if (lacking[0] === undefined || !isInForce(world)) return null;
+  if (lacking[0] === undefined) return null;
   return reject(
     "forbidden",
     `tenant ${tenant} has no grant for ${[...new Set(lacking.map(({ text }) => text))].join(", or ")}`,
     `an operator of the cluster adds it with ${lacking[0].flag}; see: aether tenant show ${tenant}`,
   );
 }
-
-/** Without the feature no policy can hold a grant, so no grant is required. */
-const isInForce = (world: World): boolean => supports(world, "tenantGrants");
 
 /** Unlike a route's, a grant's star stands for any number of labels. */
 export const coversHost = (grant: string, host: string): boolean =>

@@ -25,7 +25,7 @@ const TenantShown = named(
     ...Tenant.fields,
     policy: Policy,
     used: Usage,
-    /** What its artifacts hold, and the quotas that are in force, also by default. Absent before 0.7.0. */
+    /** What its artifacts hold, and the quotas that are in force, also by default. */
     artifacts: Schema.optionalKey(Schema.Struct({ usedBytes: Count, quotaBytes: Schema.NullOr(Count) })),
     requestsPerSecond: Schema.optionalKey(Count),
     workloads: Count,

@@ -14,7 +14,7 @@ import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { auctions } from "../auction/state.ts";
 import { accesses } from "../exec/state.ts";
 import { placements } from "../placement/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { handoversKnownFrom } from "../../old-data/unrecorded-handovers.ts";
 
 /** Their ids begin with the workload's name. */
 const workloadNouns = new Set(
@@ -43,10 +43,10 @@ export function ownedSince(world: World, caller: Identity, noun: string, id: str
   return workload && historyStartOf(world, workload);
 }
 
-/** The log index from which the reader of this world may see the workload's events. Before level 8 no handover was recorded. */
+/** The log index from which the reader of this world may see the workload's events. */
 export function historyStartOf(world: World, { row }: Workload): number {
   if (world.confinement === undefined) return row.created;
-  return Math.max(row.created, row.handedOver?.index ?? 0, theCluster(world)?.row.accessScopesIndex ?? 0);
+  return Math.max(row.created, row.handedOver?.index ?? 0, handoversKnownFrom(world));
 }
 
 /** The volume that the thing is, or is a job or the catalog of. */

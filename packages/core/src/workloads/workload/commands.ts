@@ -5,7 +5,7 @@ import { Name, WorkloadSpec } from "../spec/spec.ts";
 
 const operator = { roles: ["operator"], tenants: "own", id: Name } as const;
 
-/** `atNextRestart`: the workload's machines run on as they are until then. Level 7. */
+/** `atNextRestart`: the workload's machines run on as they are until then. */
 export const declareFields = { spec: WorkloadSpec, atNextRestart: Schema.optionalKey(Schema.Boolean), ...consentFields };
 /** `purge`: for good. `volumes`: consent that a purge deletes them. */
 export const removeFields = { purge: Schema.optionalKey(Schema.Boolean), volumes: Schema.optionalKey(Schema.Boolean) };

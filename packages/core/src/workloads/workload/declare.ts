@@ -1,5 +1,5 @@
 /** Whether a spec may be declared, and the events that declare it. Operators, deployments, clones and restores of machines all ask here. */
-import { describeUnsupported, refuseFeature } from "../../kernel/features.ts";
+import { describeUnsupported } from "../../kernel/features.ts";
 import { listNeededArtifacts } from "../artifact/needed.ts";
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
@@ -7,19 +7,17 @@ import { auctions } from "../auction/state.ts";
 import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { featureLevelOf, supports } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
-import { listCheckedUses } from "../spec/feature-level.ts";
+import { listFeatureUses } from "../spec/feature-uses.ts";
 import { underPolicies } from "./policies.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { reactionRefusal } from "../secret/restart-on-change.ts";
 import { specGrantRefusal } from "../tenant/grants.ts";
 import { specRefusal } from "../tenant/policy.ts";
 import { noTenant, tenants } from "../tenant/state.ts";
 import { backupPolicyRefusal } from "../tenant/backup-policy.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { hasNameSettings } from "../spec/needs.ts";
 import { asksForInterface, findNetworkKey } from "../spec/private-network.ts";
 import { specFaults } from "../spec/rules.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
@@ -99,15 +97,14 @@ function chooseWording(world: World, id: string, spec: WorkloadSpec, { unseal }:
 }
 
 function bindWorkload(world: World, id: string, spec: WorkloadSpec): WorkloadSpec | Rejection {
-  if (!supports(world, "scopedNames")) return spec;
   const existing = world.get(workloads, id)?.row.spec;
   const earlier = existing !== undefined && existing.tenant === spec.tenant ? [existing.template] : [];
   return bindSpec(world, { tenant: spec.tenant ?? null, earlier }, `workload ${id}`, spec);
 }
 
 /**
- * Why this spec cannot be declared under this name, or null. Deployments ask this too. The order is: the limits of a tenant's person, the
- * feature level of `on_secret_change`, and then all else. With `beforeUpload`, the spec's artifacts need not be there yet.
+ * Why this spec cannot be declared under this name, or null. Deployments ask this too. The limits of a tenant's person come first.
+ * With `beforeUpload`, the spec's artifacts need not be there yet.
  */
 export const declareRefusal = (
   world: World,
@@ -115,8 +112,7 @@ export const declareRefusal = (
   id: string,
   spec: WorkloadSpec,
   beforeUpload = false,
-): Rejection | null =>
-  tenantRefusal(world, actor, id, spec) ?? reactionRefusal(world, spec) ?? validateWorkload(world, actor, id, spec, beforeUpload);
+): Rejection | null => tenantRefusal(world, actor, id, spec) ?? validateWorkload(world, actor, id, spec, beforeUpload);
 
 /** The limits of a tenant's people. An operator of the cluster has none of them, even for a tenant's workload. */
 function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
@@ -209,10 +205,8 @@ function artifactRefusal(world: World, actor: Identity, id: string, spec: Worklo
 
 /** Refuses keys that some member may not know yet. */
 function featureLevelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
-  const message = describeUnsupported(featureLevelOf(world), listCheckedUses(spec));
-  if (message !== undefined) return reject("feature_level", message, "see: aether cluster upgrade --help");
-  if (!supports(world, "names") && hasNameSettings(spec.template)) return refuseFeature("names", "uses or dns");
-  return null;
+  const message = describeUnsupported(featureLevelOf(world), listFeatureUses(spec));
+  return message === undefined ? null : reject("feature_level", message, "see: aether cluster upgrade --help");
 }
 
 function networkKeyRefusal(world: World, spec: WorkloadSpec): Rejection | null {

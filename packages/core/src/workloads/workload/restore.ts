@@ -1,9 +1,7 @@
 /** A workload in a backup. One that the backup lacks is removed, never purged: it can be recovered, and keeps its volumes. */
 import * as Schema from "effect/Schema";
-import { supports } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { listOf, text, Timestamp } from "../../kernel/fields.ts";
 import type { World } from "../../kernel/world.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -14,7 +12,7 @@ import { listDataOwnerNames } from "../names/application-names.ts";
 import { formerFullNamesMax } from "../names/former-full-names.ts";
 import { fullNameOf } from "../names/names.ts";
 import { keepsPresentName } from "../names/restored-names.ts";
-import { specFeatureLevel } from "../spec/feature-level.ts";
+import { specFeatureLevel } from "../spec/feature-uses.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
 import {
@@ -53,11 +51,7 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
   }),
   observed: ({ spec: _spec, ...observed }) => observed,
   row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
-  level: (wanted) => {
-    const { spec, stoppedSlots, formerFullNames } = wanted as Desired;
-    if (formerFullNames !== undefined) return Math.max(specFeatureLevel(spec), levelFor("ownerNames"));
-    return stoppedSlots === undefined ? specFeatureLevel(spec) : levelFor("stopsAndStarts");
-  },
+  level: (wanted) => specFeatureLevel((wanted as Desired).spec),
   restore: (id, now, wanted, world) => {
     // A release that the cluster has is left to its service, which stops nothing that has traffic.
     if (now?.spec.service !== undefined) return [];
@@ -86,10 +80,10 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
 
 /**
  * Whether the backup has another application's removed job under this id. A job's spec says whose its volumes are, so that job's spec would
- * hand them over unasked. Without the volumes' record of renames, a renamed application cannot be told from another.
+ * hand them over unasked.
  */
 function isEarlierHolder(world: World, { spec }: WorkloadRow, wanted: unknown): boolean {
-  if (spec.application === undefined || !supports(world, "ownerNames") || !Schema.is(Desired)(wanted)) return false;
+  if (spec.application === undefined || !Schema.is(Desired)(wanted)) return false;
   const earlier = wanted.spec.application;
   if (wanted.state !== "removed" || earlier === undefined) return false;
   return !listDataOwnerNames(world, spec.application, spec.tenant ?? null).includes(earlier);

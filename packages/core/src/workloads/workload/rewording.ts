@@ -95,7 +95,7 @@ function readSecret({ world, newSecrets, unseal }: Comparer, tenant: string | un
  */
 export function adoptsWording(world: World, owned: readonly Workload[], wanted: WorkloadSpec, stored: WorkloadSpec): boolean {
   if (findOlderNode(world, owned) !== undefined || specFaults(wanted).length > 0) return false;
-  // A command of 0.8.0 still sends the values of .env in clear. It names no secret that it did not name before.
+  // An older command still sends the values of .env in clear. It names no secret that it did not name before.
   return listNewSecrets(wanted, stored).length > 0 || !(mayHoldClearValues(stored) || namesSealedSecret(stored.template));
 }
 

@@ -109,7 +109,7 @@ const summary = {
   tenant: TextOrNull,
   /** Of which it is a release or a job. */
   application: Schema.optionalKey(Text),
-  /** Of a release or a job, such as `shop/web-r3`. From 0.7.0 on. */
+  /** Of a release or a job, such as `shop/web-r3`. */
   fullName: Schema.optionalKey(Text),
   labels: Schema.Record(Text, Text),
   /** The node and the address of the first ready instance, or else of the first one. */

@@ -49,9 +49,9 @@ export interface WorkloadRow {
   readonly stoppedSlots?: readonly string[];
   /** Of an application's scheduled job: it has no due times, because what it needs is stopped. */
   readonly isPaused?: true;
-  /** The entry in which another application last took its id. Level 8. */
+  /** The entry in which another application last took its id. */
   readonly handedOver?: { readonly index: number; readonly at: number };
-  /** Of a job that was renamed before it had made all its volumes. Level 8. */
+  /** Of a job that was renamed before it had made all its volumes. */
   readonly formerFullNames?: readonly FormerFullName[];
 }
 

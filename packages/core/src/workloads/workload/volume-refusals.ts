@@ -1,14 +1,12 @@
 /** Refuses a spec that could never work with the volumes that exist. storage/claim/volume-claims.ts has the terms and the later checks. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { exactSizeText } from "../../kernel/text/parse-amount.ts";
 import type { World } from "../../kernel/world.ts";
 import { whyNoDisks } from "../placement/disks.ts";
 import { asMigrated, volumes, type Volume } from "../../storage/volume/state.ts";
 import { isReader, isShared, slotOf, volumeIdOf } from "../spec/storage.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { hasVolumeSettings, whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
+import { whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
 import { workloads } from "./state.ts";
 import { mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
 import { isRemoved } from "./transitions.ts";
@@ -19,7 +17,6 @@ export type Entry = Template["volumes"][number];
 export function volumesRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
   const attachmentConflict = attachmentRefusal(world, workload, spec);
   if (attachmentConflict !== null) return attachmentConflict;
-  if (hasVolumeSettings(spec.template) && !supports(world, "volumeSettings")) return refuseFeature("volumeSettings");
   // The workload's own name is checked also without volumes, since another tenant may have a volume of that name.
   const names = new Set([workload, ...spec.template.volumes.map((entry) => claimedName(workload, entry))]);
   for (const name of names) {
@@ -62,7 +59,7 @@ function nameRefusal(world: World, workload: string, spec: WorkloadSpec, name: s
     const refusal =
       ownershipRefusal(world, workload, volume, entry) ??
       storageRefusal(volume, entry) ??
-      sizeRefusal(world, volume, entry) ??
+      sizeRefusal(volume, entry) ??
       migratedRefusal(volume, entry, spec);
     if (refusal !== null) return refusal;
   }
@@ -87,7 +84,7 @@ function storageRefusal(volume: Volume, entry: Entry): Rejection | null {
 }
 
 /** A writer may let the volume grow, and never shrink. The size in a reader's entry is ignored. */
-function sizeRefusal(world: World, { id, row }: Volume, entry: Entry): Rejection | null {
+function sizeRefusal({ id, row }: Volume, entry: Entry): Rejection | null {
   if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
   if (entry.sizeBytes < row.sizeBytes) {
     const hint = `keep size = "${exactSizeText(row.sizeBytes)}", and keep its name: a volume of another name starts empty`;
@@ -95,7 +92,7 @@ function sizeRefusal(world: World, { id, row }: Volume, entry: Entry): Rejection
   }
   if (row.drbd !== undefined)
     return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
-  return supports(world, "volumeSettings") ? null : refuseFeature("volumeSettings");
+  return null;
 }
 
 /** The rules of specs have seen only the storage that the entry names. A writer's spec must also suit the storage that the volume has now. */

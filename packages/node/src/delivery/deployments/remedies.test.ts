@@ -1,6 +1,5 @@
 /** What a person is told when a blueprint or an order cannot have its effect. */
 import { expect, it } from "vitest";
-import { specFeatureLevel } from "@aether/core/internal/workloads/spec/feature-level";
 import { serviceText, servingSite } from "./testing/site.ts";
 
 const routed = (keys: string): string => serviceText(1).replace('.com" }', `.com", ${keys} }`);
@@ -81,9 +80,4 @@ it("a failing health check is not called a crash", async () => {
   site.report("web-r2", { restarts: 2, message: "its health check failed: status 500; it restarts after 2 s" });
   await site.pass();
   expect(site.deployment("web.2").reason).toBe("web-r2.0 was restarted twice: its health check failed: status 500");
-});
-
-it("a release's workload needs level 4 in a restore", async () => {
-  const { service: _service, ...plain } = (await servingSite()).show("web-r1").spec;
-  expect([specFeatureLevel({ ...plain, service: "web" }), specFeatureLevel(plain)]).toEqual([4, 3]);
 });

@@ -3,10 +3,8 @@ import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, it } from "vitest";
 import { scalingKeys } from "@aether/core/internal/delivery/blueprint/scaling";
 import * as blueprint from "@aether/core/internal/delivery/blueprint/schema";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { byName, type World } from "@aether/core/internal/kernel/world";
 import type { Policy } from "@aether/core/internal/workloads/tenant/events";
-import { grantsRefusal, routeGrantRefusal, findUngrantedClaims } from "@aether/core/internal/workloads/tenant/grants";
+import { findUngrantedClaims } from "@aether/core/internal/workloads/tenant/grants";
 import { sectionsByName, topKeys } from "@aether/core/internal/workloads/file/schema";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { Site } from "./testing/site.ts";
@@ -182,20 +180,6 @@ describe("a grant", () => {
     for (const hosts of [["a.shop.test"], ["*.test"]]) expect(grant({ hosts }, "bank")).toMatch(/shop has \*\.shop\.test/);
     expect(grant({ ports: [{ from: 9_099, to: 9_100 }] }, "bank")).toMatch(/shop has the ports 9000-9099/);
     expect(grant({ hosts: ["shop.test"], ports: [{ from: 9_100, to: 9_100 }] }, "bank")).toBe("accepted");
-  });
-
-  it("is neither stored nor asked for below level 6", () => {
-    const { world } = site;
-    const cluster = theCluster(world)!;
-    const all = (table: { name: string }) =>
-      table.name === "cluster"
-        ? [{ ...cluster, row: { ...cluster.row, featureLevel: 5 } }].values()
-        : world.all(byName(table.name));
-    const old = { get: world.get.bind(world), by: world.by.bind(world), all } as unknown as World;
-    expect(grantsRefusal(old, "shop", { quota: {}, vlan: null, policy: { ...policy, stay: true } })?.reason).toBe(
-      "feature_level",
-    );
-    expect(routeGrantRefusal(old, ann, [{ port: 9_000 }], [])).toBeNull();
   });
 });
 

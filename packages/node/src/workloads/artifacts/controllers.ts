@@ -1,5 +1,4 @@
 /** What members do about artifacts by themselves: fetch, verify, collect, and copy to the backups' remote. */
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { heldMs } from "@aether/core/internal/workloads/artifact/decide";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { artifacts, findUsers } from "@aether/core/internal/workloads/artifact/state";
@@ -163,15 +162,11 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
   },
 });
 
-/**
- * Reports only when copies begin or cease to fail: the words of a fault may differ with each try. `why` is "" when none fails. The event
- * needs feature level 6.
- */
+/** Reports only when copies begin or cease to fail: the words of a fault may differ with each try. `why` is "" when none fails. */
 function planReports(world: World, why: string): readonly Command[] {
   const cluster = theCluster(world);
   const wasWell = backupsOf(world).artifactsFault === undefined;
-  if (cluster === undefined || !levelSupports(cluster.row.featureLevel, "artifactCopyFaults") || wasWell === (why === ""))
-    return [];
+  if (cluster === undefined || wasWell === (why === "")) return [];
   return [RecordArtifactCopies.of(cluster.id, { why: why.slice(0, whyCharsMax).toWellFormed() })];
 }
 

@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { ArtifactFolder } from "../../agent/workloads/artifacts/folder.ts";
@@ -32,10 +31,7 @@ it("a tenant's artifacts together stay within its quota of disk space, and the s
   expect(tag(4, 1)).toBe("an artifact of 1 B exceeds the quota of tenant shop, which holds 100 B of 100 B");
 });
 
-it("a quota of artifacts takes the place of that of disk space, from feature level 7 on", () => {
-  m.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 })]);
-  expect(setQuota({ diskBytes: 100, artifactBytes: 300 })).toBe("feature_level");
-  m.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+it("a quota of artifacts takes the place of that of disk space", () => {
   expect([setQuota({ diskBytes: 100, artifactBytes: 300 }), tag(1, 300)]).toEqual(["ok", "ok"]);
 });
 

@@ -2,8 +2,6 @@
  * The member's side of an upload. The client repeats `advanceUpload`, and sends parts while the state is "receiving". The state is then
  * "copying" until a quorum of members holds the bytes, and "stored" once the name (the tag) is committed.
  */
-import { supports } from "@aether/core/internal/cluster/cluster/state";
-import { refuseFeature } from "@aether/core/internal/kernel/features";
 import { TagArtifact } from "@aether/core/internal/workloads/artifact/commands";
 import { tagRefusal } from "@aether/core/internal/workloads/artifact/decide";
 import { noArtifact } from "@aether/core/internal/workloads/artifact/find";
@@ -102,7 +100,6 @@ export async function appendPart(
 }
 
 function uploadRefusal(world: World, digest: string, { tag, bytes }: UploadRequest): Rejection | null {
-  if (!supports(world, "artifacts")) return refuseFeature("artifacts");
   if (tag !== undefined) return tagRefusal(world, digest, tag, bytes);
   return world.get(artifacts, digest) === undefined ? noArtifact(digest) : null;
 }

@@ -100,7 +100,6 @@ export class StreamService {
     if (typeof consistency !== "string") return consistency;
     const { toSearchOrder } = await import("@aether/core/internal/workloads/exec/log-sources");
     const order = toSearchOrder(this.#parts.store.world, { name: by }, name, request);
-    if ("rejected" in order) return order;
     const { node } = request;
     const agent = await this.find(node);
     if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);

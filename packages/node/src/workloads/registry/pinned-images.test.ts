@@ -4,7 +4,6 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { pinnedImage } from "@aether/core/internal/workloads/pinned-image/pinned-image";
 import { pinnedImages } from "@aether/core/internal/workloads/pinned-image/state";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -87,15 +86,6 @@ describe("nodes are told to keep", () => {
       await site.pass(200_000);
     }
     expect(new Set(keptOn(site))).toEqual(new Set([{ digest: digest("2") }, { digest: digest("3") }]));
-  });
-
-  it("nothing below feature level 7", async () => {
-    const m = new Market("a1");
-    m.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 })]);
-    lead(m);
-    await m.run("report", nightly, container("1"));
-    await m.pass(20_000);
-    expect(m.world.count(pinnedImages)).toBe(0);
   });
 });
 

@@ -1,5 +1,4 @@
 /** The leader tells nodes which images to keep, and asks registries daily whether they still have the digests that specs name. */
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -64,7 +63,6 @@ class PinnedImages implements Reconciler {
       this.#noteUses(`service/${name}`, row === undefined ? [] : imagesOfService(name, row));
     }
     for (const id of idsOf(pinnedImages)) this.#dirty.add(id);
-    if (!supports(world, "pinnedImages")) return [];
     this.#askNext();
     const commands = [...this.#dirty].flatMap((id) => this.#commandFor(id) ?? []);
     this.#dirty.clear();

@@ -10,7 +10,6 @@ const volume = (name: string, path: string, more = {}) => ({ name, path, sizeByt
 const image = { reference: `example.org/db@sha256:${"0".repeat(64)}` };
 
 beforeAll(async () => {
-  m.reportAgent("a1", { level: 6 });
   for (const name of ["shop", "blog"]) m.must("SetTenant", name, { tenant: { quota: {}, vlan: null } });
   const volumes = [volume("data", "/srv"), volume("wal", "/srv/wal", { readOnly: true })];
   await m.run("db", { tenant: "shop" }, { kind: "container", image, volumes });
@@ -43,19 +42,14 @@ it("a tenant's volume that no instance has used is not read: another's data may 
   expect(found).toMatchObject({ message: "the volume db.1.data has no data yet" });
 });
 
-it("nothing is copied into a read-only volume, or through an older agent", () => {
+it("nothing is copied into a read-only volume", () => {
   expect([locate("admin", "db:/srv", "upload"), locate("admin", "db:/srv/wal", "upload")]).toEqual(["db.0.data .", "conflict"]);
-  m.reportAgent("a1", { level: 5 });
-  expect(locate("admin", "db:/srv")).toBe("feature_level");
 });
 
-it("a volume is replaced as a whole only while nothing uses it, and through an agent that can keep owners", async () => {
+it("a volume is replaced as a whole only while nothing uses it", async () => {
   const wholeVolume = { name: "data", replaces: true };
   const replace = (name: string) =>
     locateAtRest(m.world, { name: "admin" }, name, { t: "upload", placement: `${name}.0`, path: ".", name: "data", wholeVolume });
-  m.reportAgent("a1", { level: 6 });
-  expect(replace("db")).toMatchObject({ reason: "feature_level" });
-  m.reportAgent("a1", { level: 7 });
   expect(replace("db")).toMatchObject({ access: { id: "db.0.data", setsOwners: true } });
   await m.run("busy", {}, { kind: "container", image, volumes: [volume("data", "/srv")] });
   expect(replace("busy")).toMatchObject({ message: "busy still uses the volume busy.0.data" });

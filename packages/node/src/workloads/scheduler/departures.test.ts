@@ -1,6 +1,5 @@
 /** What the removal of a node must not do to volumes and singletons. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { workloadBackup } from "@aether/core/internal/workloads/workload/restore";
@@ -50,7 +49,6 @@ it("nor is a member shut down whose agent has a volume", async () => {
 
 it("the volume of an agent that was shut down by force waits, and is used again when its host joins under that name", async () => {
   const m = new Market("box");
-  m.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
   await m.run("db", {}, { volumes: [volume] });
   m.join("other");
   await m.contact("box", "lost");

@@ -8,7 +8,6 @@ const market = new Market("a1");
 const rowOf = (workload: string) => market.world.by(placements, "workload", workload)[0]!.row;
 
 beforeAll(async () => {
-  market.reportAgent("a1", { level: 7 });
   market.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null } });
   const image = { reference: `example.org/db@sha256:${"0".repeat(64)}` };
   const sql = { name: "sql", protocol: "tcp" } as const;
@@ -33,12 +32,4 @@ it.each([
 it("an instance that has just ended is a conflict, so that a tenant's command goes on to its successor", () => {
   const ended = { ...rowOf("db"), ended: "abandoned" } as const;
   expect(forwardRefusal(market.world, { name: "ann@shop" }, ended, "sql")?.reason).toBe("conflict");
-});
-
-it("names an agent that is too old", () => {
-  market.reportAgent("a1", { level: 6 });
-  expect(forwardRefusal(market.world, { name: "admin" }, rowOf("db"), "sql")).toMatchObject({
-    reason: "feature_level",
-    message: "aether forward needs release 0.7.0, and the agent of a1 is older",
-  });
 });

@@ -1,5 +1,4 @@
 /** What a successor holds is still there when its instance has stopped: its share of a quota, and the room for larger volumes. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { batchBytesMax } from "@aether/core/internal/scheduling/auction/batch";
 import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
@@ -19,8 +18,6 @@ const listReadyRevisions = (market: Market) =>
 
 function makeMarket(): Market {
   const market = new Market("a1");
-  market.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
-  market.reportAgent("a1", { level: 7 });
   return market;
 }
 
@@ -139,7 +136,6 @@ it("the successors of many instances are chosen in several entries, each of whic
   const market = makeMarket();
   for (const node of ["a2", "a3", "a4", "a5", "a6", "a7", "a8"]) {
     market.join(node);
-    market.reportAgent(node, { level: 7 });
   }
   const replicas = 1_600;
   for (const cpuMillis of [10, 20]) {

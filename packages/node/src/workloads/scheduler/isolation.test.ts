@@ -8,7 +8,7 @@ const shop = { tenant: "shop" };
 let m: Market;
 
 const isolationOf = (workload: string): unknown =>
-  m.world.by(placements, "workload", workload).map(({ row }) => Reflect.get(placementView.render(row, 6, m.world)!, "isolation"));
+  m.world.by(placements, "workload", workload).map(({ row }) => Reflect.get(placementView.render(row, 9, m.world)!, "isolation"));
 
 beforeEach(() => {
   m = new Market("a");
@@ -34,7 +34,7 @@ it("a workload from before level 6 is placed as before, also after a stop", asyn
   m.apply([FeatureLevelRaised.of("home", { from: 6, level: 5 })]);
   await m.run("old", shop);
   expect(m.where("old")).toEqual(["a running"]);
-  m.apply([FeatureLevelRaised.of("home", { from: 5, level: 6 })]);
+  m.apply([FeatureLevelRaised.of("home", { from: 5, level: 9 })]);
   await m.order("StopWorkload", "old");
   await m.order("StartWorkload", "old");
   await m.run("new", shop);
@@ -43,7 +43,6 @@ it("a workload from before level 6 is placed as before, also after a stop", asyn
 });
 
 it("a container of a tenant with a VLAN waits for a node that can join it, and a process does not", async () => {
-  m.apply([FeatureLevelRaised.of("home", { from: 6, level: 9 })]);
   m.must("SetTenant", "shop", { tenant: { quota: {}, vlan: 20 } });
   m.box("a").lacks = { "vlan:20:container": "set AETHER_UPLINK" };
   await m.run("till", shop, { kind: "container", image: { reference: `registry.test/till@sha256:${"0".repeat(64)}` } });

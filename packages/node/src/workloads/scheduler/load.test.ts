@@ -1,4 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { bidOrder } from "@aether/core/internal/workloads/auction/rank";
 import { scoreWithLoad } from "@aether/core/internal/workloads/bid/load";
 import type { Load } from "@aether/core/internal/workloads/bid/protocol";
@@ -11,7 +10,7 @@ const loaded = (percent: number, pressure: Load["pressure"] = 0) => ({ load: { p
 const halfCore = { resources: { cpuMillis: 500, memoryBytes: GiB / 16, diskBytes: 0 } };
 const countsOf = (m: Market, ...nodes: string[]) => nodes.map((node) => m.world.countBy(placements, "node", node));
 
-/** The nodes a1, a2, … have eight cores each. Undefined stands for an older agent. */
+/** The nodes a1, a2, … have eight cores each. Undefined stands for a node that reports no load. */
 function marketOf(...loads: (ReturnType<typeof loaded> | undefined)[]): Market {
   const m = new Market();
   for (const [at, load] of loads.entries()) m.join(`a${at + 1}`, load);
@@ -86,17 +85,5 @@ it("a load out of range is no valid bid", async () => {
   await m.run("web");
   expect(m.won).toMatchObject([
     { bids: [["a2", expect.any(Number), 0, null, 0, null, expect.anything()]], others: [{ reason: "invalid" }] },
-  ]);
-});
-
-it("a cluster at level 6 ignores the load, and writes what 0.6.0 reads", async () => {
-  const m = marketOf(loaded(0), loaded(400, 90));
-  m.apply([FeatureLevelRaised.of("home", { from: 5, level: 6 })]);
-  await m.run("web", {}, halfCore);
-  expect(m.won[0]?.formula).toBe(1);
-  expect(m.won[0]).not.toHaveProperty("busy");
-  expect(m.won[0]?.bids.map((bid) => bid.slice(1))).toEqual([
-    [889, 0, null, 0, null],
-    [889, 0, null, 0, null],
   ]);
 });

@@ -1,6 +1,5 @@
 /** Changes of a machine that runs, its further NICs and its replicated disks, under the real scheduler. */
 import { beforeEach, describe, expect, it } from "vitest";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
@@ -32,16 +31,11 @@ async function loadSuccessors(): Promise<void> {
 const restarts = (): number => m.events("PlacementStopOrdered").length + m.events("PlacementRestartOrdered").length;
 const rootBytes = () => m.world.get(volumes, "db.0.root")?.row.sizeBytes;
 
-function join(node: string): void {
-  m.join(node);
-  m.reportAgent(node, { level: 7 });
-}
-
 beforeEach(() => {
   m = new Market();
   expect(featureLevelOf(m.world)).toBeGreaterThanOrEqual(7);
   m.apply([imageUploaded]);
-  join("a1");
+  m.join("a1");
 });
 
 describe("a machine that runs", () => {
@@ -56,12 +50,6 @@ describe("a machine that runs", () => {
   it("keeps its disk's size while its node has no room", async () => {
     await run(withRoot(500));
     expect([restarts(), rootBytes(), m.why("db")?.join()]).toEqual([0, GiB, expect.stringContaining("disk")]);
-  });
-
-  it("is restarted for a larger disk by an agent of 0.6.0", async () => {
-    m.reportAgent("a1", { level: 6 });
-    await run(withRoot(5));
-    expect([restarts(), rootBytes()]).toEqual([1, 5 * GiB]);
   });
 
   it("takes a deferred change at its next restart", async () => {
@@ -103,7 +91,6 @@ describe("a machine that runs", () => {
 
 it("a machine migrates with the revision that it runs, counts as ready on its arrival, and its change waits on", async () => {
   const site = new MachineMarket("a1");
-  site.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
   const placement = await site.runMachine("db", {}, machine);
   site.add("a2").lacks = { "machine-model:EPYC": "it is no EPYC" };
   const spec = specOf({}, { ...machine, ...memory(2), vm: { ...machine.vm!, cpuModel: "EPYC" } });
@@ -174,7 +161,7 @@ describe("replicated disks", () => {
 
   beforeEach(async () => {
     await run({ singleton: true, volumes: disks });
-    for (const node of ["a2", "a3"]) join(node);
+    for (const node of ["a2", "a3"]) m.join(node);
     await m.pass(20_000);
   });
 

@@ -10,7 +10,6 @@ import { Market } from "./testing/market.ts";
 
 it("only an admin enters an instance of root on a member, running or at rest", async () => {
   const m = new Market("n1");
-  m.reportAgent("n1", { level: 6 });
   await m.run("backup", {}, { user: "root", volumes: [{ name: "data", path: "data", sizeBytes: GiB, driver: "folder" }] });
   m.must("RecordCertificate", "boss", { role: "operator", issue: 0, until: 1e14 });
   m.must("AddOperator", "oncall", { role: "operator" });

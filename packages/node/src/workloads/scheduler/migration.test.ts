@@ -39,7 +39,7 @@ async function withMachine(spec: Partial<WorkloadSpec> = {}, template: Partial<T
 
 const migrate = (m: MachineMarket, placement: string, more = {}) =>
   m.order("MigrateInstance", "0000000a", { placement, ...more });
-/** 0.5.0 could declare these, and their root disks are volumes, so a drain may stop them. */
+/** These are basic machines, and their root disks are volumes, so a drain may stop them. */
 const local = { volumes: [{ ...localVolume, path: "/" }] } as const;
 const lasting = { singleton: true, volumes: [{ ...localVolume, path: "/", driver: "shared" }] } as const;
 const stops = (m: MachineMarket) => m.events("PlacementStopOrdered");
@@ -238,7 +238,7 @@ it("a drain waits while the only other node keeps a former copy, and migrates th
   expect([m.where("db"), stops(m)]).toEqual([["a2 running"], []]);
 });
 
-it("a drain stops no machine that uses a key of 0.6.0, although its root disk would last", async () => {
+it("a drain stops no machine that has a screen, although its root disk would last", async () => {
   const { m } = await withMachine({}, { ...local, vm: { ...machineTemplate.vm!, display: true } });
   m.arrival = { state: "failed", why: "QEMU has exited" };
   await m.order("DrainAgent", "a1", { reason: "" });
@@ -246,7 +246,7 @@ it("a drain stops no machine that uses a key of 0.6.0, although its root disk wo
   expect([m.where("db"), stops(m)]).toEqual([["a1 running"], []]);
 });
 
-it("a machine that nobody can have expected to migrate leaves by a stop, as in 0.5.0", async () => {
+it("a machine that nobody can have expected to migrate leaves by a stop", async () => {
   const { m, placement } = await withMachine();
   const { row } = m.world.get(workloads, "db")!;
   const keeps = (spec: Partial<WorkloadSpec>, template: Partial<Template> = {}, created = row.created) =>

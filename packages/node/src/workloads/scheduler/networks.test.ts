@@ -45,7 +45,6 @@ const on = (node: string) => ({ constraints: { ...specOf().constraints, nodes: [
 
 beforeEach(() => {
   m = new Market("a", "b");
-  for (const node of ["a", "b"]) m.reportAgent(node, { level: 6 });
   m.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null, policy: { ...defaultPolicy, networks: ["lan"] } } });
   m.must("AddOperator", ann.name, { role: "operator" });
   for (const name of ["disk", "disk@shop"]) {
@@ -57,7 +56,7 @@ beforeEach(() => {
 
 describe("a range", () => {
   it("gives no address twice, also within one batch, and none that is the gateway's or a node's", async () => {
-    m.reportAgent("a", { level: 6, host: "192.0.2.103" });
+    m.reportAgent("a", { host: "192.0.2.103" });
     m.must("DeclareWorkload", "one", { spec: machine({}, { replicas: 2 }) });
     await run("two", {}, { replicas: 2 });
     const nics = [...nicsOf("one"), ...nicsOf("two")];
@@ -168,7 +167,7 @@ describe("an address that a node has found", () => {
     ["192.0.2.255", "no host's address"],
     ["198.51.100.1", "no host's address"],
   ])("does not count if it is %s: %s", async (address, why) => {
-    m.reportAgent("b", { level: 6, host: "192.0.2.9" });
+    m.reportAgent("b", { host: "192.0.2.9" });
     await run("db", { address: "dhcp" }, on("a"));
     await find("a", { ...lease, address });
     expect(nicsOf("db")).toMatchObject([{ address: null, refused: { why: expect.stringContaining(why) as string } }]);

@@ -1,6 +1,5 @@
 /** What the cluster does for the files that an instance has outside volumes: a container's, and a root disk that is no volume. */
 import { AgentDrained, AgentEvacuated } from "@aether/core/internal/cluster/agent/events";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { levelFor } from "@aether/core/internal/kernel/features";
 import { imageUploaded, localVolume, machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { findStakesOfDisk } from "@aether/core/internal/storage/consent/volume";
@@ -18,10 +17,10 @@ const container: Partial<Template> = { kind: "container", command: [], image: { 
 const otherImage = { digest: `sha256:${"b".repeat(64)}`, name: "new.qcow2" };
 const changed = { environment: { CHANGED: "yes" } };
 
-/** pc runs on a2, and a1 would win any auction. The agents are those of 0.6.0 in all else, so that no successor has to load anything. */
+/** pc runs on a2, and a1 would win any auction. */
 async function site(template: Partial<Template>, spec: Partial<WorkloadSpec> = {}): Promise<Market> {
   const m = new Market();
-  m.apply([FeatureLevelRaised.of("home", { from: 1, level }), imageUploaded, { ...imageUploaded, id: otherImage.digest }]);
+  m.apply([imageUploaded, { ...imageUploaded, id: otherImage.digest }]);
   m.reportsOwnFiles = true;
   m.join("a2");
   await m.run("pc", spec, template);

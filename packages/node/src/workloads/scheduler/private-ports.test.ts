@@ -1,7 +1,4 @@
-import { ClusterConfigured, FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { placements } from "@aether/core/internal/workloads/placement/state";
-import { placementView } from "@aether/core/internal/workloads/placement/view";
-import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { beforeEach, expect, it } from "vitest";
 import { Market } from "./testing/market.ts";
 
@@ -15,14 +12,13 @@ beforeEach(() => {
   market.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null } });
 });
 
-it("a private port waits for a node that can filter, and no older agent is shown its placement", async () => {
+it("a private port waits for a node that can filter", async () => {
   await market.run("db", {}, { ports: [{ ...sql, private: true }] });
   await market.run("plain", {}, { ports: [sql] });
   expect([market.why("db"), market.where("plain")]).toEqual([refused, ["a running"]]);
   market.join("b");
   await market.pass();
   expect(market.where("db")).toEqual(["b running"]);
-  expect(market.world.by(placements, "workload", "db").map(({ row }) => placementView.needs?.(row))).toEqual([7]);
 });
 
 it("in a cluster with private ports, so do automatically chosen ports and all of a tenant's workloads", async () => {
@@ -40,10 +36,4 @@ it("a workload says whether its address is private", async () => {
   await market.run("db", {}, { ports: [{ ...sql, private: true }] });
   await market.run("plain", {}, { ports: [sql] });
   expect([market.show("db").isAddressPrivate, market.show("plain").isAddressPrivate]).toEqual([true, undefined]);
-});
-
-it("a cluster below level 7 refuses the key, which its members would drop", () => {
-  market.apply([FeatureLevelRaised.of("home", { from: 7, level: 6 })]);
-  const spec = specOf({}, { ports: [{ ...sql, private: true }] });
-  expect(() => market.must("DeclareWorkload", "db", { spec })).toThrow("ports.private needs feature level 7");
 });

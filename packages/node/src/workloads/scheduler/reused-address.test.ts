@@ -9,7 +9,7 @@ let m: Market;
 
 function joinAt(name: string, at: string): void {
   m.join(name);
-  m.reportAgent(name, { level: 6, host: at });
+  m.reportAgent(name, { host: at });
 }
 
 beforeEach(() => {
@@ -33,7 +33,7 @@ it("so does one at the address of a node that has moved, or is lost itself; but 
   joinAt("neighbour", host);
   joinAt("mover", "192.0.2.30");
   for (const lost of ["edge", "old"]) await m.contact(lost, "lost");
-  m.reportAgent("mover", { level: 6, host: "192.0.2.31" });
+  m.reportAgent("mover", { host: "192.0.2.31" });
   joinAt("after-mover", "192.0.2.30");
   joinAt("after-old", host);
   const routers = () => ["neighbour", "mover", "after-mover", "after-old"].map((name) => staleRouterTo(m.world, name));

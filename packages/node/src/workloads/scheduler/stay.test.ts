@@ -2,8 +2,6 @@
 import { FenceLevelStarted, FenceProven } from "@aether/core/internal/fencing/fence/events";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { placements } from "@aether/core/internal/workloads/placement/state";
 import { describe, expect, it } from "vitest";
 import { Market, memory } from "./testing/market.ts";
 
@@ -110,9 +108,8 @@ it("the statement that a host is wiped also counts when its node is given up aft
 });
 
 describe("a singleton whose placement a recovery has lost", () => {
-  async function confirmedOff(level: number): Promise<Market> {
+  async function confirmedOff(): Promise<Market> {
     const m = new Market("a1", "a2");
-    m.apply([FeatureLevelRaised.of("home", { from: 1, level })]);
     m.reportAgent("a2", { running: 1, strays: ["placement/till.0.12345678"] });
     await m.run("till", {}, { ...stay, singleton: true });
     await m.contact("a2", "lost");
@@ -121,17 +118,11 @@ describe("a singleton whose placement a recovery has lost", () => {
   }
 
   it("starts elsewhere only when its host is wiped", async () => {
-    const m = await confirmedOff(7);
+    const m = await confirmedOff();
     expect(m.where("till")).toEqual([]);
     expect(m.why("till")?.[0]).toContain("aether fence confirm a2 --wiped");
     await m.order("ConfirmFence", "a2", { because: "scrapped", wiped: true });
     expect(m.where("till")).toEqual(["a1 running"]);
-  });
-
-  it("does not wait for a statement that the cluster's level cannot record", async () => {
-    const m = await confirmedOff(6);
-    await m.order("ConfirmFence", "a2", { because: "scrapped", wiped: true });
-    expect([m.where("till"), m.events("FenceHostWiped")]).toEqual([["a1 running"], []]);
   });
 });
 
@@ -159,49 +150,4 @@ it("a site that is cut off holds up no update, and gets it when it returns", asy
   await m.contact("a2", "reachable");
   await m.pass(5_000);
   expect(revisions()).toEqual(["a2 2", "a1 2"]);
-});
-
-describe("an update with a new image", () => {
-  const image = (digit: string) => ({ reference: `registry.example/till@sha256:${digit.repeat(64)}` });
-  const container = (digit: string) => ({ ...stay, kind: "container", image: image(digit) }) as const;
-
-  async function updating(level = 6): Promise<Market> {
-    const m = await site(container("1"));
-    m.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 })]);
-    m.reportAgent("a2", { level });
-    await m.run("till", {}, container("2"));
-    return m;
-  }
-
-  async function tell(m: Market, revision: number, fault: string | null): Promise<void> {
-    const { id, row } = m.world.by(placements, "node", "a2")[0]!;
-    m.box("a2").reports = { preloaded: { revision, fault } };
-    m.receipt("a2", "ReportPlacement", id, { ...row.report?.state, ...m.box("a2").reports });
-    await m.pass(60_000);
-  }
-
-  it("stops nothing until the node has loaded it, and says why it cannot", async () => {
-    const m = await updating();
-    await m.pass(60_000);
-    expect(m.show("till").instances).toMatchObject([
-      { revision: 1, ready: true, message: "it runs on while revision 2 is loaded" },
-    ]);
-    await tell(m, 2, "no space left");
-    expect([m.show("till").ready, m.why("till")?.[0]]).toEqual([1, expect.stringContaining("no space left")]);
-    await tell(m, 2, null);
-    expect(m.show("till").instances).toMatchObject([{ node: "a2", revision: 2, ready: true }]);
-  });
-
-  it("does not take the load of an earlier update for that of the next", async () => {
-    const m = await updating();
-    await m.run("till", {}, container("3"));
-    await tell(m, 2, null);
-    expect(m.events("PlacementPreloadOrdered")).toMatchObject([{ revision: 2 }, { revision: 3, image: image("3") }]);
-    expect(m.events("PlacementStopOrdered")).toEqual([]);
-  });
-
-  it("does not wait for an agent that cannot load ahead, nor for an image that runs", async () => {
-    expect((await updating(5)).show("till").instances).toMatchObject([{ revision: 2 }]);
-    expect((await (await updating()).run("till", {}, container("1"))).instances).toMatchObject([{ revision: 3 }]);
-  });
 });

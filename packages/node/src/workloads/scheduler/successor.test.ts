@@ -1,4 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -18,12 +17,11 @@ const image = (digit: string) =>
 const anywhere = specOf().constraints;
 
 /** `db` runs on a1. Each node has room for 9 GiB. */
-async function cluster(template: Partial<Template>, { level = 7, agentLevel = 7, others = ["a2"] } = {}): Promise<Market> {
+async function cluster(template: Partial<Template>, { others = ["a2"] } = {}): Promise<Market> {
   const m = new Market("a1");
-  m.apply([FeatureLevelRaised.of("home", { from: 1, level })]);
+  m.loadsInputs = false;
   await m.run("db", {}, template);
   for (const node of others) m.join(node);
-  for (const node of ["a1", ...others]) m.reportAgent(node, { level: agentLevel });
   await m.pass();
   return m;
 }
@@ -79,12 +77,6 @@ describe("a change that no node can hold leaves the instance running, and says w
     await m.pass(10_000);
     expect(m.show("api").instances.map(({ revision, ready }) => `${revision} ${ready}`)).toEqual(["2 true", "1 true"]);
     expect(m.why("api")?.[0]).toContain("quota");
-  });
-
-  it("but not below feature level 7", async () => {
-    const m = await cluster({}, { level: 6 });
-    await m.run("db", {}, memory(900));
-    expect(instancesOf(m)).toEqual([]);
   });
 });
 
@@ -280,7 +272,7 @@ describe("the inputs of a successor", () => {
 
   it("name the mounts that the image's volumes need, and the former file takes a refused update back", async () => {
     const mounts = { volumes: [{ ...volume.volumes[0], path: "/srv" }] };
-    const m = await cluster({ ...mounts, ...image("1") }, { level: 9, agentLevel: 9 });
+    const m = await cluster({ ...mounts, ...image("1") });
     const required = { ...mounts, container: { requireVolumes: true } } as const;
     m.must("DeclareWorkload", "db", { spec: specOf({}, { ...required, ...image("2") }) });
     await m.pass(60_000);
@@ -310,12 +302,6 @@ describe("the inputs of a successor", () => {
     m.receipt("a1", "ReportSuccessor", "db.0", { index, fault: null });
     await m.pass();
     expect(instancesOf(m)).toEqual(["a1 running 1"]);
-  });
-
-  it("are not awaited from an older agent", async () => {
-    const m = await cluster(image("1"), { agentLevel: 6 });
-    await m.run("db", {}, image("2"));
-    expect(instancesOf(m)).toEqual(["a1 running 2"]);
   });
 });
 

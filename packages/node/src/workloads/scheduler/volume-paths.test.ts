@@ -1,4 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { volumeView } from "@aether/core/internal/storage/volume/view";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -29,11 +28,4 @@ it("the first path at which its own process has seen a volume goes to every node
   expect(orderedPaths(m, "db.0.data")).toEqual({ path: "/first", folder: "/work" });
   expect(orderedPaths(m, "other.0.data")).toBeNull();
   expect(orderedPaths(m, "db.0.data", 6)).toBeUndefined();
-});
-
-it("below feature level 7 no path is written", async () => {
-  const m = await twoDatabases();
-  m.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 })]);
-  reportPath(m, "db.0.data", "/first");
-  expect(JSON.stringify(m.entries)).not.toContain("/first");
 });

@@ -4,15 +4,13 @@ import { FencingSet } from "@aether/core/internal/fencing/levels/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { vaultSample } from "@aether/core/internal/workloads/secret-store/testing/samples";
-import { reactionRefusal } from "@aether/core/internal/workloads/secret/restart-on-change";
 import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import { pathFor } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets } from "@aether/core/internal/workloads/secret/show";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
-import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/modelled-cloud";
-import { memberOf, operator, readyCluster, RulesBench } from "@aether/core/internal/testing/rules-bench";
+import { memberOf, operator, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { secretGrants } from "@aether/core/internal/registry";
 import { caKeys, SecretMarket } from "./testing/secret-market.ts";
@@ -87,26 +85,16 @@ describe("a change", () => {
     expect([ids(m, "WorkloadRestarted"), ids(m, "PlacementSecretsChanged")]).toEqual([["variable"], ["signalled"]]);
     const { row } = m.world.by(placements, "workload", "signalled")[0]!;
     expect(placementView.render(row, 4, m.world)).toMatchObject({ secretsChanged: { signal: "SIGHUP" } });
-    expect(placementView.needs?.(row)).toBe(4);
   });
 
-  it("tells more instances than one entry holds, each once; and no agent of 0.3.0", async () => {
-    const m = new SecretMarket("a1", "a2", "old");
-    m.reportAgent("old");
+  it("tells more instances than one entry holds, each once", async () => {
+    const m = new SecretMarket("a1", "a2");
     const on = (...nodes: string[]) => ({ onSecretChange: "SIGHUP", constraints: { ...specOf().constraints, nodes } }) as const;
     await m.run("a", {}, inFile);
     await m.run("b", { ...on("a1", "a2"), replicas: 1_050 }, inFile);
-    await m.run("c", on("old"), inFile);
     await m.change("db", "one");
     expect([ids(m, "WorkloadRestarted"), m.events("SecretAnnounced").length]).toEqual([["a"], 2]);
     expect(ids(m, "PlacementSecretsChanged")).toEqual(Array.from({ length: 1_050 }, () => "b"));
-  });
-
-  it("cannot be declared below feature level 4", () => {
-    const bench = new RulesBench();
-    bench.world.apply(atLevel(readyCluster(1).entries[0]!, 3));
-    expect(reactionRefusal(bench.world, specOf())).toBeNull();
-    expect(bench.outcome({ type: "DeclareWorkload", id: "web", spec: specOf({ onSecretChange: "none" }) })).toBe("feature_level");
   });
 });
 

@@ -1,5 +1,4 @@
 /** The leader asks Vault and the cloud's store for the versions of the secrets that running workloads name (docs/internals/workloads/secrets.md). */
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, skipSweepsFor, type Wakeup } from "@aether/core/internal/kernel/controller";
@@ -78,7 +77,7 @@ class VersionCheck implements Reconciler {
   #recordOutage(name: string, why: string | null): void {
     const { world } = this.#context;
     const isChange = (world.get(secretStoreOutages, name) === undefined) !== (why === null);
-    if (isChange && supports(world, "secretStoreOutages")) this.#commands.push(RecordSecretStoreOutage.of(name, { why }));
+    if (isChange) this.#commands.push(RecordSecretStoreOutage.of(name, { why }));
   }
 
   #enter(path: string): void {

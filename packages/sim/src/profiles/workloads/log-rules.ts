@@ -1,6 +1,5 @@
 /** What must hold of workloads in the committed log, evaluated after each entry. */
 import { hash } from "node:crypto";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import type { AuctionEvent, AuctionWon, Bid } from "@aether/core/internal/workloads/auction/events";
 import type { PlacementEvent, PlacementStopOrdered } from "@aether/core/internal/workloads/placement/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -137,7 +136,7 @@ export class LogRules {
   #madeBeforeBreak({ id, workload, slot, node }: Placed, { template }: WorkloadSpec): void {
     const { rows } = this.#scene;
     const isAlone = placed(rows, { workload, slot, ended: null }).length === 1;
-    if (!supports(rows, "successors") || !isAlone || !takesWork(rows, node) || template.volumes.length > 0) return;
+    if (!isAlone || !takesWork(rows, node) || template.volumes.length > 0) return;
     const hasSuccessor = allSuccessors(rows).some(({ replaces }) => replaces === id);
     hold(hasSuccessor, "an instance stops only when its successor has a node", () => id);
     this.#scene.count("successors");

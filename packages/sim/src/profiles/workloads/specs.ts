@@ -52,7 +52,7 @@ const numberOf = (node: string): number => Number(node.slice(1));
 export const roomOf = (node: string): number => (numberOf(node) % 3 === 0 ? 7 : 4) * GiB;
 export const hasProgram = (node: string, program = ""): boolean => program !== "rare" || numberOf(node) > 2;
 
-/** Of four nodes, one is busy, two are nearly idle, and one has an older agent, which reports no load. */
+/** Of four nodes, one is busy, two are nearly idle, and one reports no load. */
 export function loadOf(node: string): Pick<Offer, "load"> {
   const percent = [5, 150, 10][numberOf(node) % 4];
   return percent === undefined ? {} : { load: { percent, pressure: percent / 5, settledCpuMillis: 0 } };

@@ -17,7 +17,7 @@ Object.assign(containerKeys, {
     ...key(is.size(0), '"1GiB"', '`"0B"`', "The most swap that it may use."),
     stored: field("template.container.swapLimitBytes", optional(between(1, 2 ** 50)), { omitted: 0 }),
     tenants: operatorsOnly("a node's swap"),
-    feature: "resourceLimits",
+    feature: "cloudMetadata",
   },
 } satisfies WorkloadKeys);
 
@@ -26,12 +26,11 @@ Object.assign(placingKeys, {
     ...key(is.truth, "true", "`false`", "Fills one node before the next."),
     stored: field("packsTightly", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "resourceLimits",
+    feature: "cloudMetadata",
   },
 } satisfies WorkloadKeys);
 
-const { specFeatureLevel, templateFeatureLevel } = await import("../../spec/feature-level.ts");
-const { listFeatureUses } = await import("../../spec/feature-uses.ts");
+const { listFeatureUses, specFeatureLevel, templateFeatureLevel } = await import("../../spec/feature-uses.ts");
 const { WorkloadSpec } = await import("../../spec/spec.ts");
 const { specRefusal } = await import("../../tenant/policy.ts");
 const { parseWorkloadFile } = await import("../parse.ts");

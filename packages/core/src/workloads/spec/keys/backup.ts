@@ -110,7 +110,6 @@ const backupKeys = {
     ),
     stored: field("exclude", optional(listOf(ExcludedFolder, 32))),
     tenants: free,
-    feature: "backupTools",
   },
   before: {
     ...key(is.command, '"pg_dumpall -f data/dump.sql"', "none", "Runs inside the instance first. It must exit with 0."),
@@ -203,7 +202,6 @@ const backupKeys = {
     ...key(is.schedule, '"0 5 * * 0"', "only by hand", "When a machine's newest backup is booted on trial, without a network."),
     stored: convertedByCode("drillSchedule", optional(Schedule)),
     tenants: free,
-    feature: "backupTools",
   },
   drill_check: {
     ...key(
@@ -214,19 +212,16 @@ const backupKeys = {
     ),
     stored: field("drillCheck", optional(Words)),
     tenants: free,
-    feature: "backupTools",
   },
   drill_console: {
     ...key(is.textValue(200), '"login:"', "none", "A drill waits for this text on the serial console, and needs no guest agent."),
     stored: field("drillConsole", optional(text(200))),
     tenants: free,
-    feature: "backupTools",
   },
   drill_timeout: {
     ...key(is.duration(1_000), '"30m"', "10 minutes", "From the start of the guest. Then the drill has failed."),
     stored: field("drillTimeoutMs", optional(between(1_000, dayMs))),
     tenants: free,
-    feature: "backupTools",
   },
 } satisfies WorkloadKeys;
 
@@ -261,5 +256,4 @@ export const backupSection = {
     "Each key that you write replaces that of the cluster's `[volume_backup]`. A change restarts nothing.",
   keys: backupKeys,
   stored: convertedByCode("backup", optional(BackupPolicy)),
-  feature: "volumeBackups",
 } satisfies WorkloadSection;

@@ -73,7 +73,7 @@ const checkLink = "[check](../guides/workloads/health-checks.md)";
 export const healthSection = {
   doc: `An instance that fails this ${checkLink} is restarted. Until it passes, it is not ready.`,
   // Headers are newer than `[health]`. In `[readiness]` the level of the whole section covers them.
-  keys: { ...checkKeys, headers: { ...checkKeys.headers, feature: "readinessChecks", refusalName: "a check with headers" } },
+  keys: checkKeys,
   stored: field("template.health", optional(Check)),
 } satisfies WorkloadSection;
 
@@ -81,7 +81,6 @@ export const readinessSection = {
   doc: `An instance that fails this ${checkLink} gets no traffic, and is never restarted for it.`,
   keys: { ...checkKeys, failures: { ...checkKeys.failures, doc: "So many in a row end its traffic. One pass brings it back." } },
   stored: field("template.readiness", optional(Check)),
-  feature: "readinessChecks",
 } satisfies WorkloadSection;
 
 const roleKeys = {
@@ -105,8 +104,6 @@ const roleKeys = {
     ),
     stored: field("command", optional(Words)),
     tenants: free,
-    feature: "commandRoles",
-    refusalName: "a role with a command",
   },
 } satisfies WorkloadKeys;
 
@@ -115,5 +112,4 @@ export const rolesSection = {
   entriesMax: rolesMax,
   keys: roleKeys,
   stored: field("template.roles", optional(listOf(Schema.Struct(storedFields(roleKeys)), rolesMax)), { omitted: [] }),
-  feature: "peers",
 } satisfies WorkloadSection;

@@ -52,13 +52,11 @@ export const containerKeys = {
     ),
     stored: field("template.container.args", optional(privateField("arguments", Words)), { omitted: [] }),
     tenants: free,
-    feature: "containerSettings",
   },
   working_dir: {
     ...key(is.path, '"/srv/app"', "the image's own", "Where it starts. A folder that the image lacks is made."),
     stored: field("template.container.workingDir", optional(Path)),
     tenants: free,
-    feature: "containerSettings",
   },
   hostname: {
     ...key(
@@ -69,25 +67,21 @@ export const containerKeys = {
     ),
     stored: field("template.container.hostname", optional(OwnName)),
     tenants: free,
-    feature: "hostNames",
   },
   read_only_root: {
     ...key(is.truth, "true", "`false`", "It can write only to volumes, mounts, tmpfs, /tmp, /var/tmp and /run."),
     stored: field("template.container.readOnlyRoot", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "containerSettings",
   },
   capabilities: {
     ...key(capabilities(Capability), '["NET_ADMIN"]', "the usual ones", "Further capabilities of Linux."),
     stored: field("template.container.capabilities", optional(listOf(Capability, 48)), { omitted: [] }),
     tenants: withinPolicy(),
-    feature: "containerSettings",
   },
   drop_capabilities: {
     ...key(capabilities(DroppedCapability), '["ALL"]', "none", "Taken away before `capabilities` are added."),
     stored: field("template.container.dropCapabilities", optional(listOf(DroppedCapability, 48)), { omitted: [] }),
     tenants: free,
-    feature: "containerSettings",
   },
   sysctls: {
     ...key(
@@ -98,7 +92,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.sysctls", optional(Schema.Record(Schema.String, SysctlValue)), { omitted: {} }),
     tenants: withinPolicy(),
-    feature: "containerSettings",
   },
   ulimits: {
     ...key(
@@ -109,7 +102,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.ulimits", optional(Ulimits), { omitted: {} }),
     tenants: operatorsOnly("ulimits"),
-    feature: "processSettings",
   },
   groups: {
     ...key(
@@ -120,7 +112,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.groups", optional(listOf(ContainerGroup, 32)), { omitted: [] }),
     tenants: free,
-    feature: "processSettings",
   },
   no_new_privileges: {
     ...key(is.truth, "true", "`false`", "No program in it gains rights by its setuid bit or its file's capabilities."),
@@ -138,13 +129,11 @@ export const containerKeys = {
     ),
     stored: field("template.container.cdiDevices", optional(listOf(CdiName, 16)), { omitted: [] }),
     tenants: operatorsOnly("a device by its CDI name"),
-    feature: "cdiDevices",
   },
   share_network: {
     ...key(is.truth, "true", "`false`", "Other services of its application may name it in `network_of`."),
     stored: field("template.container.sharesNetwork", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "sharedNetworks",
   },
   network_of: {
     ...key(
@@ -155,7 +144,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.networkOf", optional(Name)),
     tenants: free,
-    feature: "sharedNetworks",
   },
   require_volumes: {
     ...key(
@@ -166,19 +154,16 @@ export const containerKeys = {
     ),
     stored: field("template.container.requireVolumes", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "containerSettings",
   },
   privileged: {
     ...key(is.truth, "true", "`false`", `It has all capabilities and all devices of its node. ${needsGrant}`),
     stored: field("template.container.privileged", optional(Schema.Literal(true)), { omitted: false }),
     tenants: operatorsOnly("a privileged container"),
-    feature: "hostAccess",
   },
   host_network: {
     ...key(is.truth, "true", "`false`", `It has its node's network, as a process has. ${needsGrant}`),
     stored: field("template.container.hostNetwork", optional(Schema.Literal(true)), { omitted: false }),
     tenants: operatorsOnly("a node's network"),
-    feature: "hostAccess",
   },
   engine_socket: {
     ...key(
@@ -189,7 +174,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.engineSocket", optional(Path)),
     tenants: operatorsOnly("the socket of a node's container engine"),
-    feature: "hostAccess",
   },
   /** A group belongs to one tenant. Containers join and leave it without a restart of the others. */
   peer_group: {
@@ -201,7 +185,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.peerGroup", optional(PeerGroup)),
     tenants: free,
-    feature: "containerSettings",
   },
   peer_names: {
     ...key(
@@ -212,7 +195,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.peerNames", optional(listOf(HostName, 16)), { omitted: [] }),
     tenants: free,
-    feature: "containerSettings",
   },
   /** An empty list is stored, because it means something: it is on no network. */
   networks: {
@@ -224,7 +206,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.networks", optional(listOf(PeerGroup, networksMax))),
     tenants: free,
-    feature: "containerNetworks",
   },
   extra_hosts: {
     ...key(
@@ -235,7 +216,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.extraHosts", optional(Schema.Record(Schema.String, ExtraHost)), { omitted: {} }),
     tenants: free,
-    feature: "containerNetworks",
   },
   nameservers: {
     ...key(
@@ -246,7 +226,6 @@ export const containerKeys = {
     ),
     stored: field("template.container.nameservers", optional(listOf(IpText, 3)), { omitted: [] }),
     tenants: free,
-    feature: "containerNetworks",
   },
 } satisfies WorkloadKeys;
 
@@ -312,7 +291,6 @@ const tmpfsKeys = {
     ...key(is.truth, "true", "`false`", "Refuses writes, so the folder stays empty."),
     stored: field("readOnly", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "mountOptions",
   },
 } satisfies WorkloadKeys;
 
@@ -346,23 +324,17 @@ export const containerSections = {
     entriesMax: 16,
     keys: assetKeys,
     stored: field("template.container.assets", optional(listOf(Schema.Struct(storedFields(assetKeys)), 16)), { omitted: [] }),
-    feature: "containerSettings",
-    refusalName: "assets",
   } satisfies WorkloadSection,
   tmpfs: {
     doc: "Folders of a container in memory, empty at each start. What they hold counts against `memory`.",
     entriesMax: 16,
     keys: tmpfsKeys,
     stored: field("template.container.tmpfs", optional(listOf(Schema.Struct(storedFields(tmpfsKeys)), 16)), { omitted: [] }),
-    feature: "containerSettings",
-    refusalName: "tmpfs",
   } satisfies WorkloadSection,
   devices: {
     doc: "Devices of the node, shown in a container. Only nodes that have the device bid.",
     entriesMax: 16,
     keys: deviceKeys,
     stored: field("template.container.devices", optional(listOf(Schema.Struct(storedFields(deviceKeys)), 16)), { omitted: [] }),
-    feature: "containerSettings",
-    refusalName: "devices",
   } satisfies WorkloadSection,
 };

@@ -96,7 +96,6 @@ const volumeKeys = {
     ),
     stored: field("fill", optional(Schema.Literal("image"))),
     tenants: free,
-    feature: "mountOptions",
   },
   seed: {
     ...key(
@@ -107,7 +106,6 @@ const volumeKeys = {
     ),
     stored: pinnedField("seed", optional(ArtifactFile)),
     tenants: free,
-    feature: "mountOptions",
   },
   size: {
     ...key(is.size(1), '"1GiB"', null, "Reserved on the node. It can grow."),
@@ -133,7 +131,6 @@ const volumeKeys = {
     ),
     stored: field("location", optional(VolumeLocation)),
     tenants: operatorsByRule(),
-    feature: "volumeSettings",
   },
   options: {
     ...key(is.value(MountOptions, "mount options, with commas between them"), '"vers=4.2"', "none", "For `nfs`: see nfs(5)."),
@@ -149,13 +146,11 @@ const volumeKeys = {
     ),
     stored: field("from", optional(VolumeSource)),
     tenants: free,
-    feature: "volumeSettings",
   },
   volume: {
     ...key(is.name, '"scratch"', "the instance's own", "A volume of `aether volume create`. Repeat its size and driver."),
     stored: field("volume", optional(Name)),
     tenants: free,
-    feature: "standaloneVolumes",
   },
   access: {
     ...key(is.choice("read-write", "read-only"), '"read-only"', '`"read-write"`', "A volume has one writer at a time."),
@@ -165,19 +160,16 @@ const volumeKeys = {
       toFile: () => "read-only",
     }),
     tenants: free,
-    feature: "volumeSettings",
   },
   owner: {
     ...key(is.user, '"postgres"', "the instance's user", "Who owns its top folder."),
     stored: field("owner", optional(User)),
     tenants: free,
-    feature: "volumeSettings",
   },
   mode: {
     ...key(is.mode, '"750"', "left as it is", "The permissions of its top folder."),
     stored: field("mode", optional(Permissions)),
     tenants: free,
-    feature: "volumeSettings",
   },
   replicate_every: {
     ...key(is.duration(1_000), '"5m"', "never; 5m with one of the next two keys", "How often it is copied to a second node."),
@@ -210,7 +202,7 @@ const volumeKeys = {
 export const Replication = Schema.Struct(storedFields(volumeKeys, "replication."));
 export type Replication = typeof Replication.Type;
 
-/** No key of a workload file: a blueprint sets it (delivery/blueprint/volumes.ts), and the leader replaces `from` by `id`. Feature level 7. */
+/** No key of a workload file: a blueprint sets it (delivery/blueprint/volumes.ts), and the leader replaces `from` by `id`. */
 const OfApplication = Schema.Struct({ id: optional(text(128)), from: optional(VolumeSource) });
 
 const Volume = Schema.Struct(
@@ -273,7 +265,6 @@ export const volumeMountsSection = {
   stored: field("template.container.volumeMounts", optional(listOf(Schema.Struct(storedFields(volumeMountKeys)), 32)), {
     omitted: [],
   }),
-  feature: "mountOptions",
 } satisfies WorkloadSection;
 
 const noMounts = operatorsOnly("mounts of a node's folders");

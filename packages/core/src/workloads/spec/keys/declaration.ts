@@ -26,12 +26,10 @@ export interface Section {
 interface Storing {
   readonly stored: StoredField | typeof notStored;
   /**
-   * The feature that added the field; absent for the fields of the first release. A cluster without it refuses a spec that has the
-   * field, because an older member would drop it without a word. For a field of the template, the agent must have the feature too.
+   * For a field that the previous release does not know. A cluster without the feature refuses a spec that has the field, because an
+   * older member would drop it without a word. For a field of the template, the agent must have the feature too.
    */
   readonly feature?: Feature;
-  /** What a refusal for the level calls the key, if not by its name. Agents are sent this text too. */
-  readonly refusalName?: string;
 }
 
 export interface WorkloadKey extends Key, Storing {

@@ -24,7 +24,6 @@ export const initSection = {
   doc: "A step [before the command](#a-step-before-the-command), with the same user, folder and variables.",
   keys: initKeys,
   stored: field("template.init", optional(Schema.Struct(storedFields(initKeys)))),
-  feature: "startOrder",
 } satisfies WorkloadSection;
 
 const RestartWhen = Schema.Literals(["always", "on-failure", "never"]);
@@ -96,13 +95,11 @@ const stopKeys = {
     ),
     stored: field("before", optional(Words)),
     tenants: free,
-    feature: "stopOptions",
   },
   hook_timeout: {
     ...key(is.duration(100, 3_600_000), '"2m"', "30 s", "Then the hook is killed, and the stop goes on."),
     stored: field("hookTimeoutMs", optional(between(100, 3_600_000))),
     tenants: free,
-    feature: "stopOptions",
   },
 } satisfies WorkloadKeys;
 
@@ -113,7 +110,7 @@ export const stopSection = {
     "template.stop",
     Schema.Struct({
       ...storedFields(stopKeys),
-      /** A container's file states SIGTERM. Without this, a stored SIGTERM is only the default, and the image's signal counts. Feature level 7. */
+      /** A container's file states SIGTERM. Without this, a stored SIGTERM is only the default, and the image's signal counts. */
       overridesImage: optional(Schema.Literal(true)),
     }),
   ),

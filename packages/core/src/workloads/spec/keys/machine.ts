@@ -65,19 +65,16 @@ export const machineKeys = {
     ),
     stored: field("template.vm.firmware", optional(Schema.Literal("uefi")), { omitted: "bios" }),
     tenants: free,
-    feature: "vmHardware",
   },
   secure_boot: {
     ...key(is.truth, "true", "false", "UEFI starts only what is signed. Microsoft's keys are enrolled."),
     stored: field("template.vm.secureBoot", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "vmHardware",
   },
   tpm: {
     ...key(is.truth, "true", "false", "Adds a TPM 2.0, whose state lasts with the root disk. It needs `tpm_key`."),
     stored: field("template.vm.tpm", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "vmHardware",
   },
   /** This key needs no level of its own, because the rules refuse it without `tpm`. */
   tpm_key: {
@@ -95,19 +92,16 @@ export const machineKeys = {
     ...key(is.location, '"./install.iso"', "none", "An ISO file in a CD drive. It boots if the root disk does not."),
     stored: pinnedField("template.vm.cdrom", optional(ArtifactFile)),
     tenants: free,
-    feature: "vmHardware",
   },
   disk_bus: {
     ...key(is.choice("virtio", "scsi", "sata"), '"sata"', "virtio", "How the disks are attached. `scsi` is virtio-scsi."),
     stored: field("template.vm.diskBus", optional(Schema.Literals(["sata", "scsi"])), { omitted: "virtio" }),
     tenants: free,
-    feature: "vmHardware",
   },
   nic_model: {
     ...key(is.choice("virtio", "e1000e"), '"e1000e"', "virtio", "The model of the NICs."),
     stored: field("template.vm.nicModel", optional(Schema.Literal("e1000e")), { omitted: "virtio" }),
     tenants: free,
-    feature: "vmHardware",
   },
   mac: {
     ...key(
@@ -118,7 +112,6 @@ export const machineKeys = {
     ),
     stored: field("template.vm.mac", optional(UnicastMac)),
     tenants: operatorsOnly("a MAC address of its choice"),
-    feature: "vmOptions",
   },
   cpu_model: {
     ...key(
@@ -129,7 +122,6 @@ export const machineKeys = {
     ),
     stored: field("template.vm.cpuModel", optional(CpuModel), { omitted: "host" }),
     tenants: free,
-    feature: "vmOptions",
   },
   clock: {
     ...key(
@@ -140,13 +132,11 @@ export const machineKeys = {
     ),
     stored: field("template.vm.clock", optional(Schema.Literal("local")), { omitted: "utc" }),
     tenants: free,
-    feature: "vmOptions",
   },
   display: {
     ...key(is.truth, "true", "true with `cdrom`, else false", "Adds a screen and a pointer for `aether workload console`."),
     stored: field("template.vm.display", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "vmHardware",
   },
   root_disk: {
     ...key(
@@ -168,7 +158,6 @@ export const machineKeys = {
     ),
     stored: field("onDrain", optional(Schema.Literals(["migrate", "stop"])), { omitted: "auto" }),
     tenants: withinPolicy('as "migrate" needs the grant of stay'),
-    feature: "liveMigration",
   },
 } satisfies WorkloadKeys;
 
@@ -244,7 +233,6 @@ export const machineSections = {
     doc: "Gives a machine a [bridged NIC](../guides/workloads/vm-networks.md) in place of its private network.",
     keys: networkKeys,
     stored: field("template.vm.network", optional(WantedNic)),
-    feature: "vmNetworks",
   } satisfies WorkloadSection,
   nics: {
     doc: "[Further NICs](../guides/workloads/vm-networks.md#further-nics) of a machine, each bridged. The guest gets their addresses by itself.",
@@ -253,6 +241,5 @@ export const machineSections = {
     stored: field("template.vm.nics", optional(listOf(Schema.Struct(storedFields(furtherNicKeys)), furtherNicsMax)), {
       omitted: [],
     }),
-    feature: "vmOptions",
   } satisfies WorkloadSection,
 };

@@ -50,5 +50,4 @@ export const peersSection = {
   doc: "The instances form a group: see [clustered software](../guides/delivery/clustered-software.md). The section may be empty.",
   keys: peersKeys,
   stored: field("template.peers", optional(Schema.Struct(storedFields(peersKeys)))),
-  feature: "peers",
 } satisfies WorkloadSection;

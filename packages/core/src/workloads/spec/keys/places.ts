@@ -32,13 +32,13 @@ function hasValueAt(value: unknown, path: readonly string[], depth: number): boo
 
 function placeKeys(keys: Declarations, fileTable: readonly string[], storedStruct: readonly string[]): readonly PlacedKey[] {
   return Object.entries(keys).flatMap(([key, declaration]) => {
-    const { stored, feature, refusalName } = declaration;
+    const { stored, feature } = declaration;
     if (stored === null) return [];
     const filePath = [...fileTable, key];
     const storedPath = [...storedStruct, ...stored.steps];
     const place = { filePath, storedPath, feature };
     if ("keys" in declaration) return placeSection(declaration, stored, place);
-    const name = refusalName ?? filePath.filter((step) => step !== anyEntry).join(".");
+    const name = filePath.filter((step) => step !== anyEntry).join(".");
     return [{ ...place, name, tenants: declaration.tenants }];
   });
 }
@@ -50,5 +50,5 @@ function placeSection(section: WorkloadSection, stored: StoredField, place: Omit
   // A merged section has no field of its own: the struct may exist without it.
   if (stored.source === "merge") return keys;
   const header = isList ? `[[${place.filePath[0]}]]` : `[${place.filePath[0]}]`;
-  return [{ ...place, name: section.refusalName ?? header, tenants: undefined }, ...keys];
+  return [{ ...place, name: header, tenants: undefined }, ...keys];
 }

@@ -81,7 +81,6 @@ const portKeys = {
     ),
     stored: field("service", optional(PortNumber)),
     tenants: free,
-    feature: "serviceAddresses",
   },
   private: {
     ...key(
@@ -92,13 +91,11 @@ const portKeys = {
     ),
     stored: field("private", optional(Schema.Boolean)),
     tenants: free,
-    feature: "privatePorts",
   },
   through: {
     ...key(port, "20000", "one port", "Publishes a container's ports from `host` to this one, each under its own number."),
     stored: field("through", optional(PortNumber)),
     tenants: operatorsOnly("a range of ports"),
-    feature: "portRanges",
   },
   metrics: {
     ...key(
@@ -109,7 +106,6 @@ const portKeys = {
     ),
     stored: field("metrics", optional(MetricsPath)),
     tenants: free,
-    feature: "workloadMetrics",
   },
 } satisfies WorkloadKeys;
 

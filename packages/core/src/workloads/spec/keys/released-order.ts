@@ -45,27 +45,3 @@ export const exportOrder = {
   volume: names("name path driver location options from volume owner mode image size access max_pause max_loss replicate_every"),
   check: names("type command port path headers failures"),
 };
-
-/** A container's keys in refusals. */
-export const containerRefusalOrder = names(
-  "args working_dir read_only_root capabilities drop_capabilities sysctls devices tmpfs assets",
-);
-
-/** What a template may use of feature level 6, as refusals and the needs of a bid list it. */
-export const featureUseOrder = [
-  "a folder or archive to unpack",
-  "[init]",
-  "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}",
-  "[readiness]",
-  "a check with headers",
-  ...names("when_cut_off [network] timeout ports.service firmware secure_boot tpm cdrom disk_bus nic_model display"),
-  "a machine without an image",
-  "volumes.volume",
-  "replicate_every on qcow2 or lvm",
-  'driver = "drbd"',
-  "a volume without a path",
-  "host_aliases",
-  "wait_for",
-  "a variable with . or - in its name",
-  ...containerRefusalOrder,
-];

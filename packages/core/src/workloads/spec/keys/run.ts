@@ -97,8 +97,6 @@ export const runKeys = {
     ),
     stored: field("template.unpack", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "unpackedArtifacts",
-    refusalName: "a folder or archive to unpack",
   },
   /** The stored image is an artifact (an OCI archive or a disk image), or "host/repository@sha256:…". */
   image: {
@@ -115,7 +113,6 @@ export const runKeys = {
     ),
     stored: field("template.processors", optional(listOf(Processor, 16)), { omitted: [] }),
     tenants: free,
-    feature: "processors",
   },
   cpu: {
     ...key(is.cores, "2", "`0.5`; 1 for a vm", "Cores reserved for each instance. Without `cpu_limit` also its limit."),
@@ -136,7 +133,6 @@ export const runKeys = {
     ...key(is.orNone(is.cores), "4", "as `cpu`", "The most cores that it may use while they are idle. Not for a vm or a tenant."),
     stored: field("template.cpuLimitMillis", optional(between(0, 10_000_000))),
     tenants: operatorsOnly("cpu_limit, which no quota counts"),
-    feature: "resourceLimits",
   },
   memory_limit: {
     ...key(
@@ -147,7 +143,6 @@ export const runKeys = {
     ),
     stored: field("template.memoryLimitBytes", optional(Bytes)),
     tenants: operatorsOnly("memory_limit, which no quota counts"),
-    feature: "resourceLimits",
   },
   disk: {
     ...key(
@@ -179,7 +174,6 @@ export const runKeys = {
     ...key(is.duration(1_000, 14 * 86_400_000), '"30m"', "none", "A job's run is then stopped, and has failed."),
     stored: field("template.timeoutMs", optional(between(1_000, 14 * dayMs))),
     tenants: free,
-    feature: "jobTimeouts",
   },
   singleton: {
     ...key(is.truth, "true", "`false`", "Never runs twice at a time."),
@@ -196,7 +190,6 @@ export const runKeys = {
     ),
     stored: field("template.whenCutOff", optional(Schema.Literals(["stop", "run"]))),
     tenants: withinPolicy('as "run" needs the grant of stay'),
-    feature: "cutOffPolicy",
   },
   failover: {
     ...key(
@@ -207,7 +200,6 @@ export const runKeys = {
     ),
     stored: field("template.failoverMs", optional(between(120_000, 86_400_000))),
     tenants: free,
-    feature: "failover",
   },
   stay: {
     ...key(
@@ -240,7 +232,6 @@ export const runKeys = {
     ),
     stored: field("template.uses", optional(ServiceNames), { omitted: [], toStored: withoutRepeats }),
     tenants: free,
-    feature: "names",
   },
   /** An empty list is stored, because it means something: a start waits for no service. */
   wait_for: {
@@ -253,7 +244,6 @@ export const runKeys = {
     ),
     stored: field("template.waitFor", optional(ServiceNames), { toStored: withoutRepeats }),
     tenants: free,
-    feature: "startOrder",
   },
   host_aliases: {
     ...key(
@@ -264,7 +254,6 @@ export const runKeys = {
     ),
     stored: field("template.hostAliases", optional(Schema.Record(Schema.String, UsedId)), { omitted: {} }),
     tenants: free,
-    feature: "serviceAddresses",
   },
   dns: {
     ...key(
@@ -275,7 +264,6 @@ export const runKeys = {
     ),
     stored: field("template.dns", optional(Schema.Literal(false)), { omitted: true }),
     tenants: free,
-    feature: "names",
   },
   own_network: {
     ...key(
@@ -287,13 +275,11 @@ export const runKeys = {
     ),
     stored: field("template.ownNetwork", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "privateNetwork",
   },
   internet: {
     ...key(is.truth, "false", "`true`", "Whether it reaches anything outside the private network. False implies `own_network`."),
     stored: field("template.internet", optional(Schema.Literal(false)), { omitted: true }),
     tenants: free,
-    feature: "privateNetwork",
   },
   cloud_metadata: {
     ...key(
@@ -315,7 +301,6 @@ export const runKeys = {
     ),
     stored: field("template.scrapesMetrics", optional(Schema.Literal(true)), { omitted: false }),
     tenants: free,
-    feature: "privateNetwork",
   },
   /** It is outside the template, so that a change replaces no instance. */
   shared_with: {
@@ -327,7 +312,6 @@ export const runKeys = {
     ),
     stored: field("sharedWith", optional(listOf(Name, 64)), { omitted: [], toStored: withoutRepeats }),
     tenants: free,
-    feature: "privateNetwork",
   },
   environment: {
     ...key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables."),
@@ -350,7 +334,6 @@ export const runKeys = {
     ),
     stored: field("onSecretChange", optional(SecretReaction)),
     tenants: free,
-    feature: "secrets",
   },
   labels: {
     ...key(is.labels, '{ team = "shop" }', "none", "Your own notes on the workload."),

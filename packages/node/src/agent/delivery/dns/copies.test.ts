@@ -17,7 +17,7 @@ const cluster = {
 function directoryOf(services: Record<string, Partial<ServiceRow>>): Directory {
   const things: Record<string, unknown> = { "workload/qa-migrate": { application: "qa", tenant: null } };
   for (const [id, row] of Object.entries(services)) {
-    things[`app-service/${id}`] = renderServiceName({ tenant: null, stable: null, ...row } as ServiceRow, 7);
+    things[`app-service/${id}`] = renderServiceName({ tenant: null, stable: null, ...row } as ServiceRow);
     things[`endpoint/${id}-r1.0.a`] = { node: "a1", pool: "default", host: "10.0.0.1", ports: [], alias: id };
   }
   const directory = new Directory(() => undefined);

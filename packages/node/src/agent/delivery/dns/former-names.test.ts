@@ -31,7 +31,7 @@ it("a new holder of a former name has it", () => {
 it("a copy whose db has been removed does not get the original's", () => {
   const resolveFor = (web: Partial<ServiceRow>, name: string) => {
     const row = { application: "qa", shortName: "web", copyOf: "shop", tenant: null, stable: null, ...web } as ServiceRow;
-    const things = { "app-service/db": rows["app-service/db"], "app-service/qa-web": renderServiceName(row, 7) };
+    const things = { "app-service/db": rows["app-service/db"], "app-service/qa-web": renderServiceName(row) };
     return new ApplicationNames(new Map(Object.entries(things))).resolve("qa-web", name);
   };
   const spec = specOf({}, { uses: ["qa-db"], bindings: [{ key: "uses", written: "db", id: "qa-db" }] });

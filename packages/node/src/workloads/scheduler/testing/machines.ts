@@ -1,5 +1,4 @@
-/** A `Market` at feature level 6, whose nodes run machines and take each step of a migration 10 ms after they are told. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+/** A `Market` whose nodes run machines and take each step of a migration 10 ms after they are told. */
 import { operations } from "@aether/core/internal/maintenance/operation/state";
 import type { MigrationReceipt } from "@aether/core/internal/migration/vm/protocol";
 import { isOpen, migrations } from "@aether/core/internal/migration/vm/state";
@@ -18,7 +17,7 @@ export class MachineMarket extends Market {
 
   constructor(...nodes: string[]) {
     super();
-    this.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 }), imageUploaded]);
+    this.apply([imageUploaded]);
     for (const node of nodes) this.add(node);
     this.onEntry = () => void this.clock.after(10, () => this.#migrate());
   }
@@ -32,7 +31,6 @@ export class MachineMarket extends Market {
 
   add(...[node, ...rest]: Parameters<Market["join"]>): Box {
     const box = this.join(node, ...rest);
-    this.reportAgent(node, { version: "0.6.0", level: 6 });
     box.reports = { machine: machineRecord };
     return box;
   }

@@ -28,6 +28,8 @@ import type { NodeController } from "../../../cluster/runner/controller.ts";
 import { workloadController, type AuctionPorts } from "../controller.ts";
 import { templateOf } from "@aether/core/internal/workloads/placement/decide";
 import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
+import { SuccessorChosen } from "@aether/core/internal/workloads/successor/events";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 
 export interface Box {
   offer: Offer;
@@ -73,6 +75,8 @@ export class Market {
   reportOf: (placement: Placement) => Partial<PlacementReport> = () => ({});
   /** Nodes say what they keep outside volumes, as agents do from feature level 9 on. */
   reportsOwnFiles = false;
+  /** Nodes load the inputs of a successor when they are told. */
+  loadsInputs = true;
   readonly #boxes = new Map<string, Box>();
   readonly logged: string[] = [];
 
@@ -114,8 +118,8 @@ export class Market {
 
   reportAgent(name: string, more: object = {}): void {
     this.receipt(name, "ReportAgent", name, {
-      version: "0.3.0",
-      level: 3,
+      version: "0.8.0",
+      level: 8,
       running: 0,
       strays: [],
       refused: [],
@@ -153,6 +157,7 @@ export class Market {
   /** The default is shorter than any retry by time. */
   async pass(ms = 1_000): Promise<void> {
     for (const { id } of this.world.all(placements)) this.clock.after(10, () => this.#obey(id));
+    for (const { id } of this.world.all(successors)) this.clock.after(10, () => this.#load(id));
     await this.clock.advance(ms);
     if (this.logged.length > 0) throw new Error(this.logged.join("\n"));
   }
@@ -206,6 +211,7 @@ export class Market {
     this.world.apply(events, { at: this.clock.now() });
     this.store.announce(events.map(({ type, id }) => `${registry.nounOf(type)?.name}/${id}`));
     for (const { type, id } of events) if (type.startsWith("Placement")) this.clock.after(10, () => this.#obey(id));
+    for (const { type, id } of events) if (type === SuccessorChosen.type) this.clock.after(10, () => this.#load(id));
     this.onEntry();
   }
 
@@ -218,6 +224,12 @@ export class Market {
     if (placement?.row.ended !== null || this.box(placement.row.node).silent) return;
     const state = this.#stateOf(placement);
     if (!isSameJson(state, placement.row.report?.state ?? null)) this.receipt(placement.row.node, "ReportPlacement", id, state);
+  }
+
+  #load(id: string): void {
+    const row = this.world.get(successors, id)?.row;
+    if (!this.loadsInputs || row?.inputs === undefined || row.report !== null || this.box(row.node).silent) return;
+    this.receipt(row.node, "ReportSuccessor", id, { index: row.chosen.index, fault: null });
   }
 
   #stateOf(placement: Placement): PlacementReport {

@@ -9,13 +9,7 @@ import { seal, deriveSealingKey } from "../seal.ts";
 
 export const caKeys = { old: deriveCaKey("old secret", "home"), now: deriveCaKey("new secret", "home") };
 
-/** Its nodes can fetch secrets. */
 export class SecretMarket extends Market {
-  constructor(...nodes: string[]) {
-    super(...nodes);
-    for (const node of nodes) this.reportAgent(node, { version: "0.4.0", level: 4 });
-  }
-
   set(path: string, value: string, { by = operator, caKey = caKeys.now }: { by?: Identity; caKey?: string } = {}) {
     return this.try({ type: "SetSecret", id: path, sealed: seal(deriveSealingKey(caKey), path, Buffer.from(value)) }, by);
   }
