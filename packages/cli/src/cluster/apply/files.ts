@@ -46,6 +46,12 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   const reviewed = call.text("revision");
   const warnings = [...plan.warnings, ...(plan.rollouts ?? [])];
   showPlan(made, warnings, session);
+  // A revision is no digest of any secret, so nobody has reviewed these.
+  if (reviewed !== undefined && made.changedSecrets.length > 0)
+    throw usage(
+      `--revision does not cover the new value of ${made.changedSecrets.join(", ")}`,
+      "nothing was changed; leave --revision out, or set it first: aether secret set NAME -",
+    );
   if (plan.changes.length > 0 && reviewed !== undefined)
     await requireReviewed(connection.api, made.asked, plan.revision, reviewed);
   if (!dryRun && reviewed === undefined && plan.changes.length > 0) requireAnswers(plan, call, shell);

@@ -9,7 +9,10 @@ import { expectExit } from "../../testing/expect-exit.ts";
 import { Operator } from "../../testing/operator.ts";
 import { projectWith } from "./testing/folder.ts";
 
-const operator = new Operator("local", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
+const operator = new Operator(
+  "local",
+  '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n',
+);
 const long = { timeout: 180_000 };
 beforeAll(async () => expectExit(await operator.bootstrap(), 0), 180_000);
 afterAll(() => operator.dispose());
@@ -75,14 +78,14 @@ it("all values of a project are stored at once, change with a release, and are r
   await aether(0, "app", "cancel", "web.2", "--detach");
   await expect.poll(async () => (await operator.run("secret", "get", "shop/LOG_LEVEL")).stdout).toBe("planted-info");
 
-  const viewer = await addPerson("viewer", "--role", "viewer");
+  const viewer = await addPerson("auditor", "--role", "viewer");
   expect((await viewer("secret", "get", "shop/V1")).stderr).toContain("viewer");
   const pipeline = await addPerson("ci", "--app", "shop");
   expect((await pipeline("secret", "get", "shop/V1")).stdout).toBe("planted-1");
   expect(await pipeline("secret", "get", "word")).toMatchObject({ stdout: "", stderr: expect.stringContaining("word") });
   const history = await aether(0, "secret", "history", "shop/V1");
   expect(history).toMatch(/read +ci/);
-  expect(history).not.toContain("viewer");
+  expect(history).not.toContain("auditor");
 
   await aether(0, "secret", "set", "dns/key", `@${join(folder, "compose.yaml")}`);
   expect((await operator.run("secret", "get", "dns/key")).stderr).toContain("members give it to nobody else");
