@@ -1,5 +1,5 @@
 /** Backups and restores of whole machines: the real rules and controllers, with nodes that report what the test says. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { ClusterConfigured, FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
@@ -232,6 +232,25 @@ describe("a restore as a new workload", () => {
     await answer(m, { outcome: {} });
     await m.pass(2_000);
     expect(liveOn(m)).toEqual(["a1"]);
+  });
+
+  it("reads the source's repository below the cluster's address, and backs up into its own", async () => {
+    const m = cluster(9);
+    m.apply([FeatureLevelRaised.of("home", { from: 7, level: 9 })]);
+    const section = { repository: "/default", password: repository.password };
+    m.apply([ClusterConfigured.of("home", { configuration: { volume_backup: section } })]);
+    const names = () => openJob(m).row.order?.storage?.repositories.map(({ name }) => name);
+    await m.runMachine("pc", {}, { volumes: [root, data] });
+    await m.order("BackUpVm", "pc.0");
+    await answer(m, made(backup));
+    await answer(m, { outcome: {} });
+    await m.order("RestoreVmAs", "copy", { ...request, definition: m.show("pc").spec });
+    await m.pass(2_000);
+    expect(names()).toEqual(["workload.pc"]);
+    await stage(m);
+    await answer(m, { outcome: {} });
+    await m.order("BackUpVm", "copy.0");
+    expect(names()).toEqual(["workload.copy"]);
   });
 
   it("asks no node for a file in place of a secret that the cluster has", async () => {

@@ -133,7 +133,8 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 
 /** A secret in an outside store or a node's file can change at any time, and the repository knows only the value that it was given. */
 const wrongPasswordRemedy =
-  "check the secret that `password` names. If it was changed, put its former value back, or add the new one with `restic key add`";
+  "check the secret that `password` names. If it was changed, put its former value back. " +
+  "A repository that [backup] names can also get the new one with `restic key add`";
 
 /** Cause and remedy, from the end of restic's standard error. */
 export function faultIn(errors: string, secrets: readonly string[]): string {
