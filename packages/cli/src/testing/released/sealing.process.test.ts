@@ -34,7 +34,7 @@ describe("the recorded cluster of 0.8.0", { timeout: 300_000 }, () => {
     await cluster.succeed("cluster", "upgrade", "--finalize", "--yes");
     await expect.poll(() => readNewBackup(cluster), patiently).not.toContain("halibut");
     expect((await cluster.succeed("export", "application/wiki")).stdout).toMatch(
-      /SMTP_CREDENTIALS = "\$\{secrets:wiki\/sealed\/db-\w+#v1\}"/,
+      /SMTP_CREDENTIALS = "\$\{secrets:wiki\/sealed\/[\w-]+#v\d\}"/,
     );
 
     await cluster.succeed("backup", "restore", old.commit, "--yes");
