@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { rmSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -28,4 +28,17 @@ it("Docker as a snap is refused for a container with a volume, and for no other"
   answer.DockerRootDir = "/var/snap/docker/common/var-lib-docker";
   await engine.prepare(plain);
   await expect(engine.prepare(withVolume)).rejects.toThrow("Docker as a snap cannot reach the node's volumes");
+});
+
+it("a command in a container reads the secrets that the run began with, whatever the template's wording is now", () => {
+  const reworded = taskOf({ kind: "container", environment: { KEY: "${secrets:wiki/KEY}" } });
+  const folder = dataDirOf(reworded);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const engine = new DockerEngine(folder, { runFolder: () => folder } as never);
+  vi.spyOn(engine, "pidOf").mockReturnValue(null);
+  const readsSecrets = (task: Task): boolean => engine.execCommand(task, ["ping"], [], false).includes("aether-secrets");
+
+  expect(readsSecrets(reworded)).toBe(false);
+  writeFileSync(join(folder, "docker-secrets"), "");
+  expect(readsSecrets({ ...reworded, template: { ...reworded.template, environment: { KEY: "haddock" } } })).toBe(true);
 });

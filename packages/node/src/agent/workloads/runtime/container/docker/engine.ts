@@ -2,6 +2,7 @@
  * Docker Engine. The container is a child of the daemon, so nothing that ends it goes through the daemon: it lies in a cgroup of the agent's,
  * which the launcher kills when the attached command has ended, and the deadman when the lease has.
  */
+import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -142,7 +143,8 @@ export class DockerEngine implements Engine {
 
   execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[] {
     const options = ["--interactive", ...(hasTerminal ? ["--tty", `--detach-keys=${detachKeys}`] : [])];
-    const inside = hasSecretVariables(task) ? withSecrets(command, hasLentShell(this.pidOf(task))) : command;
+    // The file tells how this run was started. The template may have been reworded since.
+    const inside = existsSync(this.#secretsFileOf(task)) ? withSecrets(command, hasLentShell(this.pidOf(task))) : command;
     return [...dockerCommand(), "exec", ...options, ...variables.map((each) => `--env=${each}`), containerName(task), ...inside];
   }
 
@@ -155,10 +157,12 @@ export class DockerEngine implements Engine {
 
   #cgroupOf = (task: Task): string => this.#launcher.locate(task).daemonCgroup ?? "";
 
+  #secretsFileOf = (task: Task): string => join(this.#launcher.runFolder(task), "docker-secrets");
+
   async #writeSecrets(task: Task, inputs: Inputs, imageId: string, image: ImageConfig): Promise<readonly Bind[]> {
-    if (!hasSecretVariables(task)) return [];
-    const source = join(this.#launcher.runFolder(task), "docker-secrets");
+    const source = this.#secretsFileOf(task);
     await rm(source, { force: true });
+    if (!hasSecretVariables(task)) return [];
     const needsShell = await lacksShell(task, imageId);
     const plain = [...(image.Env ?? []), ...listPlainVariables(task, inputs)];
     await writeFile(source, renderSecrets(task, inputs, plain, needsShell), { mode: 0o400 });
