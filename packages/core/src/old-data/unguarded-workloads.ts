@@ -6,4 +6,4 @@ import { theCluster } from "../cluster/cluster/state.ts";
 import type { World } from "../kernel/world.ts";
 
 export const isUnguarded = (world: World, { created }: { readonly created: number }): boolean =>
-  created < (theCluster(world)?.row.level6Index ?? 0);
+  created <= (theCluster(world)?.row.level6Index ?? 0);

@@ -11,13 +11,6 @@ const relaysOf = ({ market }: NetworkBench): readonly string[] =>
   market.world.by(networkNodes, "has", "relay").map(({ id, row }) => `${id} ${row.relaySlot}`);
 
 describe("a node", () => {
-  it("joins the network only with an agent that knows it", async () => {
-    const bench = new NetworkBench(new Market("a"));
-    bench.market.join("old");
-    await bench.start({ mode: "counting" });
-    expect([bench.node("a")?.groups, bench.node("old")]).toEqual([["node:a"], undefined]);
-  });
-
   it("reports only its own router, and no key of another node", async () => {
     const bench = await new NetworkBench(new Market("a", "b")).start();
     expect(bench.market.receipt("b", "ReportNetworkNode", "a", routerReport("c"))).toMatchObject({

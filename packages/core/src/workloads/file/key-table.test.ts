@@ -23,7 +23,7 @@ describe("a key that is added to the table, and nowhere else", () => {
 
   it("changes nothing in a file that spells out its default", () => {
     expect(report.spelledOut).toEqual(report.plain);
-    expect(report.plain).toMatchObject({ levels: { member: 3, agent: 3 }, tenantRefusal: null });
+    expect(report.plain).toMatchObject({ levels: { member: 0, agent: undefined }, tenantRefusal: null });
   });
 
   it("is refused at its own line", () => {

@@ -4,13 +4,6 @@ import type { ReloadSignal, Template } from "../spec/spec.ts";
 import type { Admission } from "./events.ts";
 import type { Nic } from "../network/nic.ts";
 
-/** What the workload's next revision needs on the node. `artifacts` are digests. */
-export interface Preload {
-  readonly revision: number;
-  readonly artifacts: readonly string[];
-  readonly image?: NonNullable<Template["image"]>;
-}
-
 /** The range of `userId`. No host account has such an id, and no workload file can name one, because `user` has at most nine digits. */
 export const ownUserIds = { from: 0x60_00_00_00, to: 0x6f_ff_ff_ff } as const;
 
@@ -28,8 +21,6 @@ export interface Assignment {
   readonly run: number;
   /** When it changes, the node rewrites the files with secrets, and signals the instance if any differs. */
   readonly secretsChanged?: { readonly at: number; readonly signal: typeof ReloadSignal.Type };
-  /** The node loads this while the instance runs on, and reports `preloaded`. */
-  readonly preload?: Preload;
   /** With `[peers]`, the program starts only once this is there. */
   readonly admission?: Admission;
   /** The due time that a scheduled job runs for, Unix milliseconds. */

@@ -100,7 +100,7 @@ export const PlacementAddressFound = defineEvent({
   type: "PlacementAddressFound",
   fields: { found: Schema.NullOr(FoundAddress) },
 });
-/** Its node is to load these files of the workload's next revision, while it runs on. */
+/** No rule writes it, since successors load what an update needs. Stored logs may hold it. */
 export const PlacementPreloadOrdered = defineEvent({
   type: "PlacementPreloadOrdered",
   fields: { revision: Index, artifacts: Schema.Array(Digest), image: optional(ContainerImage) },

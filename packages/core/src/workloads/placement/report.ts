@@ -84,7 +84,7 @@ export const PlacementReport = Schema.Struct({
   unenforced: listOf(Schema.Literals(["cpu", "memory", "disk"]), 3),
   /** Of a bridged machine: the address that its guest has, unless the cluster gave it that. */
   found: Schema.optionalKey(FoundAddress),
-  /** How the load of the assignment's `preload` has ended. After a fault the node tries again. */
+  /** Stored reports may have it. Nothing reads it. */
   preloaded: Schema.optionalKey(Schema.Struct({ revision: Index, fault: Schema.NullOr(text(500)) })),
   /** With `[peers]`: what its volumes held before its first start. `none`: it has no volume that could tell. */
   peerData: Schema.optionalKey(Schema.Literals(["data", "empty", "none"])),

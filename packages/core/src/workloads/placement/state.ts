@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
 import type { Nic } from "../network/nic.ts";
-import type { Assignment, Preload } from "./assignment.ts";
+import type { Assignment } from "./assignment.ts";
 import type { Admission, PlacementDiskOrdered, PlacementEvent, PlacementMade, StopReason } from "./events.ts";
 import type { PlacementReport } from "./report.ts";
 import { isFinal, livePhases, type finalPhases } from "./transitions.ts";
@@ -20,7 +20,8 @@ export interface PlacementRow extends Made {
   /** Why it was ordered to stop, or null. */
   readonly stop: StopReason | null;
   readonly secretsChanged?: NonNullable<Assignment["secretsChanged"]>;
-  readonly preload?: Preload;
+  /** A stored row may have it. Nothing reads it. */
+  readonly preload?: object;
   readonly admission?: Admission;
   /** Of one that was carried over: the number by which its node knows the present run. A new number would restart it. */
   readonly runOnNode?: number;

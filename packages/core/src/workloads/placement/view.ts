@@ -44,7 +44,6 @@ export function renderAssignment(world: World, row: PlacementRow): Assignment | 
     index: row.placed.index,
     run: row.runOnNode ?? row.run,
     ...(row.secretsChanged && { secretsChanged: row.secretsChanged }),
-    ...(row.preload && { preload: row.preload }),
     ...(row.admission && { admission: row.admission }),
     dueAt,
     tenant,

@@ -20,8 +20,7 @@ export const workloadGrant: SecretGrant = {
     const ofPlacements = [...own, ...incomingAt(world, agent)].flatMap(({ row }) => {
       const template = row.stop === null ? templateOf(world, row) : undefined;
       if (template === undefined) return [];
-      const logins = [template.image, row.preload?.image].flatMap((image) => loginPathsOf(image, row.tenant));
-      return [...secretPathsOf(template, row.tenant), ...logins];
+      return [...secretPathsOf(template, row.tenant), ...loginPathsOf(template.image, row.tenant)];
     });
     const ofSuccessors = world.by(successors, "node", agent).flatMap(({ row }) => {
       if (row.inputs === undefined || row.incarnation !== world.get(agents, agent)?.row.incarnation) return [];

@@ -35,12 +35,3 @@ export function artifactsOfInstances(
   const slots = Array.from({ length: Math.max(1, replicas) }, (_, slot) => String(slot));
   return artifactsStillNeeded(template, (entry) => slots.every((slot) => hasData(volumeIdOf(workload, slot, entry))));
 }
-
-/** The digests of the artifacts that a node needs for an assignment: those of its template, and those that it loads ahead of an update. */
-export const digestsFor = (assignment: {
-  readonly template: Template;
-  readonly preload?: { readonly artifacts: readonly string[] };
-}): readonly string[] => [
-  ...artifactsOf(assignment.template).map(({ digest }) => digest),
-  ...(assignment.preload?.artifacts ?? []),
-];

@@ -1,7 +1,5 @@
 /** What releases make of readiness, and which route their checks imitate. */
 import { expect, it } from "vitest";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
@@ -9,21 +7,10 @@ const checked = (release: number): string =>
   serviceText(release, 'health.path = "/up"').replace('.com" }', '.com", tls = "cluster", redirect_https = false }');
 const routeOf = (site: Site, workload: string) => site.world.get(workloads, workload)?.row.spec.template.checkRoute;
 
-function setLevel(site: Site, level: number): void {
-  const { id = "", row } = theCluster(site.world) ?? {};
-  site.apply([FeatureLevelRaised.of(id, { from: row?.featureLevel ?? 1, level })]);
-}
-
-it("checks get the first route's host with the first release after an upgrade, and not before", async () => {
+it("checks get the first route's host", async () => {
   const site = new Site();
-  setLevel(site, 5);
-  await site.deploy(checked(1));
-  expect(site.refusal(site.command(serviceText(2, 'readiness.path = "/"')))).toMatch(/\[readiness\] needs feature level 6/);
-  setLevel(site, 6);
-  expect((await site.deploy(checked(1))).services).toMatchObject([{ action: "none" }]);
-  expect(routeOf(site, "web-r1")).toBeUndefined();
-  await site.deploy(checked(2), "immediate");
-  expect(routeOf(site, "web-r2")).toEqual({ host: "web.example.com", isTls: true });
+  await site.deploy(checked(2));
+  expect(routeOf(site, "web-r1")).toEqual({ host: "web.example.com", isTls: true });
   expect((await site.deploy(checked(2))).services).toMatchObject([{ action: "none" }]);
   const moved = await site.deploy(checked(2).replace("web.example", "www.example"));
   expect(moved.services).toMatchObject([{ action: "amend", changes: ["routes"] }]);

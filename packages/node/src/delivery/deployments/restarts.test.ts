@@ -1,5 +1,4 @@
 /** What takes an instance down outside of a shift of traffic. */
-import { agents } from "@aether/core/internal/cluster/agent/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -71,7 +70,7 @@ describe("a release in place that cannot start", () => {
 
   it("for lack of a secret too", async () => {
     const site = await servingSite(serviceText(1, inPlace));
-    for (const { id } of site.world.all(agents)) site.reportAgent(id, { level: 7 });
+    site.loadsInputs = false;
     const blueprint = serviceText(
       2,
       `${inPlace}\ndeployment.healthy_within = "1m"\nfiles = [{ path = "key", content = "\${secrets:key}" }]`,

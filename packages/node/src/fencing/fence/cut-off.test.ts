@@ -55,12 +55,6 @@ describe("a new singleton", () => {
     expect(does("db")).toBe(expected);
   });
 
-  it("stops on an older agent", async () => {
-    r.reportAgent("a1", { level: 5 });
-    await run("db", local);
-    expect(does("db")).toBe("stop");
-  });
-
   it("is refused with a choice that would do nothing", () => {
     expect(() => r.declare("web", {}, { whenCutOff: "run" })).toThrow("only a singleton");
     expect(() => r.declare("till", {}, { singleton: true, stay: true, whenCutOff: "stop" })).toThrow("stays");
@@ -190,9 +184,7 @@ it("the drill names what would stop without members, and what would keep it goin
   r.apply([{ ...entranceSamples[0]!, id: "a1" }]);
   expect(stops()).toEqual(["instance lock.0: aether pool set default --when-cut-off run; aether workload restart lock"]);
   await setPool("run");
-  r.join("old");
-  expect(stops()).toEqual(["entrance a1: upgrade or drain old", "instance lock.0: aether workload restart lock"]);
-  r.reportAgent("old", { level: 6 });
+  expect(stops()).toEqual(["instance lock.0: aether workload restart lock"]);
   await r.order("RestartWorkload", "lock");
   expect(drillQuorum(r.world)).toEqual({ stops: [], schedules: [], needSecrets: [], goesOn: { entrances: 1, instances: 3 } });
 });

@@ -231,9 +231,4 @@ describe("the setting", () => {
     [failover + service("db", withData('}, { name = "wal", path = "wal", size = "1GiB", driver = "zfs"')), "failover = false"],
     [uploads + service("db", `${failover}volumes = [${mount}]`) + service("web", `volumes = [${mount}]`), "fail over together"],
   ])("is refused where it could not keep its promise: %#", (text, why) => expect(() => new Servers().command(text)).toThrow(why));
-
-  it("is refused by a cluster of 0.7.0", () => {
-    const servers = new Servers(7);
-    expect(servers.refusal(servers.command(failover + database))).toContain("feature_level");
-  });
 });

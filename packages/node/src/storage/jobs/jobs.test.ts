@@ -90,14 +90,11 @@ describe("backups", () => {
     expect(order(5)).not.toHaveProperty("scheduled");
   });
 
-  it("wait for a node that is silent or too old, and say so", async () => {
+  it("wait for a node that is silent, and say so", async () => {
     const m = await running({ schedule: everyMinute });
     await m.contact("a1", "lost");
     await m.pass(60_000);
     expect(showCatalog(m.world, id).problems).toEqual([`its scheduled backup waits: ${id} is on a1, which does not answer`]);
-    m.reportAgent("a1");
-    await m.contact("a1", "reachable");
-    expect(showCatalog(m.world, id).jobs[0]?.waiting).toContain("older than 0.4.0");
   });
 
   it("make a new repository one at a time", async () => {

@@ -64,7 +64,7 @@ describe("the data that a restore replaces", () => {
     expect(tasks(m)).toEqual([{ kind: "remove-snapshot", name }]);
   });
 
-  it("holds up no migration, unless an image would carry it to an older agent", async () => {
+  it("holds up no migration", async () => {
     const migrate = (m: Market) => refusal(m, "MigrateVolume", "0000000a", { volume: id, to: "a2" });
     expect(migrate((await restored()).m)).toBe("ok");
     const m = raiseLevel(new MachineMarket("a1"));
@@ -73,7 +73,7 @@ describe("the data that a restore replaces", () => {
     m.reportAgent("a1", { level: 7 });
     await finish(m, await ask(m, restore));
     await m.order("StopWorkload", "db");
-    expect(migrate(m)).toContain("older than 0.7.0");
+    expect(migrate(m)).toBe("ok");
   });
 
   it("is named by the plan, which says if it will not be kept", async () => {

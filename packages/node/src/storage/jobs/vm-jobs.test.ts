@@ -113,11 +113,11 @@ describe("a snapshot", () => {
     expect([lastJob(m).row.state, m.world.count(vmSnapshots), namesOn(m)]).toEqual(["failed", 0, [["one"], ["one"]]]);
   });
 
-  it("is removed only from all disks, keeps its image, and ends with its workload", async () => {
+  it("is removed only from all disks, needs no image, and ends with its workload", async () => {
     const m = await withSnapshot();
     const removal = { task: { kind: "remove-snapshot", name: "one" } };
     expect(refusal(m, "RequestVolumeJob", "pc.0.data", removal)).toContain("aether workload snapshot remove pc.0 one");
-    expect(findUsers(m.world, imageUploaded.id)).toEqual(["pc", "pc"]);
+    expect(findUsers(m.world, imageUploaded.id)).toEqual([]);
     await m.order("RemoveVmSnapshot", "pc.0.one");
     expect(refusal(m, "RevertVm", "pc.0.one")).toContain("comes first");
     await report(m, { outcome: {} });

@@ -16,7 +16,7 @@ import { incomingAt } from "@aether/core/internal/migration/vm/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { successors } from "@aether/core/internal/workloads/successor/state";
-import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
+import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import { sendProblem } from "../../base/http/problem.ts";
 import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
 import type { ServeArtifact } from "../../cluster/agent-sessions/listener.ts";
@@ -100,7 +100,7 @@ export function artifactsForAgents(service: ArtifactService, clusterId: string):
 const isPlacedOn = (world: World, agent: string, digest: string): boolean =>
   [...world.by(placements, "node", agent), ...incomingAt(world, agent)].some(({ row }) => {
     const shown = placementView.render(row, agentFeatureLevel, world);
-    return shown?.wanted === "running" && digestsFor(shown).includes(digest);
+    return shown?.wanted === "running" && artifactsOf(shown.template).some((file) => file.digest === digest);
   }) || isLoadedAheadOn(world, agent, digest);
 
 const isLoadedAheadOn = (world: World, agent: string, digest: string): boolean =>

@@ -55,8 +55,8 @@ function lead(m: Market) {
   return registry;
 }
 
-const keptOn = (m: Market, level = 7): readonly unknown[] =>
-  [...m.world.all(pinnedImages)].flatMap(({ row }) => pinnedImage.view?.render(row, level, m.world) ?? []);
+const keptOn = (m: Market): readonly unknown[] =>
+  [...m.world.all(pinnedImages)].flatMap(({ row }) => pinnedImage.view?.render(row, 9, m.world) ?? []);
 const alertsOf = (m: Market) =>
   [...m.world.all(pinnedImages)].flatMap(({ id, row }) => pinnedImage.conditions?.[0]?.check(row, id, m.world, 0) ?? []);
 
@@ -67,7 +67,7 @@ describe("nodes are told to keep", () => {
     await m.run("report", nightly, container("1"));
     await m.run("web", {}, container("2"));
     await m.pass(20_000);
-    expect([keptOn(m), keptOn(m, 6)]).toEqual([[{ digest: digest("1") }], []]);
+    expect(keptOn(m)).toEqual([{ digest: digest("1") }]);
     await m.order("RemoveWorkload", "report");
     await m.pass(20_000);
     expect(m.world.count(pinnedImages)).toBe(0);

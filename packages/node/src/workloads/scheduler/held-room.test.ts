@@ -18,6 +18,7 @@ const listReadyRevisions = (market: Market) =>
 
 function makeMarket(): Market {
   const market = new Market("a1");
+  market.loadsInputs = false;
   return market;
 }
 

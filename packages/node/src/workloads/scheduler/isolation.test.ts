@@ -32,9 +32,10 @@ it("a process without a tenant, or whose user an operator has named, runs on any
 
 it("a workload from before level 6 is placed as before, also after a stop", async () => {
   m.apply([FeatureLevelRaised.of("home", { from: 6, level: 5 })]);
-  await m.run("old", shop);
-  expect(m.where("old")).toEqual(["a running"]);
+  m.declare("old", shop);
   m.apply([FeatureLevelRaised.of("home", { from: 5, level: 9 })]);
+  await m.pass();
+  expect(m.where("old")).toEqual(["a running"]);
   await m.order("StopWorkload", "old");
   await m.order("StartWorkload", "old");
   await m.run("new", shop);

@@ -325,6 +325,7 @@ describe("a drain", () => {
     await drain(m);
     m.join("a3");
     await m.contact("a2", "lost");
+    await reportLoad(m, null);
     expect(instancesOf(m)).toEqual(["a3 running 1"]);
   });
 

@@ -1,7 +1,7 @@
 /** Gives tasks their ports, volumes, artifacts, files and secrets. This is the supervisor's `resources` interface on a real node. */
 import { chmod, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { Assignment, Preload } from "@aether/core/internal/workloads/placement/assignment";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -121,14 +121,6 @@ export class Resources {
   }
 
   pathsOf = listVolumePaths;
-
-  async preload(task: Task, { artifacts: digests, image }: Preload, signal: AbortSignal): Promise<void> {
-    const artifacts: Record<string, string> = {};
-    for (const digest of digests) artifacts[digest] = await this.#sources.fetchArtifact(digest, signal);
-    if (image === undefined) return;
-    const containers = await this.#sources.runtimes.containers();
-    await containers.loadImage?.({ ...task, artifacts, template: { image, stay: true } }, signal);
-  }
 
   loadAhead = (id: string, order: LoadOrder, signal: AbortSignal): Promise<void> => loadAhead(this.#sources, id, order, signal);
   awaitedService = (task: Task): string | undefined => this.#sources.names.awaitedBy(task);

@@ -2,39 +2,38 @@
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { WorkPorts } from "./ports.ts";
 import { reasonOf } from "./record.ts";
+import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 
 const retryMs = 5_000;
 const retryMsMax = 300_000;
 
 type Ports = Pick<WorkPorts, "clock" | "onChange">;
-type Load<Order> = (id: string, order: Order, signal: AbortSignal) => Promise<void>;
+type Load = (id: string, order: LoadOrder, signal: AbortSignal) => Promise<void>;
 
-interface Attempts<Order> {
-  readonly order: Order;
+interface Attempts {
+  readonly order: LoadOrder;
   readonly abort: AbortController;
   cancelRetry?: () => void;
 }
 
 /** Nothing of it is stored: the next agent loads again, and finds the files there. */
-export class Loads<Order> {
+export class Loads {
   /** How the latest attempt has ended, for each order that is still wanted. */
-  readonly results = new Map<string, { readonly order: Order; readonly fault: string | null }>();
+  readonly results = new Map<string, { readonly order: LoadOrder; readonly fault: string | null }>();
   readonly #ports: Ports;
-  readonly #numberOf: (order: Order) => number;
-  readonly #load: Load<Order>;
-  readonly #attempts = new Map<string, Attempts<Order>>();
+  readonly #load: Load;
+  readonly #attempts = new Map<string, Attempts>();
 
-  /** An order replaces one with the same id and another number. */
-  constructor(ports: Ports, numberOf: (order: Order) => number, load: Load<Order>) {
+  constructor(ports: Ports, load: Load) {
     this.#ports = ports;
-    this.#numberOf = numberOf;
     this.#load = load;
   }
 
-  obey(orders: ReadonlyMap<string, Order>): void {
+  /** An order replaces one with the same id and another index. */
+  obey(orders: ReadonlyMap<string, LoadOrder>): void {
     for (const [id, attempts] of this.#attempts) {
       const order = orders.get(id);
-      if (order !== undefined && this.#numberOf(order) === this.#numberOf(attempts.order)) continue;
+      if (order !== undefined && order.index === attempts.order.index) continue;
       attempts.abort.abort();
       attempts.cancelRetry?.();
       this.#attempts.delete(id);
@@ -48,7 +47,7 @@ export class Loads<Order> {
     }
   }
 
-  async #attempt(id: string, attempts: Attempts<Order>, failures: number): Promise<void> {
+  async #attempt(id: string, attempts: Attempts, failures: number): Promise<void> {
     const { order, abort } = attempts;
     const fault = await this.#load(id, order, abort.signal).then(() => null, reasonOf);
     if (abort.signal.aborted) return;

@@ -1,5 +1,5 @@
 /** What the supervisor keeps, and what it needs of its machine. The process and the simulator differ only in these. */
-import type { Assignment, Preload } from "@aether/core/internal/workloads/placement/assignment";
+import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport, VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
@@ -117,8 +117,6 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly resources: {
     /** Folder, artifacts, volumes, address and ports. */
     acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task>;
-    /** Loads the files of the task's next revision, and changes nothing of the task. */
-    preload?(task: Task, order: Preload, signal: AbortSignal): Promise<void>;
     /** Loads what an instance needs that this node is to run next. `id` is the instance's name. */
     loadAhead?(id: string, order: LoadOrder, signal: AbortSignal): Promise<void>;
     /** Where a process sees the volumes that it writes to. */

@@ -1,8 +1,8 @@
 /** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads/workloads.md. It does no I/O of its own. */
 import { levelSupports } from "@aether/core/internal/kernel/features";
-import type { Assignment, PlacementView, Preload } from "@aether/core/internal/workloads/placement/assignment";
+import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport, VolumePaths } from "@aether/core/internal/workloads/placement/report";
-import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
+import { successorsInView } from "@aether/core/internal/workloads/successor/view-key";
 import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
@@ -18,7 +18,7 @@ import { isLaunched, newRecord, reasonOf } from "./record.ts";
 import { Slots } from "./slots.ts";
 import type { Supervision, Wanted } from "./supervision.ts";
 import { retryMs, TaskRunner } from "./task-runner.ts";
-import { loadOrdersOf, placementsOf, preloadsOf, volumeIdsOf, volumesOf } from "./view.ts";
+import { loadOrdersOf, placementsOf, volumeIdsOf, volumesOf } from "./view.ts";
 import { reportLink } from "../runtime/own-interface.ts";
 import { findNetworkOwner } from "./hooks/shared-network.ts";
 import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
@@ -32,10 +32,8 @@ const outlastsLease = (template: Assignment["template"]): boolean => template.si
 export class Supervisor implements Work {
   readonly #ports: WorkPorts;
   readonly #runners = new Map<string, TaskRunner>();
-  /** By placement. Only a cluster of level 6 orders these. */
-  readonly #preloads: Loads<Preload>;
   /** By instance. */
-  readonly #successorLoads: Loads<LoadOrder>;
+  readonly #successorLoads: Loads;
   /** By volume: the index of the order that was carried out. */
   readonly #deletions = new Map<string, number | "under-way">();
   /** New tasks in their `quietStartMs`. */
@@ -71,16 +69,7 @@ export class Supervisor implements Work {
   /** It does nothing until the first orders. */
   constructor(ports: WorkPorts, { records, leaseUntil }: StoredWork) {
     this.#ports = ports;
-    this.#preloads = new Loads(
-      ports,
-      (order) => order.revision,
-      (id, order, signal) => this.#preload(id, order, signal),
-    );
-    this.#successorLoads = new Loads(
-      ports,
-      (order) => order.index,
-      async (id, order, signal) => ports.resources.loadAhead?.(id, order, signal),
-    );
+    this.#successorLoads = new Loads(ports, async (id, order, signal) => ports.resources.loadAhead?.(id, order, signal));
     this.#leaseUntil = leaseUntil;
     for (const record of records) this.#runners.set(record.id, new TaskRunner(ports, this.#supervision, record));
   }
@@ -126,7 +115,6 @@ export class Supervisor implements Work {
     this.#takeLease(orders.leaseUntil);
     this.#wakeAll();
     this.#deleteVolumes();
-    this.#preloads.obey(preloadsOf(this.#placements));
     this.#successorLoads.obey(loadOrdersOf(orders.view));
   }
 
@@ -138,7 +126,7 @@ export class Supervisor implements Work {
       if (this.#quiet.has(id) && report?.phase === "starting" && report.message === "") continue;
       if (report !== null && (this.#placements.get(id)?.wanted ?? "ended") !== "ended")
         states[placementsInView.key(id)] = {
-          ...this.#withPreload(id, report),
+          ...report,
           ...this.#unrecordedPaths(record),
           ...this.#lastLines(record),
           ...this.#ownFiles(record),
@@ -165,15 +153,9 @@ export class Supervisor implements Work {
   /** The workloads keep running. Resolves after the steps under way. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#preloads.obey(new Map());
     this.#successorLoads.obey(new Map());
     this.#cancelLeaseTimer?.();
     await Promise.all([...this.#runners.values()].map((runner) => runner.close()));
-  }
-
-  async #preload(id: string, order: Preload, signal: AbortSignal): Promise<void> {
-    const task = this.recordOf(id)?.task;
-    if (task != null) await this.#ports.resources.preload?.(task, order, signal);
   }
 
   /** The last receipt has them too, so the cluster knows them before it places the instance again. */
@@ -199,11 +181,6 @@ export class Supervisor implements Work {
     const placement = this.#placements.get(id);
     if (placement?.wanted === "ended") return placement.keepsFiles === true;
     return placement !== undefined && levelSupports(this.#orders?.view.level, "keptRootDisks");
-  }
-
-  #withPreload(id: string, report: PlacementReport): PlacementReport {
-    const result = this.#preloads.results.get(id);
-    return result === undefined ? report : { ...report, preloaded: { revision: result.order.revision, fault: result.fault } };
   }
 
   #keepQuiet(ids: readonly string[]): void {

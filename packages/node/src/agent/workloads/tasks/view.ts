@@ -1,5 +1,5 @@
 /** What a view says of work. */
-import type { Assignment, PlacementView, Preload } from "@aether/core/internal/workloads/placement/assignment";
+import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { artifactsStillNeeded } from "@aether/core/internal/workloads/spec/artifacts";
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
@@ -20,13 +20,6 @@ export const volumesOf = (view: View): ReadonlyMap<string, VolumeOrder> =>
 
 export const loadOrdersOf = (view: View): ReadonlyMap<string, LoadOrder> =>
   new Map(successorsInView.entries(view).filter(([id]) => isId(id)));
-
-export function preloadsOf(placements: ReadonlyMap<string, PlacementView>): ReadonlyMap<string, Preload> {
-  const preloads = new Map<string, Preload>();
-  for (const [id, placement] of placements)
-    if (placement.wanted === "running" && placement.preload !== undefined) preloads.set(id, placement.preload);
-  return preloads;
-}
 
 /** The images that the node keeps although no container has them. */
 export function keptImagesOf(view: View): readonly string[] {
@@ -49,10 +42,7 @@ export const artifactsForStart = (view: View, { workload, slot, template, incomi
 
 /** The digests of the artifacts that the view's placements and successors need, and the tasks that are still on the node. */
 export const keptArtifactsOf = (view: View, tasks: readonly Assignment[]): readonly string[] => [
-  ...[...assignmentsOf(view), ...tasks].flatMap((each) => [
-    ...artifactsForStart(view, each).map(({ digest }) => digest),
-    ...(each.preload?.artifacts ?? []),
-  ]),
+  ...[...assignmentsOf(view), ...tasks].flatMap((each) => artifactsForStart(view, each).map(({ digest }) => digest)),
   ...[...loadOrdersOf(view).values()].flatMap(({ artifacts }) => artifacts),
 ];
 
