@@ -132,7 +132,6 @@ export const releasedNames = [
     names: {
       "packages/node/src/agent/maintenance/upgrade/trial-evaluator.ts": ["v"],
       "packages/node/src/cluster/upgrade/trial-supervisor.ts": ["look"],
-      "packages/sim/src/cluster/controllers.ts": ["look"],
       "packages/sim/src/cluster/peer-status.ts": ["v"],
     },
   },

@@ -130,5 +130,5 @@ describe("the registry", () => {
 
 it("each view has the key that agents read it by, under the name of its noun", () => {
   const viewed = [...registry.nouns.values()].filter(({ view }) => view !== undefined);
-  expect(viewed.map(({ view }) => view?.key?.noun)).toEqual(viewed.map(({ name }) => name));
+  expect(viewed.map(({ view }) => view?.key.noun)).toEqual(viewed.map(({ name }) => name));
 });

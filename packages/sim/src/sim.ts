@@ -15,7 +15,7 @@ const usage = `usage: npm run sim -- --seed N
                       [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
   --seed N          which run to simulate: a whole number
-  --mixed           the first release forms the cluster, which is upgraded under the faults
+  --mixed           the previous release forms the cluster, which is upgraded under the faults
   --agents          agents join, carry jobs and fail beside the members
   --workloads       agents bid for workloads and run them
   --fences          nodes with singletons fall silent and are fenced

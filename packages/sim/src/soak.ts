@@ -21,7 +21,7 @@ const usage = `usage: npm run soak -- [--minutes M] [--runs N]
        npm run soak -- --page
   --minutes M    how long
   --runs N       how many; with --minutes, whichever is reached first
-  --mixed        clusters that the first release forms, and that are upgraded under the faults
+  --mixed        clusters that the previous release forms, and that are upgraded under the faults
   --agents       only runs with agents (default: every tenth seed from 100,000 on)
   --workloads    only runs with workloads (default: every tenth seed from 1,798,000,000,000 on)
   --fences       only runs in which nodes with singletons fall silent and are fenced

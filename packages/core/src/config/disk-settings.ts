@@ -17,7 +17,5 @@ export const retentionDefaults = {
   builds: { age: "30d", max_size: "5GiB" },
 } as const;
 
-export const retentionKeyNames = ["history.age", "history.max_size", "builds.age", "builds.max_size"];
-
 /** The argument is a configuration as `redactConfiguration` writes it. */
 export const diskSectionsIn = (configuration: unknown): DiskSections => configuration ?? {};

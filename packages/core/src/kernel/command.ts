@@ -1,4 +1,4 @@
-import type { DomainEvent, FieldSummary, FormerName, Identity, Role } from "./event.ts";
+import type { DomainEvent, FieldSummary, Identity, Role } from "./event.ts";
 import type { World } from "./world.ts";
 
 /** A request to change thing `<noun>/<id>`. `ifVersion` makes it conditional; a mismatch is the rejection `stale`. */
@@ -97,7 +97,6 @@ export interface CommandType<C extends Command = Command> {
   /** A tenant's people may issue it too, and its rule confines them to their tenant's things. */
   readonly tenants?: "own" | undefined;
   readonly fields?: readonly FieldSummary[];
-  readonly formerly?: FormerName | undefined;
   /** Parses unknown input, once, at the edge. Returns the typed command or the rejection `invalid`. */
   readonly parse: (input: unknown) => C | Rejection;
   readonly decide: Decide<C>;

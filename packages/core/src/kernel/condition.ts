@@ -57,8 +57,6 @@ export interface Condition<R = unknown> {
   readonly cost?: (world: World, id: string) => number;
   /** A second noun whose ids are subjects too. `check` may then get its row. */
   readonly alsoOf?: string;
-  /** Not used: a change of anything that `check` has read checks the thing again. Conditions up to 0.7.0 have it. */
-  readonly wokenBy?: Readonly<Record<string, (world: World, id: string) => readonly string[]>>;
   /** Null: all is well. "unknown" neither raises nor resolves. What `now` alone can raise needs `dueTimes`. */
   check(this: void, row: R, id: string, world: World, now: number): Finding | "unknown" | null;
 }

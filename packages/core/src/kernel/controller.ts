@@ -21,7 +21,7 @@ export interface Wakeup {
 
 export interface Controller {
   readonly name: string;
-  /** For controllers written up to 0.7.0: nouns that wake it even if it does not read them. Its wake-ups name only these. */
+  /** Nouns that wake it even if it does not read them. Its wake-ups name only these. */
   readonly watches?: readonly string[];
   /** The commands are submitted in order, with the role `member`. If one is refused, the wake-up is repeated later. `now` is cluster time. */
   reconcile(world: World, wakeup: Wakeup, now: number): readonly Command[];

@@ -16,7 +16,7 @@ import {
   type Decision,
   type Rejection,
 } from "./command.ts";
-import type { DomainEvent, FieldSummary, FormerName, Role } from "./event.ts";
+import type { DomainEvent, FieldSummary, Role } from "./event.ts";
 import { Timestamp, truncated, Version } from "./fields.ts";
 import type { EventType } from "./noun.ts";
 import type { World } from "./world.ts";
@@ -60,7 +60,6 @@ interface CommandDeclaration<F extends Fields, T extends string> {
   readonly roles: readonly Role[];
   /** Without it a tenant's people may not send the command. `own`: they may, for their tenant's things. */
   readonly tenants?: "own";
-  readonly formerly?: FormerName;
   /** The Schema of the thing's id. */
   readonly id: Schema.Codec<string, string>;
   /** All fields other than `type`, `id` and `ifVersion`. */
@@ -94,7 +93,9 @@ export function defineCommand(
   o: CommandDeclaration<Fields, string> & { readonly decide?: Decide<Command> },
 ): CommandType | Omit<DefinedCommand<Fields>, "Type"> {
   const { type, roles, fields } = o;
-  const decode = decoderOf(() => Schema.Struct({ type: typeField(o), id: o.id, ifVersion: Schema.optional(Version), ...fields }));
+  const decode = decoderOf(() =>
+    Schema.Struct({ type: Schema.Literal(type), id: o.id, ifVersion: Schema.optional(Version), ...fields }),
+  );
   const refusal = (issue: SchemaIssue.Issue): Rejection => {
     const faults = formatIssues(issue);
     const known = ["id", "ifVersion", ...Object.keys(fields)].join(", ");
@@ -118,7 +119,6 @@ export function defineCommand(
     roles,
     tenants: o.tenants,
     fields: summariseFields(fields),
-    formerly: o.formerly,
     parse,
     decide,
   });
@@ -141,8 +141,8 @@ export function defineEvent<const F extends Fields, const T extends string = str
   /** Of an event that the previous release cannot read: the feature level from which it may be written. */
   readonly level?: number;
   readonly fields: F;
-  /** The event's earlier name. When you rename an event, leave `level` as it was: `formerly.until` is the level of the new name. */
-  readonly formerly?: FormerName;
+  /** The event's earlier name, which old logs hold. It is read, and never written. */
+  readonly formerly?: string;
   readonly upcast?: EventType["upcast"];
 }): DefinedEvent<F, T> {
   const { type, v = 1, level = 1 } = o;
@@ -178,9 +178,8 @@ function decoderOf<T>(buildSchema: () => Schema.Codec<T, unknown>): (input: unkn
   return (input) => (decode ??= Schema.decodeUnknownResult(buildSchema(), strict))(input);
 }
 
-/** The Schema of `type`. It accepts either name, unchanged: a command may be forwarded to a leader that knows only the former one. */
-const typeField = ({ type, formerly }: { readonly type: string; readonly formerly?: FormerName }) =>
-  formerly === undefined ? Schema.Literal(type) : Schema.Literals([type, formerly.type]);
+const typeField = ({ type, formerly }: { readonly type: string; readonly formerly?: string }) =>
+  formerly === undefined ? Schema.Literal(type) : Schema.Literals([type, formerly]);
 
 const summariseFields = (fields: Fields): readonly FieldSummary[] =>
   Object.entries(fields).map(([name, field]) => ({

@@ -29,18 +29,6 @@ export interface FieldSummary {
   readonly isTime: boolean;
 }
 
-/** The name that an event or a command had before. It is read for ever, and written while the cluster is below feature level `until`. */
-export interface FormerName {
-  readonly type: string;
-  readonly until: number;
-}
-
-/** The name under which a cluster of this feature level writes it. */
-export const nameAtLevel = (
-  { type, formerly }: { readonly type: string; readonly formerly?: FormerName | undefined },
-  level: number,
-): string => (formerly !== undefined && level < formerly.until ? formerly.type : type);
-
 /** Identifies a request, so that it takes effect exactly once: a repeat with the same client and id gets the first answer again. */
 export interface RequestId {
   readonly client: string;

@@ -3,7 +3,7 @@ import type * as Schema from "effect/Schema";
 import type { CommandType, Rejection } from "./command.ts";
 import type { Condition } from "./condition.ts";
 import type { Controller } from "./controller.ts";
-import type { DomainEvent, EventContext, FieldSummary, FormerName } from "./event.ts";
+import type { DomainEvent, EventContext, FieldSummary } from "./event.ts";
 import type { Profile } from "./labels.ts";
 import { hasPrivateFields } from "./private-fields.ts";
 import type { RouteGroup } from "./route.ts";
@@ -21,7 +21,7 @@ export interface EventType {
   readonly level: number;
   readonly upcast: Readonly<Record<number, (old: DomainEvent) => DomainEvent>>;
   readonly fields?: readonly FieldSummary[];
-  readonly formerly?: FormerName | undefined;
+  readonly formerly?: string | undefined;
   /** The Schema of the fields beside `type`, `v` and `id`. Without it viewers see none of them. */
   readonly payload?: () => Schema.Top;
   /** Parses a current-version event read from outside (an import, a test); the log's own bytes are trusted. */
@@ -156,7 +156,7 @@ export const defineNoun = <R, D extends TypedEventType, V = unknown>(noun: NounD
 
 /** A former name is an event type of its own, so readers of the log see what was written. The noun's functions see today's name only. */
 function withFormerNames(noun: Noun): Noun {
-  const names = new Map(noun.events.flatMap(({ type, formerly }) => (formerly === undefined ? [] : [[formerly.type, type]])));
+  const names = new Map(noun.events.flatMap(({ type, formerly }) => (formerly === undefined ? [] : [[formerly, type]])));
   if (names.size === 0) return noun;
   const renamed = (event: DomainEvent): DomainEvent => ({ ...event, type: names.get(event.type) ?? event.type });
   const { evolve, expand } = noun;
@@ -168,14 +168,7 @@ function withFormerNames(noun: Noun): Noun {
   };
 }
 
-/** A renamed event gives two types: today's name from the level `formerly.until` on, and the former name at the event's own level. */
 function underEachName(event: EventType): readonly EventType[] {
   const { formerly, ...rest } = event;
-  if (formerly === undefined) return [event];
-  // The builds that need the former name could not read a later version under it.
-  if (event.v !== 1) throw new Error(`${event.type} has a former name and must stay at version 1: define a new event instead`);
-  return [
-    { ...event, level: formerly.until },
-    { ...rest, type: formerly.type },
-  ];
+  return formerly === undefined ? [event] : [event, { ...rest, type: formerly }];
 }

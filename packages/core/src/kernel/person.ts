@@ -19,7 +19,7 @@ const loginPattern = /^(?=.{1,64}$)[a-z0-9][a-z0-9._-]*\+([0-9a-f]{10})(?:~[0-9a
 /** The id in the name of somebody who came by `aether login`; undefined for all others. */
 export const loginIdOf = (name: string): string | undefined => loginPattern.exec(name)?.[1];
 
-/** Releases before 0.8.0 refuse such a name as malformed, so they never take its holder for a person of the whole cluster. */
+/** Whether the name carries a tag, which stands for rights that are narrower than its role. */
 export const hasRightsTag = (name: string): boolean => name.includes("~");
 
 /** The name in the certificate of a login. Only `id` tells accounts apart; the part before it is for readers. */

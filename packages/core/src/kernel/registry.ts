@@ -1,5 +1,5 @@
 import type { CommandType } from "./command.ts";
-import { nameAtLevel, type DomainEvent } from "./event.ts";
+import type { DomainEvent } from "./event.ts";
 import type { Migration } from "./migration.ts";
 import type { EventType, Noun } from "./noun.ts";
 import type { SecretGrant } from "./domain.ts";
@@ -31,7 +31,7 @@ export function makeRegistry(nouns: readonly Noun[]): Registry {
       claim(events, event.type, event, "event type");
       byEvent.set(event.type, noun);
     }
-    for (const command of noun.commands) for (const name of namesOf(command)) claim(commands, name, command, "command type");
+    for (const command of noun.commands) claim(commands, command.type, command, "command type");
   }
   return {
     nouns,
@@ -52,16 +52,6 @@ export function makeRegistry(nouns: readonly Noun[]): Registry {
       return current;
     },
   };
-}
-
-/** All names under which a command is accepted. */
-export const namesOf = ({ type, formerly }: CommandType): readonly string[] =>
-  formerly === undefined ? [type] : [type, formerly.type];
-
-/** The event as the cluster may write it. `level` is asked only for an event that has a former name. */
-export function asWritten(registry: Registry, event: DomainEvent, level: () => number): DomainEvent {
-  const known = registry.event(event.type);
-  return known?.formerly === undefined ? event : { ...event, type: nameAtLevel(known, level()) };
 }
 
 function claim<T>(map: Map<string, T>, key: string, value: T, what: string): void {

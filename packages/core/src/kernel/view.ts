@@ -25,8 +25,8 @@ export interface Watchers {
 }
 
 export interface NounView<R = unknown, V = unknown> {
-  /** What the agent reads the things by. Optional only for nouns of programs that were written for 0.5.0. */
-  readonly key?: ViewKey<V>;
+  /** What the agent reads the things by. */
+  readonly key: ViewKey<V>;
   /**
    * Who gets a thing: every agent, the agent whose name is its id, those that an index of the noun names, or those with a row in another noun.
    * With `watchedBy`, the index gives keys and no names. The thing then goes to each agent whose own row in that noun has one of them.

@@ -48,7 +48,6 @@ export function startControllers(parts: StartParts, running: Running): void {
     settledMs: cluster.plan.upgrade?.settledMs ?? Infinity,
     clock: parts.clusterClock,
   };
-  if ("makeLeaderDuties" in node.build) return pollDuties(parts, node.build as PollingBuild, options);
   const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });
   cluster.onRuns(parts, running, liveness);
   const otherSwitch: OpenFenceDevice =
@@ -108,27 +107,4 @@ function refuseStrangers({ cluster, node, process }: StartParts): RefusalLedger 
   };
   refuse();
   return ledger;
-}
-
-/** Releases before 0.3.0 have no runner: their daemon polls the leader's duties. */
-interface PollingBuild {
-  makeLeaderDuties(options: LeaderDutiesOptions): { observeRole(): void; look(): Promise<void> };
-}
-
-const pollMs = 200;
-
-function pollDuties({ cluster, process }: StartParts, build: PollingBuild, options: LeaderDutiesOptions): void {
-  const duties = build.makeLeaderDuties(options);
-  let busy = false;
-  const poll = (): void => {
-    cluster.world.after(pollMs, process, "look", poll);
-    duties.observeRole();
-    if (busy) return;
-    busy = true;
-    duties
-      .look()
-      .catch((error: unknown) => cluster.failed(error))
-      .finally(() => (busy = false));
-  };
-  poll();
 }

@@ -61,7 +61,7 @@ function encodePeerStatus({ name, opened, running, watermarks, build, uptimeMs, 
   const term = status?.hard.term ?? opened?.term ?? 0;
   const last = status?.last.index ?? opened?.last.index ?? 0;
   const known = build.watermarksNow(watermarks, status);
-  const self = { clusterId, node: name, build: build.name, ...(build.featureLevel > 1 ? { uptimeMs } : {}) };
+  const self = { clusterId, node: name, build: build.name, uptimeMs };
   const fields = { ...self, ...memberClock?.status(), member: opened?.member ?? 0, term, last, leader: null, floors: known };
   return JSON.stringify(build.composeStatus({ ...fields, store }));
 }

@@ -32,6 +32,6 @@ export const givenFlags = (values: RunFlags): { readonly [F in RunFlag]?: true }
 
 export function checkRunFlags(values: RunFlags): void {
   if (values.mixed && profiles.some((name) => values[name]))
-    throw new Error("say --mixed alone: the first release has no agents");
+    throw new Error("say --mixed alone: no profile runs with mixed versions");
   if (values.short && !values.everything) throw new Error("--short goes with --everything");
 }

@@ -8,16 +8,10 @@
 import { clusters, featureLevelOf, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { isRejection, reject } from "@aether/core/internal/kernel/command";
 import type { Command, CommandType, Rejection } from "@aether/core/internal/kernel/command";
-import {
-  isClusterItself,
-  nameAtLevel,
-  type DomainEvent,
-  type EntryPayload,
-  type RecordedRequest,
-} from "@aether/core/internal/kernel/event";
+import { isClusterItself, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/internal/kernel/event";
 import { rewrittenRows } from "@aether/core/internal/kernel/migration";
 import type { Noun } from "@aether/core/internal/kernel/noun";
-import { asWritten, namesOf, type Registry } from "@aether/core/internal/kernel/registry";
+import type { Registry } from "@aether/core/internal/kernel/registry";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { isRewind } from "@aether/core/internal/kernel/time-rewind";
 import { byName, type World } from "@aether/core/internal/kernel/world";
@@ -76,8 +70,7 @@ export class Decider {
       () => this.role.leader,
       () => parts.state().applied.index,
     );
-    for (const noun of parts.registry.nouns)
-      for (const type of noun.commands) for (const name of namesOf(type)) this.commands.set(name, { noun, type });
+    for (const noun of parts.registry.nouns) for (const type of noun.commands) this.commands.set(type.type, { noun, type });
   }
 
   attach(port: ConsensusPort): void {
@@ -97,7 +90,7 @@ export class Decider {
       done(this.refused(refusal ?? unknownCommand(s.command)));
       return;
     }
-    const fingerprint = s.request === null ? "" : fingerprintCommand(s.command, known.type);
+    const fingerprint = s.request === null ? "" : fingerprintCommand(s.command);
     if (s.request !== null && this.answered(s, fingerprint, done)) return;
     this.decide(s, known, fingerprint, done);
   }
@@ -247,15 +240,14 @@ export class Decider {
       this.observe({ ok: true, index, version, changed: false, replayed: false, ...answer }, done);
       return;
     }
-    const events = decision.events.map((event) => asWritten(this.parts.registry, event, this.level));
+    const { events } = decision;
     const tooNew = this.tooNew(events);
     if (tooNew !== null) {
       this.observe(this.refused(tooNew), done);
       return;
     }
-    const cause = type.formerly === undefined ? type.type : nameAtLevel(type, this.level());
     const entryAt = events.find(isRewind)?.to ?? at;
-    this.propose(s, noun, { at: entryAt, cause, fingerprint, events, answer: decision.answer }, done);
+    this.propose(s, noun, { at: entryAt, cause: type.type, fingerprint, events, answer: decision.answer }, done);
   }
 
   private propose(

@@ -1,9 +1,17 @@
 import { expect, it } from "vitest";
-import { firstRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import { misfits, releaseBefore } from "./plan.ts";
 
+const releaseFor = (platform: string) => ({
+  id: "0.1.0",
+  version: "0.1.0",
+  node: "",
+  platform,
+  levels: { oldest: 1, newest: 1 },
+  nodeOptions: [],
+});
+
 const member = ([id = "", previous]: readonly string[]) => {
-  const running = { ...firstRelease("linux-x64"), id, version: id };
+  const running = { ...releaseFor("linux-x64"), id, version: id };
   return {
     name: "n",
     version: id,
@@ -28,6 +36,6 @@ it.each([
 });
 
 it("a bundle for another processor does not fit, even of the release that runs", () => {
-  const [misfit] = misfits({ leader: null, members: [member(["0.1.0"])] }, [firstRelease("linux-arm64")], false);
+  const [misfit] = misfits({ leader: null, members: [member(["0.1.0"])] }, [releaseFor("linux-arm64")], false);
   expect(misfit?.message).toBe("n is linux-x64, and the bundle is for linux-arm64");
 });

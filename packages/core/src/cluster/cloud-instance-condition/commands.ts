@@ -8,13 +8,11 @@ const member = { roles: ["member"], id: ClusterName } as const;
 export const RaiseInstanceCondition = defineCommand({
   ...member,
   type: "RaiseInstanceCondition",
-  formerly: { type: "RecordTrouble", until: 3 },
   fields: conditionFields,
 });
 export const ResolveInstanceCondition = defineCommand({
   ...member,
   type: "ResolveInstanceCondition",
-  formerly: { type: "MendTrouble", until: 3 },
   fields: { area: ConditionArea },
 });
 export const WantTargets = defineCommand({ ...member, type: "WantTargets", fields: targetsWanted });

@@ -23,12 +23,12 @@ export const conditionFields = {
 /** Recorded once for each new reason; the leader keeps retrying what can be retried. */
 export const InstanceConditionRaised = defineEvent({
   type: "InstanceConditionRaised",
-  formerly: { type: "FleetTroubled", until: 3 },
+  formerly: "FleetTroubled",
   fields: conditionFields,
 });
 export const InstanceConditionResolved = defineEvent({
   type: "InstanceConditionResolved",
-  formerly: { type: "FleetMended", until: 3 },
+  formerly: "FleetMended",
   fields: { area: ConditionArea },
 });
 

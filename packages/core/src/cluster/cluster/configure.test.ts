@@ -95,14 +95,13 @@ describe("what stays on the disks", () => {
     expect(historyRetentionOf(clusterOf(`${local}[history]\n${keys}\n`, "local").world)).toEqual(retention);
   });
 
-  it("a new cluster limits old builds, and protects the disks of the agents that know how", () => {
+  it("a new cluster limits old builds, and protects the disks of the agents", () => {
     const bench = clusterOf(local, "local", withDefaultKeys(stored(local)));
     expect(buildRetentionOf(bench.world)).toEqual({ ageMs: 30 * dayMs, bytesMax: 5_120 * MiB });
     expect(portPolicyView.render(rowOf(bench)!, 8, bench.world)).toHaveProperty("protectsDisk", true);
-    expect(portPolicyView.render(rowOf(bench)!, 7, bench.world)).not.toHaveProperty("protectsDisk");
   });
 
-  it("an upgraded cluster has only the limits that its file asks for, once it is finalized", () => {
+  it("an upgraded cluster has only the limits that its file asks for", () => {
     const bench = new RulesBench();
     const { world } = bench;
     const first = {
@@ -115,7 +114,6 @@ describe("what stays on the disks", () => {
     } as const;
     world.apply([ClusterInitialised.of("production", first), ClusterReady.of("production", {})]);
     const limit = configure(`${local}[builds]\nmax_size = "0B"\n`);
-    expect(bench.try(limit)).toMatchObject({ reason: "feature_level" });
     world.apply([FeatureLevelRaised.of("production", { from: 7, level: 8 })]);
     expect([historyRetentionOf(world), buildRetentionOf(world)]).toEqual([{}, {}]);
     bench.try(limit);

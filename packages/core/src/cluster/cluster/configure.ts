@@ -3,7 +3,6 @@ import { compareConfigurations } from "../../config/changes.ts";
 import { parseCloudSettings } from "../../config/cloud-settings.ts";
 import { parseMemberSettings } from "../../config/member-settings.ts";
 import { keepOmittedKeys } from "../../config/default-keys.ts";
-import { packageKeyNames } from "../../config/package-settings.ts";
 import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { mayLive } from "../cloud-instance/transitions.ts";
@@ -17,7 +16,6 @@ import { clusters, type ClusterRow } from "./state.ts";
 import { keepCreatedResources } from "../../config/created-resources.ts";
 import { poolsRefusal } from "./pool-changes.ts";
 import { usesMergedRetention, volumeBackupIn } from "../../config/volume-backup-section.ts";
-import { retentionKeyNames } from "../../config/disk-settings.ts";
 
 export function decideConfigure(world: World, command: typeof ConfigureCluster.Type): Decision {
   const { id, replaces } = command;
@@ -47,18 +45,6 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
     const message = "a machine is being made, and would be looked for under another description";
     return reject("not_ready", message, "try again when aether cluster status shows that it runs");
   }
-  if (!levelSupports(row.featureLevel, "packages") && changes.some(({ key }) => packageKeyNames.includes(key)))
-    return refuseFeature("packages");
-  if (!levelSupports(row.featureLevel, "servedProgram") && changes.some(({ key }) => key === "cloud.agent_login"))
-    return refuseFeature("servedProgram", "agent_login");
-  if (!levelSupports(row.featureLevel, "retention") && changes.some(({ key }) => retentionKeyNames.includes(key)))
-    return refuseFeature("retention");
-  if (!levelSupports(row.featureLevel, "diskProtection") && changes.some(({ key }) => key === "volumes.protect_disk"))
-    return refuseFeature("diskProtection", "protect_disk");
-  if (!levelSupports(row.featureLevel, "logSearch") && changes.some(({ key }) => key.startsWith("logs.")))
-    return refuseFeature("logSearch", "[logs]");
-  if (!levelSupports(row.featureLevel, "defaultBackups") && changes.some(({ key }) => key.startsWith("volume_backup.")))
-    return refuseFeature("defaultBackups", "[volume_backup]");
   if (!levelSupports(row.featureLevel, "oneBackupPolicy") && usesMergedRetention(volumeBackupIn(configuration)))
     return refuseFeature("oneBackupPolicy", "keep_all, or a keep_ rule of 0,");
   return (

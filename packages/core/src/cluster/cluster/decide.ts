@@ -17,7 +17,7 @@ import * as commands from "./commands.ts";
 import { decideConfigure } from "./configure.ts";
 import * as events from "./events.ts";
 import { featureLevel } from "./feature-level.ts";
-import { clusters, supports, theCluster, type ClusterRow } from "./state.ts";
+import { clusters, theCluster, type ClusterRow } from "./state.ts";
 import { decideRepairTime } from "./repair-time.ts";
 import { decideTimesAhead } from "./times-ahead.ts";
 
@@ -131,10 +131,9 @@ function freshNames(all: readonly NodeRow[], count: number): readonly string[] {
 export function decideRefusals(world: World, command: typeof commands.RecordRefusals.Type): Decision {
   if (rowOf(world, command.id) === undefined) return noCluster(command.id);
   const { id, refusals } = command;
-  const namesGate = supports(world, "refusalGates");
   return {
     events: refusals.map(({ what, identity, address, count }) =>
-      events.AccessRefused.of(id, { what, identity, address, count, ...(namesGate && { gate: events.parseRefused(what).gate }) }),
+      events.AccessRefused.of(id, { what, identity, address, count, gate: events.parseRefused(what).gate }),
     ),
   };
 }

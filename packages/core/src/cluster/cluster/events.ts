@@ -45,8 +45,8 @@ export const MemberMinted = defineEvent({ type: "MemberMinted", fields: { member
 
 export const refusal = { what: text(128), identity: text(256), address: text(128), count: MemberId } as const;
 /**
- * Somebody was turned away, `count` times in the same way since it was last recorded. From level 7 each has `gate`, which is empty
- * if no gate has refused. The field also shows a verifier that an audit copy must have a readable line for the event.
+ * Somebody was turned away, `count` times in the same way since it was last recorded. `gate` is empty if no gate has refused;
+ * a stored event may lack it. The field also shows a verifier that an audit copy must have a readable line for the event.
  */
 export const AccessRefused = defineEvent({
   type: "AccessRefused",
@@ -92,7 +92,7 @@ export const FeatureLevelRaised = defineEvent({
   fields: {
     from: MemberId,
     level: MemberId,
-    /** Of a raise from level 7: the entry that had raised the cluster to that level, which no row has. */
+    /** The entry of an earlier raise that no row has noted: see old-data/level-marks.ts. */
     dataProtectionIndex: Schema.optionalKey(Index),
   },
 });

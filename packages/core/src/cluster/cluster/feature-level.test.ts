@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { floorLevel } from "../../old-data/floor.ts";
 import { clusterId, memberOf, RulesBench } from "../../testing/rules-bench.ts";
 import { ClusterInitialised } from "./events.ts";
 import { featureLevel, nextFeatureLevel } from "./feature-level.ts";
@@ -47,6 +48,13 @@ describe("raising a cluster's feature level", () => {
     const bench = old();
     bench.try({ type: "StartUpgrade", id: "home", to: "0.1.0", back: true });
     expect(bench.outcome({ type: "RaiseFeatureLevel", id: "home", level: 2 }, n1)).toBe("conflict");
+  });
+
+  it("does not wait for an upgrade that leads forward while the cluster is paused", () => {
+    const bench = old();
+    bench.try({ type: "StartUpgrade", id: "home", to: "1.0.0", back: false });
+    expect(bench.outcome({ type: "RaiseFeatureLevel", id: "home", level: floorLevel }, n1)).toEqual(["FeatureLevelRaised"]);
+    expect(bench.outcome({ type: "RaiseFeatureLevel", id: "home", level: featureLevel }, n1)).toBe("conflict");
   });
 
   it("is refused beyond what the deciding member reads itself", () => {

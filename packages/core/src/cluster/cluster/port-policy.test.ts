@@ -76,12 +76,10 @@ it("a file without the keys, as an older command sends it, turns no protection o
   });
 });
 
-it("ports are not closed while a member or an agent is too old for that", () => {
+it("ports are not closed while an agent is too old for that", () => {
   const bench = clusterOf(oldFile);
   joinOldAgent(bench);
   expect(applyFile(bench, closedFile)).toMatchObject({ reason: "conflict", message: expect.stringContaining("old") });
-  bench.world.apply([FeatureLevelRaised.of("home", { from: 7, level: 6 })]);
-  expect(applyFile(bench, closedFile)).toMatchObject({ reason: "feature_level" });
 });
 
 it("health names an old agent that joins later", () => {
@@ -100,7 +98,6 @@ it("a cluster that an older bundle has made with an enforcing network begins by 
   const bench = clusterOf(`${oldFile}[network]\nmode = "enforcing"\n`);
   expect(networkSettingsOf(bench.world)?.mode).toBe("enforcing");
   bench.world.apply([FeatureLevelRaised.of("home", { from: 7, level: 6 })]);
-  expect(networkSettingsOf(bench.world)).toBeUndefined();
   bench.world.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
   expect(networkSettingsOf(bench.world)?.mode).toBe("counting");
 });

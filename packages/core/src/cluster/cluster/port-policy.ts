@@ -7,14 +7,13 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { isBelowFloor } from "../../old-data/floor.ts";
 import { agentLifecycle, agents, isKnownToLack } from "../agent/state.ts";
 import { supports, theCluster, type ClusterRow } from "./state.ts";
 import { mayAdmitNodes, portPolicyInView, type PortPolicy } from "./view-key.ts";
 import { diskSectionsIn } from "../../config/disk-settings.ts";
 
-/** A bootstrap with the bundle of an older release stores the section too. It counts once that cluster's upgrade is finalized. */
-export function portPolicyOf({ featureLevel, configuration }: Pick<ClusterRow, "featureLevel" | "configuration">): PortPolicy {
-  if (!levelSupports(featureLevel, "privatePorts")) return { privatePorts: false, allowFrom: [] };
+export function portPolicyOf({ configuration }: Pick<ClusterRow, "configuration">): PortPolicy {
   const section = networkSectionIn(configuration);
   const network = networkSettingsIn(configuration);
   return {
@@ -43,15 +42,15 @@ export function needsNodeAddresses(world: World): boolean {
 
 /** Why the cluster cannot take these changes of `[network]`, or null. */
 export function networkRefusal(world: World, changes: readonly Difference[]): Rejection | null {
-  const own = changes.filter(({ key }) => key.startsWith("network."));
-  if (own.length === 0) return null;
-  if (!supports(world, "privatePorts")) return refuseFeature("privatePorts", "[network]");
-  // An older agent would leave its ports open, and would bid for hardly any workload from then on.
-  const [old] = world.by(agents, "has", "no-port-filter");
-  if (old === undefined || !own.some(({ key, wanted }) => key === "network.private_ports" && wanted === true)) return null;
-  const hint = `upgrade the agents first: aether cluster upgrade; or: aether node drain ${old.id}`;
-  return reject("conflict", `the agent of node ${old.id} is older than 0.7.0, and can keep no port private`, hint);
+  if (!changes.some(({ key, wanted }) => key === "network.private_ports" && wanted === true)) return null;
+  const old = listManagedAgents(world).find(({ row }) => isBelowFloor(row.report?.state.level));
+  if (old === undefined) return null;
+  const message = `the agent of node ${old.id} takes no orders until it is upgraded, and would leave its ports open`;
+  return reject("conflict", message, "upgrade the agents first: aether cluster upgrade");
 }
+
+const listManagedAgents = (world: World) =>
+  [...world.all(agents)].filter(({ row }) => agentLifecycle(row) === "active" && row.observeOnly !== true);
 
 /** Why the cluster cannot have this configuration's `admin_from`, or null. */
 export function adminSourcesRefusal(world: World, configuration: unknown, changes: readonly Difference[]): Rejection | null {
@@ -60,8 +59,7 @@ export function adminSourcesRefusal(world: World, configuration: unknown, change
   const obstacle = findAdminSourcesObstacle(configuration, false);
   if (obstacle !== null) return reject("conflict", obstacle.message, obstacle.hint);
   if (!isChanged || adminSourcesIn(configuration) === undefined || theCluster(world)?.row.provider !== "hosts") return null;
-  const managed = [...world.all(agents)].filter(({ row }) => agentLifecycle(row) === "active" && row.observeOnly !== true);
-  const old = managed.find(({ row }) => isKnownToLack(row, "adminSources"));
+  const old = listManagedAgents(world).find(({ row }) => isKnownToLack(row, "adminSources"));
   if (old === undefined) return null;
   const message = `the agent of node ${old.id} is older than 0.9.0, and would leave its ssh open`;
   return reject("conflict", message, "upgrade the agents first: aether cluster upgrade");
@@ -73,10 +71,8 @@ export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
   render(row, level) {
     const policy = portPolicyOf(row);
     const asksForSomething = policy.privatePorts || policy.allowFrom.length > 0 || policy.network !== undefined;
-    if (!levelSupports(level, "privatePorts")) return undefined;
     const logs = logSectionIn(row.configuration);
-    const protectsDisk =
-      levelSupports(level, "diskProtection") && diskSectionsIn(row.configuration).volumes?.protect_disk === true;
+    const protectsDisk = diskSectionsIn(row.configuration).volumes?.protect_disk === true;
     const sshFrom = row.provider === "hosts" && levelSupports(level, "adminSources") && adminSourcesIn(row.configuration);
     const others = {
       ...(sshFrom && { sshFrom }),

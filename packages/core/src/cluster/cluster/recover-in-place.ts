@@ -14,7 +14,7 @@ import { type CloudInstanceRow, cloudInstances } from "../cloud-instance/state.t
 import { mayLive } from "../cloud-instance/transitions.ts";
 import { volumesOn } from "../member/removal-risks.ts";
 import { allMembers } from "../member/state.ts";
-import { supports, theCluster } from "./state.ts";
+import { theCluster } from "./state.ts";
 
 /** Why another member's machine does no more work. */
 export type MachineEnd = "deleted" | "retired" | "declared";
@@ -77,10 +77,9 @@ export function fenceLostMember(world: World, { node, end }: LostMember): readon
   if (agent.contact !== "lost") events.push(AgentLost.of(node, {}));
   if (agent.duty !== "shutting-down") events.push(AgentShutdownStarted.of(node, { forced: true, reason: because }));
   if (!agent.left) events.push(AgentLeft.of(node, { confirmed: false }));
-  if (!supports(world, "fences")) return events;
   events.push(FenceRequested.of(node, { cause: "operator", because, incarnation: agent.incarnation, notBefore: 0 }));
   events.push(FenceProven.of(node, proofs[end]));
-  if (end === "deleted" && supports(world, "hostWipes")) events.push(FenceHostWiped.of(node, { because }));
+  if (end === "deleted") events.push(FenceHostWiped.of(node, { because }));
   return events;
 }
 

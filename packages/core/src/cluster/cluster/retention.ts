@@ -4,7 +4,6 @@
  */
 import { diskSectionsIn, retentionDefaults, type RetentionKeys } from "../../config/disk-settings.ts";
 import { keepDefault } from "../../config/raft-timing.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import { parseBytes } from "../../kernel/text/parse-amount.ts";
 import { parseDurationMs } from "../../kernel/text/parse-duration.ts";
 import type { World } from "../../kernel/world.ts";
@@ -30,10 +29,9 @@ export function buildRetentionOf(world: World): Retention {
 }
 
 function readSections(world: World) {
-  const { featureLevel = 1, firstLevel = 1, configuration } = theCluster(world)?.row ?? {};
-  // A bootstrap with the bundle of an older release stores the keys too. They count once that cluster's upgrade is finalized.
-  const { history, builds } = diskSectionsIn(levelSupports(featureLevel, "retention") ? configuration : null);
-  return { history, builds, hasDefaults: levelSupports(firstLevel, "retention") };
+  const { firstLevel, configuration } = theCluster(world)?.row ?? {};
+  const { history, builds } = diskSectionsIn(configuration);
+  return { history, builds, hasDefaults: firstLevel !== undefined };
 }
 
 /** The API stores any configuration, and a value that cannot be read must delete nothing. */

@@ -82,12 +82,11 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
     roles: readers,
     tenants: "own",
     summary: "The cluster's feature level",
-    description: "A member below 0.6.0 lacks this route, and ignores the fields of a request that it does not know.",
     success: named(
       "FeatureLevel",
       Schema.Struct({
         featureLevel: Count,
-        /** The private network gives containers their own addresses, and keeps them apart. From 0.7.0 on. */
+        /** The private network gives containers their own addresses, and keeps them apart. */
         isNetworkEnforced: Schema.optionalKey(Schema.Literal(true)),
       }),
     ),

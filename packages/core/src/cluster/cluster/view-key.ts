@@ -2,7 +2,7 @@ import type { LogSection } from "../../config/log-settings.ts";
 import type { NetworkSettings } from "../../config/network-settings.ts";
 import { viewKey } from "../../kernel/view-key.ts";
 
-/** The cluster's `[network]` and `[logs]`. It is in no view while those sections ask for nothing. Level 7. */
+/** The cluster's `[network]` and `[logs]`. It is in no view while those sections ask for nothing. */
 export interface PortPolicy {
   /** Automatically chosen ports are private, and tenants are kept from each other's. An enforcing private network implies it. */
   readonly privatePorts: boolean;
@@ -13,7 +13,7 @@ export interface PortPolicy {
   /** `admin_from`, on own hosts. Level 9. */
   readonly sshFrom?: readonly string[];
   readonly logs?: LogSection;
-  /** `[volumes] protect_disk`. Level 8. */
+  /** `[volumes] protect_disk`. */
   readonly protectsDisk?: true;
 }
 

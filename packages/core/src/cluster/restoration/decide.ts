@@ -7,7 +7,7 @@ import { featureLevelOf } from "../cluster/state.ts";
 import { reject, nothing, type CommandType, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { jsonEqual } from "../../kernel/json.ts";
-import { asWritten, type Registry } from "../../kernel/registry.ts";
+import type { Registry } from "../../kernel/registry.ts";
 import { byName, type Stored, type World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
@@ -73,7 +73,7 @@ export function decideStage(registry: Registry, world: World, command: typeof co
       command.overrides === true ? { ...desired, ...positionOf(world, desired) } : desired,
     );
     if ("rejected" in made) return made;
-    facts.push(...made.facts.map((fact) => asWritten(registry, fact, () => featureLevelOf(world))));
+    facts.push(...made.facts);
     things.push(made.thing);
   }
   // Staged events must keep to the feature level like any others, or a member of an older build could not read them.
@@ -180,7 +180,7 @@ function overridden(registry: Registry, world: World, thing: ChangingThing, stag
     // The desired state is not stored, so it is read from the row that the staged events would leave.
     const left = after.get(thing.noun, thing.id);
     const made = (stored ?? left) && codec.restore(thing.id, stored?.row, left && codec.wanted(left.row), world);
-    const written = typeof made === "object" ? made.map((fact) => asWritten(registry, fact, () => featureLevelOf(world))) : [];
+    const written = typeof made === "object" ? made : [];
     return jsonEqual(written, staged) ? current : thing;
   } catch {
     // `evolve` throws on an event that the row can no longer take.

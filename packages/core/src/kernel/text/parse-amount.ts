@@ -24,7 +24,7 @@ export function sizeRemedy(written: unknown): string | undefined {
   return /^\d{1,9},\d{1,2} ?[a-z]{1,3}$/i.test(text) ? `write a decimal point: "${text.replace(",", ".")}"` : undefined;
 }
 
-/** "512m" has been 512 MB since the first release. Those who write it so come from Docker or Java, where it is 512 MiB. */
+/** "512m" is 512 MB. Those who write it so come from Docker or Java, where it is 512 MiB. */
 export function sizeNote(written: unknown): string | undefined {
   const [, number, prefix = "", binary] = (typeof written === "string" && sizeForm.exec(written.trim())) || [];
   if (binary !== undefined || !/[mgt]/.test(prefix) || Number(number) === 0) return undefined;

@@ -18,7 +18,7 @@ export const PeerStatus = Schema.Struct({
   node: Schema.String,
   /** Version of the program: digests are compared between equal ones only, for another may sum up the same world differently. */
   build: Schema.String,
-  /** The feature level that it reads; builds that read the first only do not say so. */
+  /** The feature level that it reads. */
   level: Schema.optional(Id),
   /** How long this program has run, by a monotonic clock. */
   uptimeMs: Schema.optional(Schema.Number),
@@ -30,13 +30,13 @@ export const PeerStatus = Schema.Struct({
   clusterLevel: Schema.optional(Id),
   /** 0 while it has no data folder. */
   member: Id,
-  /** Where it listens; builds of the first release do not say so. */
+  /** Where it listens. */
   address: Schema.optional(Schema.String),
-  /** What its clock showed when it said this, Unix milliseconds; builds of the first release do not say so. */
+  /** What its clock showed when it said this, Unix milliseconds. */
   clock: Schema.optional(Schema.Number),
-  /** What only it knows to be wrong with it, by alert rule; builds before 0.5.0 do not say so. */
+  /** What only it knows to be wrong with it, by alert rule. */
   faults: Schema.optional(Schema.Record(Schema.String, Schema.String)),
-  /** How many milliseconds ago Vault refused its logins, by a mark of the credentials; builds before 0.6.0 do not say so. */
+  /** How many milliseconds ago Vault refused its logins, by a mark of the credentials. */
   refusedLogins: Schema.optional(Schema.Record(Schema.String, Schema.Number)),
   /** The world has a cluster row: the first start is over. */
   initialised: Schema.Boolean,

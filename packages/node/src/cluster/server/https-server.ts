@@ -182,7 +182,7 @@ export function admitCaller(
       return refusal;
     }
   }
-  if (verdict.v === "open") return { caller, url, route: verdict.route, door: verdict.route, address };
+  if (verdict.v === "open") return { caller, url, route: verdict.route, address };
   if (verdict.v === "noSuchPath") return reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json");
   if (verdict.v === "noSuchMethod") {
     const allow = verdict.allowed.join(", ");

@@ -5,8 +5,6 @@ import { pathPattern, type RoutePolicy } from "@aether/core/internal/kernel/rout
 
 export interface Matched {
   readonly route: RoutePolicy;
-  /** @deprecated The name of `route` up to version 0.2.0. */
-  readonly door: RoutePolicy;
 }
 
 export type Verdict =
@@ -26,6 +24,6 @@ export function authorize(role: Role, method: string, path: string, tenant?: str
   const asked = method === "HEAD" ? "GET" : method;
   const here = compiled.filter(({ prefix, pattern }) => path.startsWith(prefix) && pattern.test(path)).map(({ route }) => route);
   const route = here.find((one) => one.method === asked);
-  if (route !== undefined) return { v: isOpenTo(route, role, tenant) ? "open" : "forbidden", route, door: route };
+  if (route !== undefined) return { v: isOpenTo(route, role, tenant) ? "open" : "forbidden", route };
   return here.length === 0 ? { v: "noSuchPath" } : { v: "noSuchMethod", allowed: here.map((one) => one.method) };
 }

@@ -75,7 +75,7 @@ function callOf(req: IncomingMessage): Call {
   const url = new URL(req.url ?? "", "http://node");
   const found = routes.find(({ method, path }) => method === req.method && pathPattern(path).test(url.pathname)) as Route;
   const caller = req.headers["x-tenant"] === undefined ? operator : { ...operator, name: "deploy@shop" };
-  return { caller, url, route: found, door: found, address: "" };
+  return { caller, url, route: found, address: "" };
 }
 
 beforeAll(async () => {

@@ -22,7 +22,7 @@ export interface Hello {
   readonly incarnation: number;
   readonly build: string;
   readonly features: readonly string[];
-  /** Where it listens, "host:port"; members of the first release do not say so. */
+  /** Where it listens, "host:port". */
   readonly address?: string;
 }
 

@@ -6,7 +6,6 @@
  * (`Hello`).
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Peer } from "@aether/raft/internal/types";
 import type { TLSSocket } from "node:tls";
 import { WebSocket } from "ws";
@@ -83,8 +82,6 @@ interface Connection {
   refused: boolean;
 }
 
-/** A member of version 0.1.0 sends a pong only for a ping, so a long queue needs pings inside it. */
-const bytesPerPing = 256 * 1024;
 const binary = { binary: true, compress: false, fin: true } as const;
 /** A mask of zeros, which ws then skips: masking protects old web proxies, and there is none inside mutual TLS. */
 const noMask = (mask: Buffer): void => void mask.fill(0);
@@ -116,9 +113,9 @@ export class Link {
     return this.#connection !== null && !this.#connection.open;
   }
 
-  /** Whether the link is open, the peer reads questions, and the cluster's feature level allows them. */
+  /** Whether the link is open and the peer reads questions. */
   get takesQuestions(): boolean {
-    return this.#connection?.readsQuestions === true && levelSupports(this.#context.judge.level?.(), "peerQuestions");
+    return this.#connection?.readsQuestions === true;
   }
 
   /** When the last sign of life came on the present connection. */
@@ -149,7 +146,6 @@ export class Link {
         if (this.#connection === c) this.#hooks.drained();
       });
       c.bytesSincePing += bytes.length;
-      if (c.bytesSincePing >= bytesPerPing) ping(c, this.#context.now());
     }
     if (many) c.socket?.uncork();
   }

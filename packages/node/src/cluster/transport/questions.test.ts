@@ -31,11 +31,8 @@ describe("a question to another member", () => {
     expect(await Promise.all([ask(one, two, "/slow", { n: 1 }), ask(one, two, "/echo", { n: 2 })])).toEqual([{ n: 1 }, { n: 2 }]);
   });
 
-  it.each([
-    ["the peer is of release 0.6.0", {}, { features: [levelFeature(7)] }],
-    ["the cluster is at level 6", { level: 6 }, { level: 6 }],
-  ])("goes over HTTPS when %s", async (_, first, second) => {
-    const [one, two] = await pair(first, second);
+  it("goes over HTTPS when the peer reads no questions", async () => {
+    const [one, two] = await pair({}, { features: [levelFeature(7)] });
     expect(await ask(one, two, "/echo", 1)).toBe("by HTTPS");
   });
 

@@ -14,11 +14,11 @@ function append(index: number, bytes: number): Envelope {
 
 describe("a member that catches up over a slow link keeps its connection", () => {
   it.each([
-    { when: "one message takes longer than the limit of silence", count: 1, bytes: 1_000_000, rate: 350_000, old: false },
-    { when: "it runs 0.1.0, and the queue takes longer than that limit", count: 40, bytes: 200_000, rate: 3_000_000, old: true },
-  ])("when $when", { timeout: 60_000 }, async ({ count, bytes, rate, old }) => {
+    { when: "one message takes longer than the limit of silence", count: 1, bytes: 1_000_000, rate: 350_000 },
+    { when: "the queue takes longer than that limit", count: 40, bytes: 200_000, rate: 3_000_000 },
+  ])("when $when", { timeout: 60_000 }, async ({ count, bytes, rate }) => {
     const leader = await start({ id: 1, limits });
-    const follower = await start({ id: 2, limits, wholeMessagesOnly: old });
+    const follower = await start({ id: 2, limits });
     const relay = await startRelay(follower.port);
     leader.transport.setPeers([{ id: 2, address: relay.address }]);
     await until("connected", () => isOpen(leader, 2));

@@ -10,9 +10,18 @@ import { unpack } from "./archive.ts";
 import { tarStream } from "./tar-stream.ts";
 
 const node = Buffer.alloc(3 << 20, "node");
+const release = {
+  id: "1.0.0",
+  version: "1.0.0",
+  node: "",
+  platform: "linux-x64",
+  levels: { oldest: 1, newest: 1 },
+  nodeOptions: [],
+};
 const tar = await buffer(
   tarStream([
     { name: "aether/aetherd.js", from: Buffer.from("program"), executable: false },
+    { name: "aether/release.json", from: Buffer.from(JSON.stringify(release)), executable: false },
     { name: "aether/bin/node", from: node, executable: true },
   ]),
 );

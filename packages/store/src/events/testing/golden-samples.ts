@@ -12,5 +12,5 @@ export const goldenSamples: readonly DomainEvent[] = modules
   .flatMap(({ samples }) => samples)
   .flatMap((event) => {
     const formerly = registry.event(event.type)?.formerly;
-    return formerly === undefined ? [event] : [event, { ...event, type: formerly.type }];
+    return formerly === undefined ? [event] : [event, { ...event, type: formerly }];
   });

@@ -4,7 +4,6 @@ import { makeMemorySnapshots, type MemorySnapshots } from "@aether/raft/internal
 import { once } from "node:events";
 import { createServer, type Server } from "node:https";
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from "node:net";
-import { WebSocketServer, type WebSocket } from "ws";
 import { deriveCa, type ClusterCa } from "../../../base/pki/cluster-ca.ts";
 import { guardServer, identityOf } from "../../../base/pki/guard.ts";
 import { serverTls, type TlsMaterial } from "../../../base/pki/tls.ts";
@@ -39,8 +38,6 @@ export interface LabStart {
   readonly limits?: Partial<TransportLimits>;
   readonly admission?: (id: NodeId, name: string) => PeerAdmission;
   readonly snapshots?: MemorySnapshots;
-  /** Hears whole messages and pings only, and sends no pong unasked, as version 0.1.0 does. */
-  readonly wholeMessagesOnly?: boolean;
 }
 
 export interface Relay {
@@ -162,10 +159,7 @@ async function listen(tls: TlsMaterial, transport: PeerTransport, o: LabStart): 
   server.on("upgrade", (request, socket, head) => {
     const channel = channels.find((c) => request.url === `/v1/peer/${c}`);
     if (channel === undefined) socket.destroy();
-    else if (o.wholeMessagesOnly === true) {
-      const accept = (ws: WebSocket): void => transport.accept(channel, ws, identityOf(request.socket));
-      new WebSocketServer({ noServer: true }).handleUpgrade(request, socket, head, accept);
-    } else transport.upgrade(channel, request, socket, head, identityOf(request.socket));
+    else transport.upgrade(channel, request, socket, head, identityOf(request.socket));
   });
   server.listen(o.port ?? 0, "127.0.0.1");
   await once(server, "listening");

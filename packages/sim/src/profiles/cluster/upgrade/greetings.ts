@@ -29,7 +29,6 @@ export class Greetings {
   #greet(from: Endpoint, to: Endpoint): boolean {
     const cluster = this.#cluster;
     const store = cluster.nodes.find(({ name }) => name === to.node)?.opened?.store;
-    // By name: the store may be of a released build, which takes no table.
     const [stored] = store?.world.all(clusters) ?? [];
     const level = stored?.row.featureLevel ?? 1;
     const verdict = verdictOn(from, to, level);
@@ -48,9 +47,16 @@ export class Greetings {
 }
 
 function verdictOn(from: Endpoint, { id: self, build }: Endpoint, level: number): string | null {
-  const { name, features, featureLevel } = from.build;
-  const listens = featureLevel > 1 ? { address: addressOf(from.node) } : {};
-  const greeting = { cluster: clusterId, from: from.id, to: self, incarnation: 1, build: name, features, ...listens };
+  const { name, features } = from.build;
+  const greeting = {
+    cluster: clusterId,
+    from: from.id,
+    to: self,
+    incarnation: 1,
+    build: name,
+    features,
+    address: addressOf(from.node),
+  };
   const hello = build.parseHello(Buffer.from(from.build.encodeHello(greeting)));
   if (hello === null) return "badHello";
   const incarnations = new build.Incarnations({ silentMs: () => null, forgetMs: 0, onOutlived: () => undefined });

@@ -10,10 +10,9 @@ const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
 describe("mixed versions", { timeout: 600_000 }, () => {
   it("have an old build with every part of the present one, in code of its own", () => {
     const old = oldBuild();
-    const parts = Object.keys(old).map((name) => (name === "makeLeaderDuties" ? "startControllers" : name));
-    expect(parts.toSorted()).toEqual(Object.keys(presentBuild).toSorted());
+    expect(Object.keys(old).toSorted()).toEqual(Object.keys(presentBuild).toSorted());
     expect(old.startDriver).not.toBe(presentBuild.startDriver);
-    expect([old.featureLevel, old.registry.event("FeatureLevelRaised")]).toEqual([1, undefined]);
+    expect([old.featureLevel, old.registry.event("SecretRead")]).toEqual([presentBuild.featureLevel - 1, undefined]);
   });
 
   it("break no rule while a cluster is upgraded, partly taken back and finalized", async () => {

@@ -2,8 +2,10 @@
  * The operator of a run with mixed versions: upgrades some nodes, takes some of them back, then upgrades all. It does not wait for a
  * node to be healthy. It asks to raise the feature level, and sends commands of the new level, long before the cluster may accept either.
  */
-import type { Command } from "@aether/core/internal/kernel/command";
 import { sizeMax } from "@aether/core/internal/kernel/grammar";
+import { ReadSecret, SetSecret } from "@aether/core/internal/workloads/secret/commands";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { settledFeatureLevel } from "@aether/node/internal/cluster/member/feature-levels";
 import { type Build, oldBuild, presentBuild } from "../../../builds/build.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
@@ -17,6 +19,7 @@ import type { Stream } from "../../../world/stream.ts";
 import { Greetings } from "./greetings.ts";
 import { FeatureLevelRules } from "./feature-level-rules.ts";
 
+const secretPath = "upgrade/word";
 const askMs = 150;
 const barrierMs = 2_000;
 
@@ -105,15 +108,14 @@ export class RollingUpgrade {
     });
   }
 
-  /** Sends a command that needs the new feature level, and counts it if it is refused for that reason. */
+  /** Reads a secret, which needs the new feature level, and counts it if it is refused for that reason. */
   #tryNewCommand(): void {
     const node = this.#draw.pick(this.#cluster.nodes);
-    const about = { id: clusterName, to: "0.3.0+0123456789ab" };
-    const command = this.#draw.pick<Command>([
-      { ...about, type: "StartUpgrade", back: false },
-      { ...about, type: "RecordMemberUpgraded", node: node.name, from: "0.1.0" },
-      { ...about, type: "CompleteUpgrade" },
-    ]);
+    const secret = node.running?.store.world.get(secrets, secretPath)?.row;
+    const command =
+      secret?.sealed == null
+        ? SetSecret.of(secretPath, { sealed: sealedSample("A") })
+        : ReadSecret.of(secretPath, { revision: secret.changes[0].revision });
     this.#cluster.call(node, { command, actor: { name: "operator", role: "operator" }, request: null }, (answer) => {
       if (!answer.ok && answer.rejection.reason === "feature_level") this.#own.refusedCommands += 1;
     });
