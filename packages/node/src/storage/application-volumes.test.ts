@@ -227,6 +227,7 @@ describe("a volume that is added to running singletons", () => {
   async function beginUpdate(): Promise<Shop> {
     const site = await deployed(singleton("web") + singleton("worker"));
     expect(site.nodes()).toHaveLength(2);
+    site.loadsInputs = false;
     await site.deploy(volume() + singleton("web", mount) + singleton("worker", mount));
     return site;
   }
@@ -269,6 +270,7 @@ describe("a volume that is added to running singletons", () => {
 
   it("leaves a node that cannot load it under a tight quota, also if the update lowers disk and raises memory", async () => {
     const site = new Shop();
+    site.loadsInputs = false;
     site.must("SetTenant", "acme", { tenant: { quota: { memoryBytes: 3 * GiB }, vlan: null } });
     await site.deploy(singleton("web", 'disk = "5GiB"'), undefined, { tenant: "acme" });
     const larger = singleton("web", `disk = "1GiB"\n${mount}`).replace("2GiB", "3GiB");
@@ -280,6 +282,7 @@ describe("a volume that is added to running singletons", () => {
 
   it("gets no replica on a node that is too small for the size that an update is about to give it", async () => {
     const site = await deployed(volume() + singleton("web", mount));
+    site.loadsInputs = false;
     const other = site.box(site.volume().node === "a1" ? "a2" : "a1");
     other.offer = { ...other.offer, diskBytes: { total: 30 * GiB, outside: 0 } };
     await site.deploy(volume('replicate_every = "1m"').replace("1GiB", "60GiB") + singleton("web", mount));

@@ -60,13 +60,6 @@ describe("the ids of a blueprint's services and jobs", () => {
     ]);
   });
 
-  it("are refused below feature level 7, as they were", () => {
-    const bench = new StakesBench(6);
-    bench.run(database("shop"));
-    expect(bench.plan(database("blog"))).toEqual([expect.stringContaining("service db belongs to the application shop")]);
-    expect(bench.plan(client('uses = ["shop/db"]'))).toEqual([expect.stringContaining("shop/db needs feature level 7")]);
-  });
-
   it("leave the application as its file has it, so that the same file changes nothing, also with pruning", () => {
     const bench = benchWith(shop("shop"));
     const files = { ...shop("blog"), ...client('uses = ["blog/db"]') };

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import { agents } from "../../cluster/agent/state.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { reportedEndpoint } from "../../delivery/discovery/state.ts";
 import { servingInstances } from "../../delivery/routing/instances.ts";
 import { planDispatch } from "../../storage/backup/dispatch.ts";
@@ -8,7 +7,6 @@ import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
 import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { volumeJobs, type VolumeJob } from "../../storage/job/state.ts";
-import { VmSnapshotTaken } from "../../storage/vm-snapshot/events.ts";
 import { VolumeCopied, VolumeDeletionOrdered, VolumeReplicaAssigned } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { incomingAt, migrationPeer, migrations } from "./state.ts";
@@ -16,9 +14,8 @@ import { disklessTemplate, imageUploaded, localVolume, machineTemplate } from ".
 import { placements } from "../../workloads/placement/state.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { GiB, specOf } from "../../workloads/spec/testing/specs.ts";
-import { workloads } from "../../workloads/workload/state.ts";
 import { operations } from "../../maintenance/operation/state.ts";
-import { MigrationBench } from "./testing/migration-bench.ts";
+import { MigrationBench, nodeNames } from "./testing/migration-bench.ts";
 import { backupBegun, backupEnded } from "./testing/running-backup.ts";
 import { findLot } from "./choose.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
@@ -42,17 +39,16 @@ it("the target holds room for the machine and its volumes, and after the commit 
   expect(disks()).toEqual([0, 11]);
 });
 
-it("a machine with a private port asks for the same level of agent on its target", () => {
+it("a machine with a new key asks for the same level of agent on its target", () => {
   const bench = new MigrationBench();
-  bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
-  const ports = [{ name: "sql", protocol: "tcp", to: 5432, private: true }] as const;
-  bench.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...disklessTemplate, ports }) });
+  bench.upgradeTo(9, nodeNames);
+  bench.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...disklessTemplate, cloudMetadata: true }) });
   bench.settle();
   bench.migrate("a2");
   bench.settle("transfer");
   bench.transfer();
   bench.settle();
-  expect(bench.world.by(placements, "node", "a2").map(({ row }) => row.level)).toEqual([7]);
+  expect(bench.world.by(placements, "node", "a2").map(({ row }) => row.level)).toEqual([9]);
 });
 
 it("the second machine that leaves a node waits for a busy target beyond the auction's deadline", () => {
@@ -207,31 +203,6 @@ it.each([
   expect([named(), routed()]).toEqual([["a2"], ["a2"]]);
 });
 
-it("below feature level 7 a machine does not leave its snapshots behind", () => {
-  const bench = new MigrationBench({ volumes: [localVolume] });
-  bench.apply([
-    VolumeSnapshotsListed.of("db.0.data", {
-      node: "a1",
-      snapshots: [{ name: "s", at: 1, consistency: "none", scheduled: false }],
-    }),
-  ]);
-  expect(bench.migrate()).toBe(
-    "db.0 cannot migrate: its volume db.0.data has snapshots, which move only with feature level 7 " +
-      "(or remove each, as with: aether volume remove db.0.data --snapshot s)",
-  );
-  const capture = { consistency: "stopped", pauseMs: 0 } as const;
-  bench.apply([
-    VmSnapshotTaken.of("db.0.s", {
-      takenAt: 1,
-      tenant: null,
-      disks: ["db.0.data"],
-      template: bench.world.get(workloads, "db")!.row.spec.template,
-      capture,
-    }),
-  ]);
-  expect(bench.migrate()).toContain("(or remove each, as with: aether workload snapshot remove db.0 s)");
-});
-
 it("an instance that is not under QEMU points to its volume", () => {
   const vm = { engine: "firecracker", machine: "q35", balloon: false, kernel: { digest: imageUploaded.id, name: "k" } } as const;
   const bench = new MigrationBench({ ...machineTemplate, vm, volumes: [localVolume] });
@@ -301,27 +272,12 @@ it.each([{}, { network: { name: "lan" } }])(
   },
 );
 
-it("a snapshot that the rows learn of during the transfer prevents the commit", () => {
-  const { bench, row } = handedOver();
-  const snapshots = [{ name: "s", at: 1, consistency: "none", scheduled: false }] as const;
-  bench.apply([VolumeSnapshotsListed.of("db.0.data", { node: "a1", snapshots })]);
-  bench.report("a2");
-  expect(row()).toMatchObject({
-    phase: "aborted",
-    why: expect.stringContaining("its volume db.0.data has snapshots, which move only with feature level 7"),
-  });
-});
-
-it("snapshots go along to an agent that can take them, and what a restore has kept does not", () => {
+it("snapshots go along, and what a restore has kept does not", () => {
   const bench = new MigrationBench({ volumes: [localVolume] });
   const hourly = { name: "hourly", at: 1, consistency: "none", scheduled: true } as const;
   const kept = { ...hourly, name: "before-restore-0000000a", keptUntil: 2 ** 40 };
   bench.apply([VolumeSnapshotsListed.of("db.0.data", { node: "a1", snapshots: [hourly, kept] })]);
-  bench.upgrade("a1", "a3");
-  bench.migrate("a2");
-  bench.settle();
-  expect(bench.world.get(volumes, "db.0.data")?.row.node).toBe("a1");
-  bench.migrate();
+  bench.migrate("a3");
   bench.settle();
   expect([bench.world.get(volumes, "db.0.data")?.row.node, listSnapshots(bench.world, "db.0.data")]).toEqual(["a3", [hourly]]);
 });

@@ -47,22 +47,22 @@ describe("a standalone volume", () => {
     expect([bench.show()?.node, reserved() - before, attachmentIn(bench)?.state]).toEqual(["a1", sizeBytes, "attached"]);
   });
 
-  it("does not lower the level that a machine with a private port asks of its agent", () => {
+  it("does not lower the level that a machine with a new key asks of its agent", () => {
     const bench = AttachmentBench.of();
-    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    bench.upgradeTo(9, ["a1", "a2", "a3"]);
     const runningLevels = () =>
       bench.world.by(placements, "workload", "db").flatMap(({ row }) => (row.ended === null ? [row.level] : []));
-    expect(bench.redeclare({ ports: [{ name: "sql", protocol: "tcp", to: 5432, private: true }] }, { replicas: 1 })).toBe("ok");
+    expect(bench.redeclare({ cloudMetadata: true }, { replicas: 1 })).toBe("ok");
     bench.settle();
     bench.ask("CreateVolume", "disk", { sizeBytes });
     bench.ask("AttachVolume", "disk", { instance: "db.0" });
     bench.settle();
-    expect([bench.writers(), runningLevels()]).toEqual([["a1 db.0"], [7]]);
+    expect([bench.writers(), runningLevels()]).toEqual([["a1 db.0"], [9]]);
     for (const order of ["StopWorkload", "StartWorkload"]) {
       bench.ask(order, "db");
       bench.settle();
     }
-    expect([bench.writers(), runningLevels()]).toEqual([["a1 db.0"], [7]]);
+    expect([bench.writers(), runningLevels()]).toEqual([["a1 db.0"], [9]]);
   });
 
   it("says why its node has no room, and goes at once while it has no node", () => {

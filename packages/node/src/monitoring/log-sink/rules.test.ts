@@ -33,7 +33,7 @@ it("raises its alerts by what agents report of this very sink", () => {
   const { row } = market.world.get(logSinks, "central")!;
   const findings = () => logSink.conditions?.map(({ check }) => check(row, "central", market.world, 0));
   const trouble = { name: "central", created: row.created, state: "lagging", fault: "it answers 503", hasGap: true };
-  expect(findings()).toMatchObject([{ summary: expect.stringContaining("agents before 0.7.0") }, null]);
+  expect(findings()).toEqual([null, null]);
   market.reportAgent("a", { level: 7, logSinks: [trouble] });
   expect(findings()).toMatchObject([{ summary: "the log sink central lags: it answers 503" }, { summary: expect.any(String) }]);
   market.reportAgent("a", { level: 7, logSinks: [{ ...trouble, created: 1 }] });

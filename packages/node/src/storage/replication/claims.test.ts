@@ -1,15 +1,9 @@
 /** Volumes that grow, lie elsewhere, pass to a renamed workload, or have readers. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { placements } from "@aether/core/internal/workloads/placement/state";
-import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
 import { volumeBackup } from "@aether/core/internal/storage/volume/restore";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { volumeView } from "@aether/core/internal/storage/volume/view";
-import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";
@@ -59,42 +53,11 @@ it("a volume that its workload no longer names is not in use, and is deleted whi
   expect(() => m.must("DeleteVolume", "db.0.pgdata")).toThrow("may be using");
 });
 
-it("a cluster below feature level 4 takes neither new settings nor growth", async () => {
-  const m = new Market("a1");
-  await m.run("db", {}, { volumes: [plain] });
-  m.apply([FeatureLevelRaised.of(theCluster(m.world)?.id ?? "", { from: 2, level: 3 })]);
-  for (const changes of [{ sizeBytes: 2 * GiB }, { mode: 0 }, { from: "old" }, { readOnly: true }] as const)
-    expect(() => m.declare("db", {}, { volumes: [{ ...plain, ...changes }] })).toThrow("need feature level 4");
-  m.declare("db", { replicas: 2 }, { volumes: [plain] });
-});
-
-it("a cluster below feature level 4 is restored from no backup with keys of that level", () => {
-  const m = new Market();
-  m.apply([FeatureLevelRaised.of(theCluster(m.world)?.id ?? "", { from: 2, level: 3 })]);
-  m.must("BeginRestore", "r", { source: { commit: "0a1b2c3d", index: 1, at: 1 }, things: 1, parts: 1 });
-  const stage = (noun: string, name: string, wanted: object) => () =>
-    m.must("StageRestorePart", "r/1", { things: [{ noun, id: name, version: 0, wanted }] });
-  const workload = (...changes: Parameters<typeof specOf>) =>
-    stage("workload", "db", { spec: specOf(...changes), state: "running" });
-  for (const refused of [
-    workload({ backup: defaultBackupPolicy }, { volumes: [plain] }),
-    workload({ onSecretChange: "none" }),
-    workload({}, { uses: ["web"] }),
-    workload({}, { volumes: [{ ...plain, mode: 0 }] }),
-    stage("volume", id, { node: "a1", driver: "qcow2", sizeBytes: 1, tenant: null, used: true }),
-  ])
-    expect(refused).toThrow("needs a feature level above 3");
-  workload({}, { volumes: [plain] })();
-});
-
-it("a volume at a location takes no room of the data folder, stays there, and is for new agents only", async () => {
+it("a volume at a location takes no room of the data folder, and stays there", async () => {
   const m = new Market("a1");
   await m.run("db", {}, { volumes: [{ ...plain, sizeBytes: 2 ** 49, location: "/mnt/bulk" }] });
   expect([m.where("db"), reserved(m), shown(m).location]).toEqual([["a1 running"], 0, "/mnt/bulk"]);
   expect(() => m.declare("db", {}, { volumes: [plain] })).toThrow("the location /mnt/bulk, which cannot change");
-  const [placement] = m.world.by(placements, "workload", "db");
-  const volume = m.world.get(volumes, id);
-  expect([placementView.needs?.(placement!.row), volumeView.needs?.(volume!.row)]).toEqual([4, 4]);
 });
 
 it("an NFS volume moves after a fence, and a backup knows where it is", async () => {

@@ -107,6 +107,7 @@ it("a successor that cannot load its update leaves its share of the quota to the
   await market.order("SetTenant", "shop", { tenant: { quota: { diskBytes: 2 * GiB, memoryBytes: 2 * GiB }, vlan: null } });
   const { chosen } = market.world.get(successors, "api.0")!.row;
   market.receipt("a1", "ReportSuccessor", "api.0", { index: chosen.index, fault: "no space left on device" });
+  market.loadsInputs = true;
   await market.pass(180_000);
   expect(market.where("api")).toEqual(["a2 running"]);
 });

@@ -23,6 +23,7 @@ import { workloads } from "../../../workloads/workload/state.ts";
 import { operations } from "../../../maintenance/operation/state.ts";
 import { findLot } from "../choose.ts";
 import { ModelledNode, type Guest } from "./modelled-node.ts";
+import { successors } from "../../../workloads/successor/state.ts";
 
 export const nodeNames = ["a1", "a2", "a3"] as const;
 export type NodeName = (typeof nodeNames)[number];
@@ -157,6 +158,8 @@ export class MigrationBench {
       const isNews = row?.ended === null && (row.report?.state.phase !== state?.phase || row.report?.state.run !== guest.run);
       if (state !== null && node.placements.has(id) && isNews) send("ReportPlacement", id, state);
     }
+    for (const { id, row } of this.world.by(successors, "node", name))
+      if (row.inputs !== undefined && row.report === null) send("ReportSuccessor", id, { index: row.chosen.index, fault: null });
     const before = this.world.get(agents, name)?.row.report;
     const { strays } = node;
     const level = this.#levels.get(name) ?? 6;
