@@ -35,7 +35,7 @@ describe("the table of features", () => {
 
   it("is in the upgrade guide (rewrite it with AETHER_WRITE_DOCS=1)", () => {
     const listTitles = (names: readonly Feature[]): string => names.map((name) => featureTable[name].title).join("; ");
-    const rows = levels.map((level) => {
+    const rows = [featureLevel].map((level) => {
       const { members, agents } = featuresOfLevel(level);
       return `| ${level} | 0.${level}.0 | ${listTitles(members)} | ${listTitles(agents)} |\n`;
     });
