@@ -27,7 +27,6 @@ const share =
     text(used[key]) + (quota[key] == null ? "" : ` of ${text(quota[key])}`);
 
 function artifactsText({ artifacts }: TenantShown): string {
-  if (artifacts === undefined) return "";
   return sizeText(artifacts.usedBytes) + (artifacts.quotaBytes === null ? "" : ` of ${sizeText(artifacts.quotaBytes)}`);
 }
 

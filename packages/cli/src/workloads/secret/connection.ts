@@ -3,6 +3,5 @@ import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
-/** Runs `use` with a connection. A cluster below feature level 4 is reported as too old for secrets. */
 export const withSecrets = (call: Invocation, shell: Shell, use: (api: Api) => Promise<number>): ReturnType<Run> =>
-  withFeature("secrets", call, shell, ({ api }) => use(api), "secrets");
+  withFeature("secrets", call, shell, ({ api }) => use(api));

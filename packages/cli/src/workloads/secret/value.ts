@@ -1,4 +1,5 @@
 /** Reads a secret from where the command line points. It is never on the line itself, where other users and the shell's history see it. */
+import { ciphertextRefusal } from "@aether/core/internal/workloads/secret/ciphertext";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -16,6 +17,8 @@ export async function readValue(call: Invocation, shell: Shell): Promise<Buffer>
   if (bytes === null) throw usage("there is no such file as the one after @", "write - for standard input, or @FILE");
   if (/^(?:\r?\n)?$/.test(Buffer.from(bytes).toString("latin1")))
     throw usage("the value is empty", "check the command or the file that was to give it");
+  const refusal = ciphertextRefusal(bytes);
+  if (refusal !== null) throw usage(refusal.message, refusal.hint);
   return Buffer.from(bytes);
 }
 

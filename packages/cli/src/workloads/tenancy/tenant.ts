@@ -125,7 +125,6 @@ const readTenant = (api: Api, name: string): Promise<TenantShown> => clientOf(ap
 const listText = (words: readonly string[]): string => words.join(", ") || "none";
 
 function artifactsText({ artifacts }: TenantShown): string {
-  if (artifacts === undefined) return "";
   return `${bytesText(artifacts.usedBytes)}${artifacts.quotaBytes === null ? ", no quota" : ` of ${bytesText(artifacts.quotaBytes)}`}`;
 }
 
@@ -139,7 +138,7 @@ function tenantText(tenant: TenantShown): string {
     tenant: `${name} (version ${version})`,
     ...Object.fromEntries(uses),
     artifacts: artifactsText(tenant),
-    requests: requestsPerSecond === undefined ? "" : `at most ${requestsPerSecond} a second at each member`,
+    requests: `at most ${requestsPerSecond} a second at each member`,
     workloads: String(workloads),
     vlan: String(vlan ?? ""),
     people: people.join(", ") || `none; to add one: aether operator add NAME --tenant ${name}`,

@@ -5,11 +5,11 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { orNull, readWorkload } from "../../base/placement/read.ts";
+import { nullIfNotFound, orNull, readWorkload } from "../../base/placement/read.ts";
 import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { askWorkload } from "./change.ts";
@@ -71,11 +71,7 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
     const spec = await pinnedSpec(await fitFile(parsed, connection, shell), connection, shell, false);
     const unknown = await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
     const unfit = warn(shell, await listFitWarnings(connection.api, { kind: "workload", name, spec }, [spec]));
-    const before = await readWorkload(connection.api, name).catch((error: unknown) => {
-      if (error instanceof Failure && error.reason === "not_found" && !error.message.startsWith("there is nothing at "))
-        return null;
-      throw error;
-    });
+    const before = await readWorkload(connection.api, name).catch(nullIfNotFound);
     const changes = before === null ? [] : changedFields(before.spec, spec);
     const update =
       changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;

@@ -29,19 +29,13 @@ export const run: Run = (call, shell) => {
   const order = (a: InstanceUsageShown, b: InstanceUsageShown): number =>
     (keyOf(b) ?? -1) - (keyOf(a) ?? -1) || a.name.localeCompare(b.name, "en", { numeric: true });
   const only = { workload: call.args["workload"], node: call.text("node") };
-  return withFeature(
-    "figures of instances",
-    call,
-    shell,
-    async ({ api }) => {
-      for await (const { now } of poll(shell, () => readUsage(api, only), everyMs)) {
-        shell.out(render(now.toSorted(order), call, shell));
-        if (!call.switched("watch")) break;
-      }
-      return exit.done;
-    },
-    "instanceFigures",
-  );
+  return withFeature("figures of instances", call, shell, async ({ api }) => {
+    for await (const { now } of poll(shell, () => readUsage(api, only), everyMs)) {
+      shell.out(render(now.toSorted(order), call, shell));
+      if (!call.switched("watch")) break;
+    }
+    return exit.done;
+  });
 };
 
 function render(rows: readonly InstanceUsageShown[], call: Invocation, shell: Shell): string {

@@ -1,4 +1,4 @@
-/** A connection for a command about workloads. It explains misspelt names, and the refusals of a cluster that is too old. */
+/** A connection for a command about workloads. It explains misspelt names. */
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import type { Connection } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";

@@ -16,7 +16,7 @@ const declarations = {
 };
 
 /**
- * For a candidate that does not resolve. Earlier releases accepted it as plain text, so it is a fault only where the file shows that
+ * For a candidate that does not resolve. It may be meant as plain text, so it is a fault only where the file shows that
  * a reference was meant: it has others (`hasReferences`), declares things of that kind, or has one of nearly that name.
  * Otherwise it `isDoubtful`, and worth a warning.
  */

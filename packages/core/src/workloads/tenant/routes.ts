@@ -26,8 +26,8 @@ const TenantShown = named(
     policy: Policy,
     used: Usage,
     /** What its artifacts hold, and the quotas that are in force, also by default. */
-    artifacts: Schema.optionalKey(Schema.Struct({ usedBytes: Count, quotaBytes: Schema.NullOr(Count) })),
-    requestsPerSecond: Schema.optionalKey(Count),
+    artifacts: Schema.Struct({ usedBytes: Count, quotaBytes: Schema.NullOr(Count) }),
+    requestsPerSecond: Count,
     workloads: Count,
     people: Schema.Array(Schema.String),
     /** What it has although its policy does not grant it. Only for one tenant, not in lists. */

@@ -38,7 +38,7 @@ it("a value that was set by hand stays, and is reported only when the project's 
   expect(offer("C")).toMatchObject(outcome("changed"));
 });
 
-it("a secret of 0.6.0, or from a backup, follows the project once both have had the same value", () => {
+it("a secret that was set by hand, or is from a backup, follows the project once both have had the same value", () => {
   const { offer, setByHand } = open();
   setByHand("A");
   expect(offer("B")).toMatchObject(outcome("kept"));
