@@ -15,6 +15,7 @@ import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { backupRepositories } from "@aether/core/internal/storage/repository/state";
 import { backupKeys } from "@aether/core/internal/sources/backup-key/state";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { registry } from "@aether/core/internal/registry";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { lockPath } from "@aether/store/internal/log/folder";
@@ -254,7 +255,9 @@ async function readDesiredState(reader: BackupReader, commit: string): Promise<R
     for (const thing of chooseForNewCluster(registry, things)) {
       if (thing.noun === entrances.name && (thing.wanted as { readonly closing: boolean }).closing) continue;
       if (thing.noun === volumes.name && isDeletedVolume(thing.wanted)) continue;
-      wanted.set(`${thing.noun} ${thing.id}`, canonicalJson(thing.wanted));
+      // A restored secret belongs to its project again only after a deployment.
+      const compared = thing.noun === secrets.name ? (thing.wanted as { readonly sealed: unknown }).sealed : thing.wanted;
+      wanted.set(`${thing.noun} ${thing.id}`, canonicalJson(compared));
     }
     return wanted;
   });

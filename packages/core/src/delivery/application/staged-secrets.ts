@@ -9,7 +9,7 @@ import { isActive } from "../../workloads/placement/state.ts";
 import { planSecretChange } from "../../workloads/secret/restart-on-change.ts";
 import { SecretOffered, SecretReleased, SecretReverted, SecretStaged, type Sealed } from "../../workloads/secret/events.ts";
 import { repositoryPasswordRefusal } from "../../workloads/secret/repository-password.ts";
-import { fingerprintOf, secrets, type SecretRow } from "../../workloads/secret/state.ts";
+import { fingerprintOf, followsOffers, secrets, type SecretRow } from "../../workloads/secret/state.ts";
 import { tpmKeyRefusal } from "../../workloads/secret/tpm-key.ts";
 import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -70,9 +70,8 @@ function settleSecret(world: World, { id, row }: Stored<SecretRow>, now: number)
 }
 
 /** For a value that goes back. Without this it would count as set by hand, and no later deployment would replace it. */
-export function keepFollowingOffers(path: string, { sealed, offered }: SecretRow, value: Sealed): readonly DomainEvent[] {
-  const follows = sealed !== null && offered === fingerprintOf(sealed);
-  return follows ? [SecretOffered.of(path, { fingerprint: fingerprintOf(value) })] : [];
+export function keepFollowingOffers(path: string, row: SecretRow, value: Sealed): readonly DomainEvent[] {
+  return followsOffers(row) ? [SecretOffered.of(path, { fingerprint: fingerprintOf(value) })] : [];
 }
 
 /** The stable release's workload, if one of its instances may have started since then. That one has fetched the value that is taken back. */

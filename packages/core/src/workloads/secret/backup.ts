@@ -7,26 +7,28 @@ import { decoded } from "../../kernel/declared-backup.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { fullNameOf } from "../names/names.ts";
-import { Sealed, SecretRemoved, SecretSet } from "./events.ts";
+import { Sealed, SecretOffered, SecretRemoved, SecretSet } from "./events.ts";
 import { listHoldingVolumes } from "./holders.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
-import { type SecretRow, sealedAt } from "./state.ts";
+import { fingerprintOf, followsOffers, type SecretRow, sealedAt } from "./state.ts";
 import { isSealedSecret } from "../spec/sealed-values.ts";
 
-const Desired = Schema.Struct({ sealed: Schema.NullOr(Sealed) });
+/** `followsProject`, of level 9: a deployment has set the value, so the next one may change it. Otherwise it counts as set by hand. */
+const Desired = Schema.Struct({ sealed: Schema.NullOr(Sealed), followsProject: Schema.optionalKey(Schema.Literal(true)) });
 
 export const secretBackup: BackupCodec<SecretRow> = {
   folder: "secrets",
   v: 1,
   upcast: {},
-  wanted: ({ sealed }) => ({ sealed }),
-  observed: ({ changes, untoldAfter, earlier, reads }) => ({
+  wanted: (row) => ({ sealed: row.sealed, ...(row.project && followsOffers(row) && { followsProject: true }) }),
+  observed: ({ changes, untoldAfter, earlier, reads, project, offered }) => ({
     changes,
     untoldAfter,
     ...(earlier && { earlier }),
     ...(reads && { reads }),
+    ...(project && offered && { project, offered }),
   }),
-  row: (wanted, observed) => ({ ...(wanted as typeof Desired.Type), ...(observed as Omit<SecretRow, "sealed">) }),
+  row: (wanted, observed) => ({ sealed: (wanted as typeof Desired.Type).sealed, ...(observed as Omit<SecretRow, "sealed">) }),
   // A restore leaves the data of volumes as it is, and lets nobody back in whose password was taken away. Whoever names only the secret
   // with `--only` wants the earlier value all the same.
   explainKept(world, id, isChosen, goals) {
@@ -44,13 +46,16 @@ export const secretBackup: BackupCodec<SecretRow> = {
     // Nobody has set it, and the releases that name it stay for a rollback.
     if (wanted === undefined && isSealedSecret(id)) return [];
     if (wanted === undefined) return keyId === undefined ? [] : (locksBackups(null) ?? [SecretRemoved.of(id, {})]);
-    return decoded(Desired, wanted, ({ sealed }) => {
+    return decoded(Desired, wanted, ({ sealed, followsProject }) => {
+      if (isSameJson(sealed, now?.sealed)) return [];
       const refusal = locksBackups(sealed);
       if (refusal !== undefined) return refusal;
       if (sealed === null) return [SecretRemoved.of(id, {})];
       // A value that works must not give way to one that the members may be unable to open.
-      if (keyId === undefined || keyId === sealed.keyId) return [SecretSet.of(id, { sealed })];
-      return "the backup's value is sealed under another cluster secret; to take it: secret remove, restore, secret reseal";
+      if (keyId !== undefined && keyId !== sealed.keyId)
+        return "the backup's value is sealed under another cluster secret; to take it: secret remove, restore, secret reseal";
+      const offer = followsProject === true ? [SecretOffered.of(id, { fingerprint: fingerprintOf(sealed) })] : [];
+      return [SecretSet.of(id, { sealed }), ...offer];
     });
   },
 };

@@ -74,6 +74,9 @@ export function findValueBefore({ sealed, changes, earlier = [] }: SecretRow, ti
 /** The nonce, which is a keyed hash of path and value. It tells equal values without keeping one. */
 export const fingerprintOf = ({ data }: Sealed): string => data.slice(0, 16);
 
+/** Whether the secret has the value that was offered last, so that the next offer may change it. */
+export const followsOffers = ({ sealed, offered }: SecretRow): boolean => sealed !== null && offered === fingerprintOf(sealed);
+
 /** How many values this key still seals. `keyIdOf` in node/src/workloads/secrets/seal.ts gives the id of a CA's key. */
 export const countSealedBy = (world: World, keyId: string): number => world.countBy(secrets, "key", keyId);
 
@@ -96,12 +99,11 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
   if (row === undefined) throw new Error(`${event.type} of secret ${event.id}, which does not exist`);
   switch (event.type) {
     case "SecretResealed": {
-      // Another key gives the same value another fingerprint.
-      const followsOffers = row.sealed !== null && row.offered === fingerprintOf(row.sealed);
       const values = { sealed: event.sealed, ...(event.earlier && { earlier: event.earlier }) };
       // A proposed value is under the former key.
       const { proposed: _proposed, ...kept } = row;
-      if (followsOffers) return { ...kept, ...values, offered: fingerprintOf(event.sealed) };
+      // Another key gives the same value another fingerprint.
+      if (followsOffers(row)) return { ...kept, ...values, offered: fingerprintOf(event.sealed) };
       // The project's unchanged value would look like a new one, and replace the value of the restored data.
       const { offered: _offered, ...withoutOffer } = kept;
       return { ...(row.cameWithData === true ? withoutOffer : kept), ...values };

@@ -1,14 +1,17 @@
 /** A value of a project's `.env` changes, fails and goes back as a setting in a spec does. */
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { secretGrants } from "@aether/core/internal/registry";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
+import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
 import { secretController } from "@aether/core/internal/workloads/secret/decide";
-import { sealedAt } from "@aether/core/internal/workloads/secret/state";
+import { sealedAt, secrets } from "@aether/core/internal/workloads/secret/state";
+import { SecretForgotten, SecretRemoved } from "@aether/core/internal/workloads/secret/events";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
-import { siteAtLevel } from "./testing/site.ts";
+import { siteAtLevel, type Site } from "./testing/site.ts";
 
 const path = "shop/LOG_LEVEL";
 const service = (name: string, more = "", value = `\${secrets:${path}}`) =>
@@ -113,6 +116,38 @@ it("a rollback never brings back a value that was replaced by hand", async () =>
   await pass();
   expect(revert("web")).toMatchObject({ answer: { notes: [expect.stringContaining("changed apart from a release")] } });
   expect(value()).toBe("H");
+});
+
+describe.each(["the same", "a new"])("after a restore into %s cluster", (cluster) => {
+  async function restoreAfter(change: (site: Site) => void) {
+    const opened = await open(service("web"));
+    const { site, deploy, pass, value } = opened;
+    const row = () => site.world.get(secrets, path)?.row;
+    change(site);
+    await pass();
+    const wanted = secretBackup.wanted(row()!);
+    const backedUp = value();
+    site.must("SetSecret", path, { sealed: sealedSample("A") });
+    await deploy("A");
+    await deploy("B");
+    if (cluster === "a new") site.apply([SecretRemoved.of(path, {}), SecretForgotten.of(path, {})]);
+    site.apply(secretBackup.restore(path, row(), wanted, site.world) as readonly DomainEvent[]);
+    await pass();
+    expect(value()).toBe(backedUp);
+    return opened;
+  }
+
+  it.each(["B", "C"])("the next deployment brings the project's value %s", async (letter) => {
+    const { deploy, value } = await restoreAfter(() => undefined);
+    await deploy(letter);
+    expect(value()).toBe(letter);
+  });
+
+  it("a value that was set by hand stays", async () => {
+    const { deploy, value } = await restoreAfter((site) => site.must("SetSecret", path, { sealed: sealedSample("H") }));
+    await deploy("C");
+    expect(value()).toBe("H");
+  });
 });
 
 it("a value stays while a rollback can return to it, and is removed after that", async () => {
