@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { redactedExcerpt } from "./check-output.ts";
+import { redactedExcerpt, redactedLines } from "./check-output.ts";
 
 const secret = 'pä55/w"rd+7Kq2xZ9mT4';
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
@@ -25,6 +25,16 @@ it.each([
 it.each(["a:", "ab:", "abc:"])("a secret in Basic authentication after %s is hidden", (user) => {
   const userChars = Math.ceil((user.length * 4) / 3);
   expect(redactedExcerpt(base64(user + secret), [secret], "end")).toMatch(new RegExp(`^.{${userChars}}\\*{3}.?=*$`));
+});
+
+it("a very short value is hidden as a word, and leaves other words whole", () => {
+  const lines = ["mongodb: connect ECONNREFUSED 127.0.0.1:27017", "shell has crashed with DEBUG=1", "db is down, says sh"];
+  expect(redactedLines(lines, ["1", "db", "sh"], 200)).toEqual([
+    "mongodb: connect ECONNREFUSED 127.0.0.1:27017",
+    "shell has crashed with DEBUG=***",
+    "*** is down, says ***",
+  ]);
+  expect(redactedExcerpt("mysql -proot", ["root"], "end")).toBe("mysql -p***");
 });
 
 it("a secret that the cut divides is hidden", () => {

@@ -4,6 +4,9 @@ import { stripVTControlCharacters } from "node:util";
 const shownCharsMax = 200;
 /** Programs cut, wrap and quote values, so every piece of this length is hidden. A shorter secret is hidden where it stands whole. */
 const pieceChars = 8;
+/** Settings such as `1` or `db` are secrets too. A shorter one than this is hidden only as a word, or it would shred addresses and names. */
+const inWordCharsMin = 4;
+const wordPattern = /[\p{L}\p{N}]+(?:[._-][\p{L}\p{N}]+)*/gu;
 
 /** `keep`: the side that is shown of a long text. */
 export function redactedExcerpt(output: string, secrets: readonly string[], keep: "start" | "end"): string {
@@ -11,7 +14,7 @@ export function redactedExcerpt(output: string, secrets: readonly string[], keep
   const whole = plain(output);
   // The margin lets a secret be recognised that the cut divides.
   const text = cut(whole, shownCharsMax + pieceChars);
-  const marked = [...hiddenIn(text, secrets)].map((isHidden, at) => (isHidden === 1 ? "\0" : text[at])).join("");
+  const marked = [...hiddenIn([text], secrets)].map((isHidden, at) => (isHidden === 1 ? "\0" : text[at])).join("");
   const shown = cut(marked, shownCharsMax).replaceAll(/\0+/g, "***").toWellFormed();
   if (whole.length <= shownCharsMax) return shown;
   return keep === "start" ? `${shown}…` : `…${shown}`;
@@ -22,7 +25,7 @@ export function redactedLines(output: readonly string[], secrets: readonly strin
   // A password in an address is masked even if it is no secret of the cluster.
   const whole = output.map((line) => plain(line).replaceAll(/(:\/\/[^\s:/@]*:)[^\s/]+@/g, "$1***@"));
   const lines = whole.filter((line) => line !== "").map((line) => line.slice(0, charsMax + pieceChars));
-  const hidden = hiddenIn(lines.join(""), secrets);
+  const hidden = hiddenIn(lines, secrets);
   let offset = 0;
   return lines.map((line) => {
     const marked = line.split("").map((unit, at) => (hidden[offset + at] === 1 ? "\0" : unit));
@@ -39,15 +42,30 @@ const plain = (text: string): string =>
     .replaceAll(/[\s\p{Cc}]+/gu, " ")
     .trim();
 
-/** 1 for each character of `text` that may be of a secret. */
-function hiddenIn(text: string, secrets: readonly string[]): Uint8Array {
+/** 1 for each character of the joined lines that may be of a secret. */
+function hiddenIn(lines: readonly string[], secrets: readonly string[]): Uint8Array {
+  const text = lines.join("");
   const hidden = new Uint8Array(text.length);
+  const joints = findJoints(lines);
   for (const form of new Set(secrets.flatMap(encodedForms))) {
     const chars = Math.min(pieceChars, form.length);
+    const isInWord = (at: number): boolean => chars < inWordCharsMin && (joints.has(at) || joints.has(at + chars));
     for (let at = 0; at + chars <= text.length; at++)
-      if (form.includes(text.slice(at, at + chars))) hidden.fill(1, at, at + chars);
+      if (form.includes(text.slice(at, at + chars)) && !isInWord(at)) hidden.fill(1, at, at + chars);
   }
   return hidden;
+}
+
+/** The offsets in the joined lines that lie between two characters of one word. */
+function findJoints(lines: readonly string[]): ReadonlySet<number> {
+  const joints = new Set<number>();
+  let offset = 0;
+  for (const line of lines) {
+    for (const { 0: word, index } of line.matchAll(wordPattern))
+      for (let at = 1; at < word.length; at++) joints.add(offset + index + at);
+    offset += line.length;
+  }
+  return joints;
 }
 
 /** The secret as it is, and encoded for a URL, JSON, hex and Base64. Base64 has three forms, by its offset in a longer text such as Basic auth. */
