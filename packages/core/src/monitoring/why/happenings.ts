@@ -24,7 +24,7 @@ import {
   eventsOfWorkload,
 } from "./definitions.ts";
 import { nounOf, type Logged } from "./history.ts";
-import { explainSecretChange, listSecretChanges, secretName } from "./needs.ts";
+import { explainSecretChange, hasFirstValue, listSecretChanges, secretName } from "./needs.ts";
 import { volumeName } from "./volume-rules.ts";
 
 export interface Happening {
@@ -155,7 +155,7 @@ const secretChange =
   (what: string): Reader =>
   (logged, inquiry) => {
     const changes = listSecretChanges(inquiry, logged.event.id);
-    if (!changes.some(({ index }) => index === logged.index)) return undefined;
+    if (hasFirstValue(inquiry, logged.event.id) || !changes.some(({ index }) => index === logged.index)) return undefined;
     const explanation = explainSecretChange(inquiry, logged);
     const isNewest = changes[0]?.index === logged.index;
     const text = `the secret ${secretName(inquiry, logged.event.id)} ${what}`;

@@ -47,6 +47,7 @@ import {
   listFailingNeeds,
   explainRefusal,
   explainSecretChange,
+  hasFirstValue,
   listSecretChanges,
   listUnmetNeeds,
   secretName,
@@ -235,6 +236,7 @@ function listSecretCauses(failure: Failure, inquiry: Inquiry): readonly Evidence
   return newestPathsOf(template, workload.row.spec.tenant).flatMap((path) => {
     const [newest] = listSecretChanges(inquiry, path);
     if (newest === undefined || course.steadyStart === 0 || newest.index < course.steadyStart) return [];
+    if (hasFirstValue(inquiry, path)) return [];
     const wasSignalled = (placement.row.secretsChanged?.at ?? 0) >= newest.at;
     const hasNewValue = course.newestStart > newest.index || course.failures.some(({ event }) => event.state.phase !== "running");
     const sharing = listNeededServices(template).flatMap((id) => {

@@ -39,6 +39,9 @@ export const listSecretChanges = ({ history }: Inquiry, path: string): readonly 
   ...history.of(`secret-version/${path}`, SecretVersionSeen).slice(0, -1),
 ];
 
+/** A first value changes no instance: one that ran before it had the same text in clear, and was only reworded. */
+export const hasFirstValue = ({ world }: Inquiry, path: string): boolean => world.get(secrets, path)?.row.changes.length === 1;
+
 /** `effect` goes on with the sentence. */
 export function explainSecretChange(inquiry: Inquiry, logged: Logged, effect = ""): Explanation {
   const { type, id: path } = logged.event;
@@ -49,8 +52,7 @@ export function explainSecretChange(inquiry: Inquiry, logged: Logged, effect = "
   }
   const thing = `secret/${path}`;
   const last = link(thing, `the secret ${name} ${type === SecretRemoved.type ? "was removed" : "changed"}${effect}`, logged);
-  const isFirstValue = inquiry.world.get(secrets, path)?.row.changes.length === 1;
-  const undo = isFirstValue ? undefined : restoreCommand(inquiry, thing, logged);
+  const undo = hasFirstValue(inquiry, path) ? undefined : restoreCommand(inquiry, thing, logged);
   return { next: `aether secret set ${shellWord(name)} -`, ...change(inquiry, last, logged, undo) };
 }
 

@@ -8,9 +8,10 @@ import { plainSpec } from "@aether/core/internal/sources/git-source/testing/sour
 import { ProposalApproved } from "@aether/core/internal/sources/proposal/events";
 import { samples as proposalSamples } from "@aether/core/internal/sources/proposal/testing/samples";
 import { operator } from "@aether/core/internal/testing/rules-bench";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { SecretRemoved } from "@aether/core/internal/workloads/secret/events";
 import { GiB, MiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
-import { WorkloadDeclared, WorkloadRestarted } from "@aether/core/internal/workloads/workload/events";
+import { WorkloadDeclared, WorkloadRestarted, WorkloadReworded } from "@aether/core/internal/workloads/workload/events";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { memory } from "../../workloads/scheduler/testing/market.ts";
@@ -191,6 +192,17 @@ describe("a secret", () => {
       /because the secret db\/password changed\nby ops\nundo: .* --only secret\/db\/password$/,
     );
     expect(JSON.stringify(await site.ask("web"))).not.toContain("SSSS");
+  });
+
+  it("is no cause if a value has only moved into it", async () => {
+    const site = await running({}, { environment: { MODE: "fast" } });
+    const { revision, spec } = site.world.get(workloads, "web")!.row;
+    const template = { ...spec.template, environment: { MODE: "${secrets:shop/MODE}" } };
+    site.setSecret("shop/MODE");
+    site.apply([WorkloadReworded.of("web", { place: revision, template })]);
+    await site.pass(120_000);
+    await site.fail("web", exited(1));
+    expect(await site.chain("web")).not.toContain("the secret");
   });
 
   it("is the cause if the new instance fails while the one before it, which is not a minute old, still serves", async () => {
