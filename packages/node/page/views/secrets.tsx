@@ -168,7 +168,7 @@ function Secret({ id }: { readonly id: string }) {
             method="DELETE"
             done={`${id} is removed.`}
           >
-            <p>Nothing uses it. Its value cannot be read back first.</p>
+            <p>Nothing uses it.</p>
             {heldBy !== undefined && (
               <>
                 <p>The data in {heldBy.join(", ")} may need it.</p>
@@ -200,7 +200,7 @@ const Details = ({
       </Callout>
     )}
     <div class="card">
-      <Facts of={{ Value: "never shown", Revision: revision, "In a file": <code>{`\${secrets:${name}}`}</code> }} />
+      <Facts of={{ Value: "never shown here", Revision: revision, "In a file": <code>{`\${secrets:${name}}`}</code> }} />
     </div>
     <div class="columns">
       <Card title="Used by">
