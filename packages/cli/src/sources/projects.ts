@@ -55,7 +55,7 @@ async function readProjectInput(
   const computer = isCommit ? await readAsCommit(dirname(resolve(file))) : thisComputer(shell.env);
   const choices = { name: chosenName(call), stage: call.text("stage") };
   const named = nameFiles(call, computer, file);
-  const secretVariables = await readSecretVariables(named, computer, shell, { connection, ofSops, application: choices.name });
+  const secretVariables = await readSecretVariables(named, computer, shell, { connection, ofSops, choices });
   const input = readInput({ ...named, secretVariables }, computer, choices);
   return { ...input, choices: withKnownStage(choices, input.project) };
 }

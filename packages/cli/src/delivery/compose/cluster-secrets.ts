@@ -1,6 +1,7 @@
 /** A variable that this computer lacks keeps the cluster's secret of its name, as on a new computer without the project's `.env`. */
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
-import { applicationName } from "@aether/node/internal/delivery/compose/convert/blueprint";
+import type { Choices } from "@aether/core/internal/delivery/blueprint/parse";
+import { nameApplication } from "@aether/node/internal/delivery/compose/application-names";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import type { Computer } from "@aether/node/internal/delivery/compose/read/computer";
 import { readHeading, type Request } from "@aether/node/internal/delivery/compose/read/project";
@@ -15,8 +16,7 @@ interface SecretSources {
   readonly connection: Connection | undefined;
   /** The secrets that a commit would set. */
   readonly ofSops?: readonly string[];
-  /** Where it is not the project's own name. */
-  readonly application: string | undefined;
+  readonly choices: Choices;
 }
 
 const namedMax = 5;
@@ -25,7 +25,7 @@ export async function readSecretVariables(
   request: Request,
   computer: Computer,
   shell: Pick<Shell, "err">,
-  { connection, ofSops = [], application }: SecretSources,
+  { connection, ofSops = [], choices }: SecretSources,
 ): Promise<Computer["env"]> {
   const heading = orRefuse(() => readHeading(request, computer));
   const tenant = heading.tenant ?? (connection && (await ownTenant(connection.context)));
@@ -39,11 +39,12 @@ export async function readSecretVariables(
       isUsed: usedBy.length > 0,
     }));
   const names = { ofSops: ofSops.map(withoutTenant), ofCluster: kept };
+  const application = orRefuse(() => nameApplication(heading, choices));
   const { variables, ofMissingFile } = findSecretVariables(heading, names, application);
   if (ofMissingFile.length > 0)
     shell.err(
       `note: there is no .env here, so the cluster's values hold for ${someOf(ofMissingFile, namedMax)}; ` +
-        `to get the file back: aether secret env ${application ?? applicationName(heading)}; to drop them, make an empty one\n`,
+        `to get the file back: aether secret env ${application.name}; to drop them, make an empty one\n`,
     );
   return variables;
 }

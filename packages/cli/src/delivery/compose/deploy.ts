@@ -44,7 +44,7 @@ export async function readComposeFile(call: Invocation, shell: Shell, choices: C
   const computer = thisComputer(shell.env);
   const request = nameFiles(call, computer);
   const connection = (await readContexts(shell.home)).contexts.length === 0 ? undefined : await connect(call, shell);
-  const reading = readSecretVariables(request, computer, shell, { connection, application: choices.name });
+  const reading = readSecretVariables(request, computer, shell, { connection, choices });
   return readComposeBlueprint(call, shell, choices, readImages, await reading.finally(() => connection?.close()));
 }
 

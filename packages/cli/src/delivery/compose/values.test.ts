@@ -1,14 +1,18 @@
 /** What comes from `.env`, an env file or the shell is a secret, and a container gets it as Compose would give it. */
+import { join } from "node:path";
 import type { Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
 import { formatVariable } from "@aether/core/internal/workloads/file/env-lines";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { fileWithSecrets, withSecrets } from "@aether/node/internal/agent/workloads/resources/secrets";
+import { nameApplication } from "@aether/node/internal/delivery/compose/application-names";
+import { readHeading } from "@aether/node/internal/delivery/compose/read/project";
 import { usualNetwork } from "@aether/node/internal/delivery/compose/for-cluster";
 import { findOtherVariables, listProjectSecrets } from "@aether/node/internal/delivery/compose/project-secrets";
 import { findSecretVariables } from "@aether/node/internal/delivery/compose/secret-variables";
 import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
+import { thisComputer } from "./computer.ts";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 
@@ -143,12 +147,25 @@ it("a setting that leaves .env ends, unless the whole file is elsewhere; a passw
   const secret = (name: string, isOfProject = true, isUsed = true) => ({ name: `shop/${name}`, isOfProject, isUsed });
   const ofCluster = [secret("LEVEL"), secret("DB_PASS"), secret("BY_HAND", false), secret("FORMER", true, false)];
   const standingIn = (hasEnvFile: boolean, more: typeof ofCluster) => {
-    const heading = { name: "shop", tenant: undefined, variables: {}, hasEnvFile };
-    return Object.keys(findSecretVariables(heading, { ofSops: [], ofCluster: [...ofCluster, ...more] }).variables);
+    const heading = { name: "shop", readOverride: () => undefined, tenant: undefined, variables: {}, hasEnvFile };
+    const names = { ofSops: [], ofCluster: [...ofCluster, ...more] };
+    return Object.keys(findSecretVariables(heading, names, { asWritten: "shop", name: "shop" }).variables);
   };
   const file = [secret(".env", true, false)];
   expect(standingIn(true, file)).toEqual(["DB_PASS", "BY_HAND"]);
   expect(standingIn(false, file)).toEqual(["DB_PASS", "BY_HAND", "LEVEL"]);
   // The project has never had a .env, so LEVEL was the shell's.
   expect(standingIn(false, [])).toEqual(["DB_PASS", "BY_HAND"]);
+});
+
+it("without .env a stage keeps its own values, and gets none of production's but the shared passwords", () => {
+  const text = "name: shop\nservices: {web: {image: web}}\nx-aether: {stages: {test: {name: shop-test}}}";
+  const files = [join(projectWith({ "compose.yaml": text }), "compose.yaml")];
+  const heading = readHeading({ files, envFiles: [], profiles: [] }, thisComputer({}));
+  const stored = ["shop/.env", "shop/DB_URL", "shop/MAIL_HOST", "shop/DB_PASS", "shop-test/.env", "shop-test/DB_URL"];
+  const ofCluster = stored.map((name) => ({ name, isOfProject: true, isUsed: true }));
+  expect(findSecretVariables(heading, { ofSops: [], ofCluster }, nameApplication(heading, { stage: "test" })).variables).toEqual({
+    DB_PASS: "${secrets:shop/DB_PASS}",
+    DB_URL: "${secrets:shop-test/DB_URL}",
+  });
 });

@@ -4,8 +4,7 @@
  */
 import { otherVariablesName } from "@aether/core/internal/workloads/secret/names";
 import { isPasswordName } from "@aether/core/internal/workloads/spec/passwords";
-import { applicationName } from "./convert/blueprint.ts";
-import { secretName } from "./convert/conversion.ts";
+import { secretName, type ApplicationNames } from "./convert/conversion.ts";
 import type { Computer } from "./read/computer.ts";
 import type { readHeading } from "./read/project.ts";
 
@@ -34,23 +33,28 @@ export interface SecretVariables {
  * A value that came from the project ends when the project drops it, as under Compose. It stays in two cases:
  *
  * - It is named like a password. A default in its place would lock a service out or open it, and people keep passwords off their computers.
- * - The project was deployed with a `.env`, and here is none, as in a checkout or on a new computer.
+ * - The application was deployed with a `.env`, and here is none, as in a checkout or on a new computer. A stage has its own such values.
  */
 export function findSecretVariables(
   heading: ReturnType<typeof readHeading>,
   { ofSops, ofCluster }: SecretNames,
-  application = applicationName(heading),
+  application: ApplicationNames,
 ): SecretVariables {
-  const folder = secretName(application, "");
-  const variableOf = (name: string): string => name.slice(folder.length);
-  const isVariable = (name: string): boolean => name.startsWith(folder) && !name.startsWith(`${folder}COMPOSE_`);
+  const ownFolder = secretName(application.name, "");
+  const folders = [secretName(application.asWritten, ""), ownFolder];
+  const variableOf = (name: string): string => name.slice(name.indexOf("/") + 1);
+  const isVariable = (name: string): boolean =>
+    folders.some((folder) => name.startsWith(folder)) && !variableOf(name).startsWith("COMPOSE_");
+  const isOwn = (name: string): boolean => name.startsWith(ownFolder);
   const unset = ofCluster.filter(({ name }) => isVariable(name) && !heading.variables[variableOf(name)]);
   const { lasting = [], ofProject = [] } = Object.groupBy(unset, ({ name, isOfProject }) =>
     isOfProject && !isPasswordName(variableOf(name)) ? "ofProject" : "lasting",
   );
-  const lacksFile = !heading.hasEnvFile && ofCluster.some(({ name }) => name === folder + otherVariablesName);
-  const ofFile = ofProject.filter(({ name, isUsed }) => lacksFile && isUsed && !variableOf(name).includes("."));
-  const names = [...[...lasting, ...ofFile].map(({ name }) => name), ...ofSops.filter(isVariable)];
+  const lacksFile = !heading.hasEnvFile && ofCluster.some(({ name }) => name === ownFolder + otherVariablesName);
+  const ofFile = ofProject.filter(({ name, isUsed }) => lacksFile && isUsed && isOwn(name) && !variableOf(name).includes("."));
+  // Of two secrets for one variable, the later one counts.
+  const stored = [...lasting, ...ofFile].map(({ name }) => name).toSorted((a, b) => Number(isOwn(a)) - Number(isOwn(b)));
+  const names = [...stored, ...ofSops.filter(isVariable)];
   return {
     variables: Object.fromEntries(names.map((name) => [variableOf(name), `\${secrets:${name}}`])),
     ofMissingFile: ofFile.map(({ name }) => variableOf(name)),

@@ -2,14 +2,14 @@
 import { dirname } from "node:path";
 import { parseBlueprint, type Blueprint, type Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
-import { isName } from "@aether/core/internal/workloads/spec/keys/values";
-import { applicationName, convertProject, type Converted } from "./convert/blueprint.ts";
-import type { ApplicationNames, ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
+import { nameApplication } from "./application-names.ts";
+import { convertProject, type Converted } from "./convert/blueprint.ts";
+import type { ClusterNetwork, Note, ServiceImages } from "./convert/conversion.ts";
 import { readProxies } from "./convert/labels/proxies.ts";
 import type { Destination } from "./convert/stored-volumes.ts";
 import type { Computer } from "./read/computer.ts";
 import type { Project } from "./read/project.ts";
-import { child, ComposeFault, textAt } from "./read/tree.ts";
+import { child, ComposeFault } from "./read/tree.ts";
 import { restateFault } from "./convert/blueprint-faults.ts";
 
 export interface ComposeInput {
@@ -74,15 +74,6 @@ export function toBlueprint(
     return parsed.errors.map((error) => restateFault(error, converted.originOf(error.line), project));
   };
   return convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
-}
-
-function nameApplication(project: Project, { name: chosen, stage }: Choices): ApplicationNames {
-  const asWritten = chosen ?? applicationName(project);
-  const own = child(project.root, "x-aether");
-  const staged = child(child(own, "stages"), stage ?? textAt(own, "stage") ?? "");
-  const name = chosen ?? textAt(staged, "name") ?? textAt(own, "name");
-  // The blueprint's reader reports a name that is wrong.
-  return { asWritten, name: name !== undefined && isName(name) ? name : asWritten };
 }
 
 /** Among many files, a stage is for those that have stages. */

@@ -35,6 +35,8 @@ export interface Request {
 
 export interface Project {
   readonly name: string;
+  /** The text at this path below the project's `x-aether`. */
+  readonly readOverride: (...path: readonly string[]) => string | undefined;
   readonly folder: string;
   /** In the long form. Its services include those whose profiles are not chosen. */
   readonly root: Node;
@@ -67,7 +69,7 @@ export function readProject(request: Request, computer: Computer): Project {
   const { files, profiles, secretVariables = {} } = request;
   const reader = new Reader(computer, secretVariables);
   const folder = dirname(files[0] ?? "");
-  const { name, variables: given } = reader.readHeading(request);
+  const { name, readOverride, variables: given } = reader.readHeading(request);
   const variables = { ...given, COMPOSE_PROJECT_NAME: name.toLowerCase().replaceAll(/[^a-z\d_-]/g, "") };
   const root = reader.readFiles(files, folder, variables);
   const chosen = profiles.length > 0 ? profiles : (given["COMPOSE_PROFILES"]?.split(",").map((each) => each.trim()) ?? []);
@@ -81,6 +83,7 @@ export function readProject(request: Request, computer: Computer): Project {
   const unset = reader.listUnset(unchosen);
   return {
     name,
+    readOverride,
     folder,
     root,
     services: new Map(services),
@@ -149,8 +152,9 @@ class Reader {
     const readLast = (find: (document: Node) => string | undefined): string =>
       this.expand(documents.map(find).findLast(Boolean) ?? "", wholeOf(main), variables).value;
     const name = variables["COMPOSE_PROJECT_NAME"] || readLast((document) => textAt(document, "name")) || basename(dirname(main));
-    const tenant = readLast((document) => textAt(child(document, "x-aether"), "tenant")) || undefined;
-    return { name, tenant, variables, hasEnvFile: this.envFiles.size > 0 };
+    const readOverride = (...path: readonly string[]): string | undefined =>
+      readLast((document) => scalarText(path.reduce(child, child(document, "x-aether")))) || undefined;
+    return { name, readOverride, tenant: readOverride("tenant"), variables, hasEnvFile: this.envFiles.size > 0 };
   }
 
   /** `namedAt`: where another file names the first of them. */

@@ -18,6 +18,7 @@ import { readHeading, readProject, type Project } from "../../../delivery/compos
 import { findProjectFiles } from "../../../delivery/compose/read/project-files.ts";
 import { child, ComposeFault } from "../../../delivery/compose/read/tree.ts";
 import { listProjectSecrets } from "../../../delivery/compose/project-secrets.ts";
+import { nameApplication } from "../../../delivery/compose/application-names.ts";
 import { findSecretVariables } from "../../../delivery/compose/secret-variables.ts";
 import { listFindings, listWarnedNotes, withKnownStage, type Imported } from "../../../delivery/compose/to-blueprint.ts";
 import { noEnvironment } from "../commit-rules.ts";
@@ -58,7 +59,8 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
   const main = join(top, file);
   const request = { files: findProjectFiles(main, [], computer), envFiles: [], profiles: [] };
   const heading = readHeading(request, computer);
-  const { variables: secretVariables } = findSecretVariables(heading, ask("secrets", heading.tenant), choices.name);
+  const application = nameApplication(heading, choices);
+  const { variables: secretVariables } = findSecretVariables(heading, ask("secrets", heading.tenant), application);
   const project = readProject({ ...request, secretVariables }, computer);
   const input = {
     project,
