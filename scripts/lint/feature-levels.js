@@ -8,11 +8,15 @@ const releasedNames = new Set(["level6Index", "level7Sides"]);
 /** The levels of a build and of compression are no features. */
 const otherLevels = /^(?:agentFeature|firstFeature|compression|gzip|smallMem)Level$/;
 
+/** Tests and the simulator play clusters of given levels, and the migrations know those of old releases. */
+export function mayKnowOldLevels(filename) {
+  const path = /.*\/packages\/([a-z]+\/(?:src|page)\/.*)/.exec(filename)?.[1];
+  return path === undefined || /\.test\.|\/testing[/.]|^sim\/|\/old-data\//.test(path);
+}
+
 export const noBareLevelsRule = {
   create(context) {
-    // Tests and the simulator play clusters of given levels, and the migrations know the levels of old releases.
-    const path = /.*\/packages\/([a-z]+\/(?:src|page)\/.*)/.exec(context.filename)?.[1];
-    if (path === undefined || /\.test\.|\/testing[/.]|^sim\/|\/old-data\//.test(path)) return {};
+    if (mayKnowOldLevels(context.filename)) return {};
     const report = (node, fault) => context.report({ node, message: `${fault}: ${advice}` });
     const checkName = (node) => {
       if (/[lL]evel\d/.test(node.name) && !releasedNames.has(node.name)) report(node, `${node.name} is named after a level`);

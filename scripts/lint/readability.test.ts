@@ -51,6 +51,12 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "accepts a feature's name", source: 'use(levelSupports(level, "locks"));' },
     { title: "accepts the level of an alert", source: "use(breach.level === 2);" },
   ],
+  "aether(no-old-releases)": [
+    { title: "refuses a release in a comment", source: "step(); // Members of 0.7.0 give no answer.", complaint: '"0.7.0"' },
+    { title: "refuses a level in a text", source: 'hint("needs feature level 8");', complaint: '"level 8"' },
+    { title: "accepts a later release, and addresses", source: 'hint("0.99.0 at level 99, on 10.0.1.0/24 or 0.0.0.0");' },
+    { title: "accepts a migration", source: "step(); // Until 0.7.0.", path: "packages/core/src/old-data/step.ts" },
+  ],
   "aether(no-programs-in-strings)": [
     { title: "refuses a loop", source: "run(`until [ -e ${file} ]; do sleep 1; done`);", complaint: "a file of its own" },
     { title: "refuses three lines of shell", source: "run(`set -e\ncd /\nrm x`);", complaint: "a file of its own" },
@@ -204,7 +210,7 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
 
 // These rules need no types, which would take the linter many seconds to compute.
 beforeAll(() =>
-  writeFileSync(configuration, JSON.stringify({ extends: [join(repository, ".oxlintrc.json")], options: { typeAware: false } })),
+  writeFileSync(configuration, JSON.stringify({ extends: [join(repository, ".oxlintrc.json")], options: { typeAware: false }, rules: { "aether/no-old-releases": "error" } })),
 );
 afterAll(() => rmSync(scratch, { recursive: true }));
 

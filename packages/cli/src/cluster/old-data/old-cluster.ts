@@ -1,5 +1,6 @@
 /** What `cluster start` and `cluster upgrade` must know of a running cluster from before 0.8.0. */
 import { isBelowFloor } from "@aether/core/internal/old-data/floor";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import type { ClusterView, MemberView } from "../../base/members/members.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 
@@ -25,5 +26,21 @@ export function requireUpgradeRoutes(members: readonly MemberView[]): void {
   );
 }
 
-export const pauseWarning =
-  "the cluster takes no changes while a new member leads beside old ones; workloads keep running. After the last member there is no way back";
+/** Fails if the upgrade of a cluster below the floor must wait. Otherwise resolves with what a person should know of it. */
+export async function checkUpgradeToFloor(api: Api, { members }: ClusterView, isBegun: boolean): Promise<readonly string[]> {
+  const pause =
+    "the cluster takes no changes while a new member leads beside old ones; workloads keep running. After the last member there is no way back";
+  if (members.every(({ machine }) => machine === undefined)) return [pause];
+  // A paused cluster ends no attempt, so an upgrade that has begun must not wait for one.
+  if (!isBegun) await requireNoOpenAttempt(api);
+  return [pause, "an agent from an old bundle_url or image gets no work until it is upgraded: remove or replace that key afterwards"];
+}
+
+/** The vendor's machine is recognised by its user data, which the present release writes differently. */
+async function requireNoOpenAttempt(api: Api): Promise<void> {
+  const { instances } = await clientOf(api).instances.list();
+  const open = instances.find(({ state }) => state === "wanted" || state === "accepted" || state === "running");
+  if (open === undefined) return;
+  const message = `the machine of ${open.node} is being made, and the new version would not recognise it`;
+  throw new Failure(exit.notReady, message, "run this again when it has joined: aether cluster status");
+}

@@ -50,7 +50,7 @@ import { finalize } from "./finalize.ts";
 import { membersToUpgrade, misfits, releaseBefore } from "./plan.ts";
 import { roll } from "./roll.ts";
 import { awayIn, awaitMembers } from "./await-members.ts";
-import { isAboutToRaise, pauseWarning, requireUpgradeRoutes } from "../old-data/old-cluster.ts";
+import { checkUpgradeToFloor, isAboutToRaise, requireUpgradeRoutes } from "../old-data/old-cluster.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 /** The surroundings of one run of the command. */
@@ -236,7 +236,8 @@ async function checkRestarts(upgrading: Upgrading, members: readonly MemberView[
   if (silentNames.length > 0) await refuseWithoutSpare({ connection, home: shell.home });
   if (view.quorum.voters < 3)
     warnings.push(`with ${counted(view.quorum.voters, "voter")} the cluster pauses during each restart`);
-  if (isBelowFloor(view.featureLevel) && !back) warnings.push(pauseWarning);
+  if (isBelowFloor(view.featureLevel) && !back)
+    warnings.push(...(await checkUpgradeToFloor(connection.api, view, members.length < view.members.length)));
   return warnings;
 }
 
