@@ -210,7 +210,14 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
 
 // These rules need no types, which would take the linter many seconds to compute.
 beforeAll(() =>
-  writeFileSync(configuration, JSON.stringify({ extends: [join(repository, ".oxlintrc.json")], options: { typeAware: false }, rules: { "aether/no-old-releases": "error" } })),
+  writeFileSync(
+    configuration,
+    JSON.stringify({
+      extends: [join(repository, ".oxlintrc.json")],
+      options: { typeAware: false },
+      rules: { "aether/no-old-releases": "error" },
+    }),
+  ),
 );
 afterAll(() => rmSync(scratch, { recursive: true }));
 

@@ -10,8 +10,8 @@ export interface ReleaseFixture {
 }
 
 export const firstFixture: ReleaseFixture = { version: "0.1.0", commit: "6fca4e5", featureLevel: 1, basePort: 19_431 };
-export const secondFixture: ReleaseFixture = { version: "0.2.0", commit: "5543d70", featureLevel: 2, basePort: 19_441 };
-export const thirdFixture: ReleaseFixture = { version: "0.3.0", commit: "83724f1", featureLevel: 3, basePort: 19_451 };
+const secondFixture: ReleaseFixture = { version: "0.2.0", commit: "5543d70", featureLevel: 2, basePort: 19_441 };
+const thirdFixture: ReleaseFixture = { version: "0.3.0", commit: "83724f1", featureLevel: 3, basePort: 19_451 };
 export const fourthFixture: ReleaseFixture = { version: "0.4.0", commit: "e76f995", featureLevel: 4, basePort: 19_461 };
 export const fifthFixture: ReleaseFixture = { version: "0.5.0", commit: "8eb0704", featureLevel: 5, basePort: 19_471 };
 export const sixthFixture: ReleaseFixture = { version: "0.6.0", commit: "9414806", featureLevel: 6, basePort: 19_481 };

@@ -33,7 +33,10 @@ export async function checkUpgradeToFloor(api: Api, { members }: ClusterView, is
   if (members.every(({ machine }) => machine === undefined)) return [pause];
   // A paused cluster ends no attempt, so an upgrade that has begun must not wait for one.
   if (!isBegun) await requireNoOpenAttempt(api);
-  return [pause, "an agent from an old bundle_url or image gets no work until it is upgraded: remove or replace that key afterwards"];
+  return [
+    pause,
+    "an agent from an old bundle_url or image gets no work until it is upgraded: remove or replace that key afterwards",
+  ];
 }
 
 /** The vendor's machine is recognised by its user data, which the present release writes differently. */

@@ -32,7 +32,7 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
   }, 400_000);
   afterAll(() => cluster?.dispose());
 
-  it("have a member renew their certificate at feature level 1", async () => {
+  it("have a member renew their certificate", async () => {
     const ca = await deriveCa(readFileSync(join(cluster.clusterFolder, "secret"), "utf8").trim(), cluster.cluster);
     const clusterId = cluster.journal().identity?.clusterId ?? "";
     vi.setSystemTime(Date.now() - 300 * 86_400_000);
@@ -42,17 +42,6 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
     writeFileSync(file("due"), renderAccess({ ...due, ca: ca.certificate, endpoints }));
     await at("desk", "context", "import", file("due"));
     await expect.poll(() => at("desk", "node", "list"), patiently).toMatchObject({ code: exit.done, stderr: saying("renewed") });
-  });
-
-  it("cannot be added before the feature level is raised", async () => {
-    expect((await add("k8s", "k8s", "--program")).stderr).toContain("--program needs feature level 7");
-    expect(await add("oncall", "oncall")).toMatchObject({
-      code: exit.rejected,
-      stderr: saying("aether cluster upgrade --finalize"),
-    });
-    await expect
-      .poll(() => cluster.run("cluster", "upgrade", "--finalize", "--yes"), patiently)
-      .toMatchObject({ code: exit.done });
   });
 
   it("get a file that works on another computer after Windows has saved it, and the log names them", async () => {

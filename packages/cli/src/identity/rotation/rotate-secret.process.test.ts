@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { caPin, casIn } from "@aether/node/internal/base/pki/ca-bundle";
 import type { SettingsAnswer } from "../../base/context/api.ts";
 import { Operator, type Running } from "../../testing/operator.ts";
-import { thirdFixture } from "../../testing/release-fixtures.ts";
+import { previousFixture } from "../../testing/release-fixtures.ts";
 import { installRelease } from "../../testing/releases.ts";
 import { lostWrites, startStream, type StreamOfWrites } from "../../testing/stream-of-writes.ts";
 import { withApi } from "../../testing/with-api.ts";
@@ -67,7 +67,7 @@ describe("aether cluster rotate-secret", { timeout: 200_000 }, () => {
     );
     await aether("run", at("one.toml"));
     const { token, addresses } = await operator.json<{ token: string; addresses: string[] }>("agent", "token", "create");
-    box.command = installRelease(thirdFixture, join(box.folder, "release")).command;
+    box.command = installRelease(previousFixture, join(box.folder, "release")).command;
     const place = ["--name", "old", "--data-dir", join(operator.clusterFolder, "agents/old/data"), "--foreground"];
     oldAgent = box.begin(["agent", "join", addresses.join(), "--token", token, ...place]);
     await operator.killMember("n3");

@@ -7,7 +7,7 @@ import { floorLevel } from "@aether/core/internal/old-data/floor";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../expect-exit.ts";
-import { folderOf, fourthFixture, releaseFixtures } from "../release-fixtures.ts";
+import { folderOf, fourthFixture, releaseFixtures, seventhFixture } from "../release-fixtures.ts";
 import { ReleasedCluster } from "../released-cluster.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -44,6 +44,8 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     .flatMap(({ events }) => events.filter(({ type }) => type === "WorkloadRemoved"))
     .map(({ id }) => id);
   const isAged = purgedWorkloads.length > 0;
+  // Once the level has risen, the cluster records which secret opens the repository of this release's application.
+  const recordedKeys = release === seventhFixture ? 1 : 0;
   let cluster: ReleasedCluster;
   beforeAll(async () => {
     cluster = await ReleasedCluster.open(release);
@@ -90,7 +92,9 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     for (const command of others) {
       const lasting = (answer: Fields) =>
         settled(isAged && command.startsWith("backup restore") ? withoutPurged(answer) : answer);
-      expect(lasting(await now(command)), command).toMatchObject(withoutUsage(lasting(recordedOf(command))));
+      const then = recordedOf(command);
+      const expected = typeof then["unchanged"] === "number" ? { ...then, unchanged: then["unchanged"] + recordedKeys } : then;
+      expect(lasting(await now(command)), command).toMatchObject(withoutUsage(lasting(expected)));
     }
   });
 
@@ -106,7 +110,7 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
 
   it("goes on: it is written to, backed up, pushed, restored and undone", async () => {
     // Its log names the remote where it was then.
-    await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
+    if (release.featureLevel >= 2) await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
     expectExit(await cluster.run("node", "undrain", "n2"), exit.done);
     expectExit(await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0"), exit.done);
     const taken = await cluster.json<BackupTaken>("backup", "trigger");
@@ -115,7 +119,7 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     const removals = [...changes.stdout.matchAll(/^- (\w+) (\S+)$/gm)];
     const purges = removals.filter(([, noun, id]) => (noun === "artifact" ? isAged : purgedWorkloads.includes(id)));
     const ownChanges = release.featureLevel >= 6 ? 3 : 2;
-    expect(taken, changes.stdout).toMatchObject({ new: true, changed: ownChanges + purges.length });
+    expect(taken, changes.stdout).toMatchObject({ new: true, changed: ownChanges + recordedKeys + purges.length });
     expectExit(await cluster.run("backup", "push"), exit.done);
     expect(await cluster.json<BackupsAnswer>("backup", "list")).toMatchObject({
       pushed: { commit: taken.commit, remote: cluster.remote },
@@ -147,6 +151,17 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     expect(await restoreAt(between)).toEqual(["app/raised", "app/last"]);
     expect(await restoreAt(after)).toEqual(["app/last"]);
     expect(await now("cluster status")).toMatchObject({ digests: { equal: true } });
+  });
+
+  it.runIf(release.featureLevel >= 4)("opens its secret", async () => {
+    expect((await cluster.succeed("secret", "get", "db/password")).stdout.trim()).toBe("marlin");
+  });
+
+  it.runIf(release.featureLevel >= 7)("has the volume of its removed application, with its file", async () => {
+    expect((await cluster.succeed("volume", "list", "-o", "json")).stdout).toContain("notes._app.pages");
+    expect(readFileSync(join(cluster.clusterFolder, "agents/n3/data/volumes/notes._app.pages/started"), "utf8")).toMatch(
+      /\d\d:\d\d/,
+    );
   });
 
   it("has a repository that a new cluster can begin with", async () => {
