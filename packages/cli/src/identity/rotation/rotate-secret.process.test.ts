@@ -1,4 +1,4 @@
-/** A rotation of three members with agents, one of release 0.3.0, a singleton and a secret, under writes. The tests build on each other. */
+/** A rotation of three members with agents, one of the previous release, a singleton and a secret, under writes. The tests build on each other. */
 import { once } from "node:events";
 import { globSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -7,7 +7,7 @@ import { floorLevel } from "@aether/core/internal/old-data/floor";
 import type { BackupsAnswer, BackupTaken, RestoreAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../expect-exit.ts";
-import { folderOf, fourthFixture, releaseFixtures, seventhFixture } from "../release-fixtures.ts";
+import { folderOf, fourthFixture, releaseFixtures, seventhFixture, sixthFixture } from "../release-fixtures.ts";
 import { ReleasedCluster } from "../released-cluster.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -182,4 +182,13 @@ it("a cluster from below the floor is paused while a member is missing, until an
   expect((await cluster.run("settings", "set", "app/new", "1")).stderr).toContain("the cluster is paused");
   expect(await cluster.json("cluster", "upgrade", "--finalize", "--yes")).toMatchObject({ featureLevel: floorLevel });
   await cluster.succeed("settings", "set", "app/new", "1");
+}, 180_000);
+
+it("a cluster from below the floor is recovered from one of its disks", async () => {
+  const cluster = await ReleasedCluster.open(sixthFixture);
+  onTestFinished(() => cluster.dispose());
+  await cluster.succeed("cluster", "recover", "--from-member", "n1", "--lost", "n2", "--lost", "n3", "--yes");
+  expect(await cluster.json("cluster", "status")).toMatchObject({ featureLevel: floorLevel });
+  await cluster.succeed("settings", "set", "app/new", "1");
+  await cluster.succeed("audit", "verify");
 }, 180_000);
