@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
 import { formatVariable } from "@aether/core/internal/workloads/file/env-lines";
 import { otherVariablesName, projectFolder } from "@aether/core/internal/workloads/secret/names";
+import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
@@ -37,15 +38,22 @@ export const env: Run = (call, shell) =>
     const variableOf = (name: string) =>
       [prefix, inTenant(prefix, tenant)].flatMap((each) => (name.startsWith(each) ? name.slice(each.length) : []))[0];
     const { secrets } = await clientOf(api).secrets.list({ query: { tenant } });
-    const all = secrets.filter(({ name }) => {
-      const variable = variableOf(name);
-      return variable !== undefined && (variable === otherVariablesName || isVariable(variable, service));
+    const all = secrets.filter((secret) => {
+      const variable = variableOf(secret.name);
+      if (variable === undefined || isOwnKey(variable, secret)) return false;
+      return variable === otherVariablesName || isVariable(variable, service);
     });
     // While the project runs, a value that nothing uses is only kept for a rollback.
     const isRunning = all.some(({ usedBy }) => usedBy.length > 0);
     const own = all.filter(({ name, usedBy }) => !isRunning || usedBy.length > 0 || variableOf(name) === otherVariablesName);
     if (own.length === 0)
-      throw new Failure(exit.notFound, printable(`${service ?? application} has no stored variable`), "see: aether secret list");
+      throw new Failure(
+        exit.notFound,
+        printable(
+          `the cluster has no values from ${service === undefined ? "a .env" : `an env_file of ${service}`} for ${application}`,
+        ),
+        "check the name in aether app list; only a Compose project has them, and a blueprint's are in: aether export application/NAME",
+      );
     const variables: Record<string, string> = {};
     const others = new EnvFiles({}, "compose");
     for (const { name, value } of await readSecrets(
@@ -66,6 +74,12 @@ export const env: Run = (call, shell) =>
 /** In a project's folder, a name with a dot is a service's. Behind a service's name, these endings mark only a part of a value. */
 const isVariable = (name: string, service: string | undefined): boolean =>
   service === undefined ? /^[A-Za-z_]\w*$/.test(name) : !/\.(?:password|part|\d+)$/.test(name);
+
+/** A secret that was set by hand for a route or a repository, such as `shop/backup`, was never in `.env`. A name in capitals may have been. */
+export function isOwnKey(variable: string, { usedBy, project }: Pick<SecretListed, "usedBy" | "project">): boolean {
+  if (project !== undefined || variable === variable.toUpperCase()) return false;
+  return usedBy.length > 0 && !usedBy.some((user) => user.startsWith("workload "));
+}
 
 async function readSecrets(api: Api, names: readonly string[]) {
   await requireFeature(api, "secretReads", "reading a secret");
