@@ -273,9 +273,10 @@ it("what a removed application has left goes to the scope that covers its name, 
   ]);
   bench.setSecret("shop/db");
   bench.run(blueprint("shop", keys("shop")));
+  for (const name of ["shop", "shop-pr-1"]) bench.setSecret(`${name}/.env`);
   expect(warnOfLeftovers(registry, bench.world, ciScope)).toEqual([
     "this access includes the data that removed services have left in shop-pr-1-web.0.data",
-    "this access includes the unused secrets shop-pr-1/db",
+    "this access includes the unused secrets shop-pr-1/.env, shop-pr-1/db",
   ]);
   expect(deploy(bench, blueprint("shop-pr-2", keys("shop-old")))).toMatchObject(forbidden("shop-old/db"));
   expect(deploy(bench, blueprint("shop-pr-2", volumeKeys(', from = "shop-old/shop-old-web"')))).toMatchObject(

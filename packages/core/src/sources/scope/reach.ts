@@ -9,6 +9,7 @@ import { listClaims, type Claim } from "./claims.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { listApplications, ownsVolume } from "../../workloads/scope/ownership.ts";
 import { usersOf } from "../../workloads/secret/grants.ts";
+import { otherVariablesName, projectFolder } from "../../workloads/secret/names.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -39,9 +40,12 @@ export function warnOfLeftovers(registry: Registry, world: World, scope: AccessS
       ownsVolume(world, scope, volume.id) &&
       isRemoved(world.get(workloads, writerOf(volume))?.row.wanted ?? "purged"),
   );
+  // No workload ever names a project's other variables, so they are left over only when the application is gone.
+  const ofProjects = new Set(listApplications(world, scope).map((name) => projectFolder(name) + otherVariablesName));
   const unusedSecrets = [...world.all(secrets)].filter(
     ({ id, row }) =>
       row.sealed !== null &&
+      !ofProjects.has(id) &&
       isOwnSecret(registry, world, scope, id) &&
       usersOf(registry.secretGrants ?? [], world, id).length === 0,
   );
