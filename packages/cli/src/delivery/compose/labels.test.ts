@@ -66,7 +66,7 @@ describe("Traefik's labels", () => {
   const admin = "traefik.http.routers.admin";
   it.each([
     [[`${admin}.rule=PathPrefix(\`/admin\`)`, `${admin}.middlewares=login@file`], "the middleware login@file"],
-    [[`${router}.middlewares=login`, "traefik.http.middlewares.login.basicauth.users=ann:x"], "login.basicauth.users"],
+    [[`${router}.middlewares=login`, "traefik.http.middlewares.login.basicauth.users=ann:x"], "login.basicauth"],
     [[`${admin}.rule=Host(\`a.example.com\`) && ClientIP(\`10.0.0.0/8\`)`], `${admin}.rule`],
     [[`${admin}.rule=Host(\`a.example.com\`) && !PathPrefix(\`/admin\`)`], `${admin}.rule`],
     [[`${router}.entrypoints=vpn`], `${router}.entrypoints`],

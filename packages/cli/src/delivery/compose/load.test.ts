@@ -336,6 +336,7 @@ describe("what cannot be carried over", () => {
     [web("uses: [shop/db]"), /:4: services.web.uses is not known\n.*below x-aether/],
     [web("enviroment: {}"), /:4: services.web.enviroment is not known\n.*did you mean environment/],
     [web("volumes: [./lost.conf:/a.conf]"), /:4: there is no file .\/lost.conf/],
+    [web("env_file: lost.env"), /:4: cannot read .*lost.env: no such file.*\n.*aether secret env PROJECT --service/],
     [web("network_mode: container:vpn"), /:4: services.web.network_mode cannot/],
     [web("depends_on: [db]"), /:4: web depends on db, which is not there/],
     [web("depends_on: [web]"), /:2: web depends on itself/],

@@ -74,7 +74,7 @@ describe("with the project's Traefik", () => {
   ])("a login of an entry point in %s gives no route", (_, proxy, files, top) => {
     const { routes, told } = importing(proxy, [...site, login], files, top);
     expect(routes).toBeUndefined();
-    expect(told).toMatch(/gets no route, because no route can do what .*login\.basicauth.* write its routes yourself/);
+    expect(told).toMatch(/gets no route, because the login of .*login\.basicauth.* write its routes yourself.*password_secret/);
     expect(told).not.toContain("hush");
   });
 

@@ -189,6 +189,13 @@ class Reader {
     const present = itemsOf(files).filter(
       (file) => isTrue(child(file, "required"), true) || this.#computer.inspect(textAt(file, "path") ?? "") !== undefined,
     );
+    const lost = present.map(toEnvFile).find(({ path }) => this.#computer.inspect(path) === undefined);
+    if (files !== undefined && lost !== undefined && this.#computer.commit === undefined)
+      throw new ComposeFault(
+        files.place,
+        `cannot read ${lost.path}: no such file or folder`,
+        "put it there; if the project is deployed, the cluster prints its values: aether secret env PROJECT --service SERVICE",
+      );
     // An env file may use the service's own variables too, after those of the project.
     const own = [...entriesOf(child(service, "environment"))].map(([name, node]) => [name, scalarText(node)] as const);
     const known = { ...Object.fromEntries(own), ...variables };

@@ -53,6 +53,9 @@ export class Obstacle extends Error {
   }
 }
 
+/** The proxy asks for a password, as a route that is written by hand can. */
+export class LoginObstacle extends Obstacle {}
+
 export const unknownSetting = (key: string): Obstacle => new Obstacle(`no route can do what ${key} asks`);
 
 export function catchObstacle<T>(read: () => T): T | Obstacle {

@@ -4,7 +4,7 @@ import { child, type Node, type Place } from "../../read/tree.ts";
 import { overridesOf, type Conversion, type Table, type Take } from "../conversion.ts";
 import { keyOf } from "../image-settings.ts";
 import { serviceName } from "../names.ts";
-import { Obstacle } from "./claim.ts";
+import { LoginObstacle, Obstacle } from "./claim.ts";
 import { routeId, type LabelledRoute } from "./resolve-claims.ts";
 
 interface Served {
@@ -14,6 +14,9 @@ interface Served {
 
 const byHand =
   "write its routes yourself, with the password or allow that they need: x-aether: {routes: [{host: NAME, tls: acme}]}";
+const byHandWithLogin =
+  "store its users, one a line: aether secret set PROJECT/users -; then write its routes yourself: " +
+  "x-aether: {routes: [{host: NAME, tls: acme, password_secret: PROJECT/users}]}";
 
 /** Adds the routes that the service's labels ask for, and the ports that they lead to. Routes below `x-aether` replace them. */
 export function addLabelledRoutes(c: Conversion, take: Take, service: Node, served: Served): Served {
@@ -58,10 +61,12 @@ function listLostRoutes(c: Conversion, service: Node, served: Served): readonly 
   return all.filter((route) => served.routes === undefined || route !== "*/");
 }
 
-function noteObstacle(c: Conversion, service: Node, place: Place, { message, remedy }: Obstacle, served: Served): void {
+function noteObstacle(c: Conversion, service: Node, place: Place, obstacle: Obstacle, served: Served): void {
+  const { message, remedy } = obstacle;
+  const ownRoutes = obstacle instanceof LoginObstacle ? byHandWithLogin : byHand;
   const lost = listLostRoutes(c, service, served).join(", ");
   const effect = lost === "" ? `${service.place.key} gets no route` : `${service.place.key} stops serving ${lost}`;
-  c.note("changed", place, `${effect}, because ${message}`, remedy === undefined ? byHand : `${remedy}; or ${byHand}`);
+  c.note("changed", place, `${effect}, because ${message}`, remedy === undefined ? ownRoutes : `${remedy}; or ${ownRoutes}`);
   if (lost !== "") c.routeChanges.push({ kind: "closed", text: `${effect}, because ${message}` });
 }
 

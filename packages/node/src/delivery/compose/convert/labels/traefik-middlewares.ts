@@ -1,5 +1,5 @@
 /** What the middlewares of a router do. One that is not listed here may ask for a login, so it is an obstacle. */
-import { Obstacle, pathOf, unknownSetting } from "./claim.ts";
+import { LoginObstacle, Obstacle, pathOf, unknownSetting } from "./claim.ts";
 import { areAlike, knownPaths, listAt, requireKnown, sectionAt, switchAt, valueAt, type Setting } from "./traefik-setting.ts";
 
 export interface Effects {
@@ -41,6 +41,7 @@ export function readMiddlewares(names: readonly string[], defined: Middlewares):
     const isOn = kind !== undefined && sectionAt(middleware, kind.name) !== undefined;
     if (!isOn || second !== undefined || !areAlike(definitions) || all.length > middlewaresMax)
       throw unknownSetting(middleware.key);
+    if (kind.name.toLowerCase() === "basicauth") throw new LoginObstacle(`the login of ${kind.key} is not carried over`);
     requireKnown(middleware, known);
     all.push(...listAt(middleware, "chain.middlewares").map((link) => qualify(link, name.split("@")[1] ?? "")));
     addEffect(effects, kind);
