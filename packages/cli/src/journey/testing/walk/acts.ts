@@ -288,6 +288,8 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     application: { when: (application) => isDeployed(application) && application.backups.length > 0, run: verifyApplication },
     volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
     export: { when: always, run: operator.compareExport },
+    secret: { when: isSettled, run: operator.readKey },
+    protect: { when: always, run: operator.protectAgain },
     attach: { when: always, site: "hosts", run: attachNewComputer },
     compose: { when: always, site: "hosts", run: serveComposeProject },
     images: { when: always, site: "local", run: followMovedTag },

@@ -48,8 +48,11 @@ export async function followMovedTag(scene: Scene): Promise<void> {
     await applyProject(scene, { image, scale: 0 });
     const second = await push(2);
     await expectImages(scene, " --moved", `${name} ${image}@${first} ${second}`);
-    await applyProject(scene, { image, scale: 0 });
+    terminal.writeFile(".env", "MOTTO=unlisted\n");
+    await applyProject(scene, { image, scale: 0, environment: ["MOTTO"] });
     await expectImages(scene, "", `${name} ${image}@${second}`);
+    const { stdout } = await terminal.read(`secret env ${projectOf(scene)}`);
+    if (!/^MOTTO=.?unlisted/m.test(stdout)) throw new Fault("a project's .env cannot be read back", stdout);
     await scene.aether(`app remove ${projectOf(scene)} --yes`);
     await expectImages(scene, "", "");
   } finally {

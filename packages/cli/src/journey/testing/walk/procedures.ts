@@ -17,6 +17,17 @@ export function setKey({ site, aether }: Scene, application: Application): Promi
   return aether(`secret set ${application.owner}/key @${site.terminal.writeFile(key, key)}`);
 }
 
+export async function readKey({ site, before }: Scene): Promise<void> {
+  const { stdout, stderr } = await site.terminal.read(`secret get ${before.owner}/key`);
+  if (stdout.trim() !== formatKey(before)) throw new Fault("a secret is not read back as it was set", stdout + stderr);
+}
+
+/** The walk's cluster is new, and so has every protection. */
+export async function protectAgain({ site }: Scene): Promise<void> {
+  const { turnedOn } = await site.terminal.readJson<{ turnedOn: readonly string[] }>("cluster protect --yes");
+  if (turnedOn.length > 0) throw new Fault("a new cluster lacks a protection", turnedOn.join(", "));
+}
+
 export async function create(scene: Scene, application: Application): Promise<void> {
   await setKey(scene, application);
   await scene.aether(
