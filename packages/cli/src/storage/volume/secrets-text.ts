@@ -12,6 +12,11 @@ export function formatRestoredSecrets(outcomes: readonly Outcome[]): string {
 function formatSecret(secret: SecretOutcome): string {
   const { path } = secret;
   if (secret.state === "restored") return `the secret ${path} has the value of the restored data now\n`;
+  if (secret.state === "setting")
+    return (
+      `the setting ${path} stays, and had another value at the time of the data; ` +
+      `if the data needs that value: aether backup restore COMMIT --only secret/${path}\n`
+    );
   if (secret.state === "shared")
     return (
       `warning: the restored data has another value of the secret ${path}, which stays because another application names it too; ` +

@@ -7,11 +7,19 @@ import type { Route } from "../routing/spec.ts";
 
 export function withPresentGuards(earlier: ServiceRelease, stable: ServiceRelease | null): ServiceRelease {
   const guarded = new Map(stable?.routes.filter(isGuarded).map((route) => [routeText(route), route]));
-  const kept = earlier.routes.map((route) => withGuardsOf(route, guarded.get(routeText(route))));
+  const kept = earlier.routes.map((route) => withPresentProtection(route, guarded.get(routeText(route))));
   for (const route of kept) guarded.delete(routeText(route));
   // Without its own route, a guarded path would be served by the open route above it.
   const added = [...guarded.values()].flatMap((route) => leadToRoutedPort(earlier, route) ?? []);
   return { ...earlier, routes: [...kept, ...added] };
+}
+
+/** A password that is kept needs its certificate too, or visitors would send it in clear. */
+function withPresentProtection(route: Route, present: Route | undefined): Route {
+  const guarded = withGuardsOf(route, present);
+  if (present === undefined || !isHttp(present) || present.passwordSecret === undefined) return guarded;
+  const { tls, redirectHttps } = present;
+  return { ...guarded, ...(tls !== undefined && { tls }), ...(redirectHttps && { redirectHttps }) };
 }
 
 /** A port that the release's own routes never led to may be a debugger's, so it gets no visitors. Undefined if no port is left. */

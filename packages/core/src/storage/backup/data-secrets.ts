@@ -88,6 +88,7 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
   const fingerprint = fingerprintOf(value);
   if (secret?.sealed != null && fingerprint === fingerprintOf(secret.sealed)) return undefined;
 
+  if (isSetting(path, secret)) return { outcome: { path, state: "setting" }, events: [] };
   if (hasUnrelatedUser(world, path)) return { outcome: { path, state: "shared" }, events: [] };
   const changedAt = secret?.changes[0].at ?? 0;
   const volume = listAwaitedVolumes(world, job, path).find((id) => !awaitsValue(world, id, changedAt, fingerprint));

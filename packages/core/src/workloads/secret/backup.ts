@@ -8,9 +8,9 @@ import type { BackupCodec } from "../../kernel/noun.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { fullNameOf } from "../names/names.ts";
 import { Sealed, SecretOffered, SecretRemoved, SecretSet } from "./events.ts";
-import { listHoldingVolumes } from "./holders.ts";
+import { isSetting, listHoldingVolumes } from "./holders.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
-import { fingerprintOf, followsOffers, type SecretRow, sealedAt } from "./state.ts";
+import { fingerprintOf, followsOffers, type SecretRow, sealedAt, secrets } from "./state.ts";
 import { isSealedSecret } from "../spec/sealed-values.ts";
 
 /** `followsProject`, of level 9: a deployment has set the value, so the next one may change it. Otherwise it counts as set by hand. */
@@ -34,7 +34,8 @@ export const secretBackup: BackupCodec<SecretRow> = {
   explainKept(world, id, isChosen, goals) {
     if (sealedAt(world, id) === undefined) return null;
     const remedy = `to restore it all the same: aether backup restore COMMIT --only secret/${id}`;
-    const volume = listHoldingVolumes(world, id).find((each) => isChosen(volumes.name, each));
+    const holding = isSetting(id, world.get(secrets, id)?.row) ? [] : listHoldingVolumes(world, id);
+    const volume = holding.find((each) => isChosen(volumes.name, each));
     if (volume !== undefined) return `it belongs to the data in ${volume}; ${remedy}`;
     const routing = world.by(routings, "secret", id).find((each) => goals.get(services.name)?.has(each.id));
     return routing === undefined ? null : `it holds the passwords of a route of ${fullNameOf(world, routing.id)}; ${remedy}`;

@@ -22,7 +22,6 @@ import { storeFor } from "../secret-store/state.ts";
 import { repositorySecretsOf } from "../spec/backup.ts";
 import { listUsedServices } from "../spec/bindings.ts";
 import { defaultPolicyOf } from "../spec/default-backup.ts";
-import { isPasswordName } from "../spec/passwords.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
 import { isReader, entryFor } from "../spec/storage.ts";
 import { workloads, type WorkloadRow } from "../workload/state.ts";
@@ -73,9 +72,16 @@ export function listHeldSecrets(world: World, volume: string): readonly string[]
   return [...certain, ...others.toSorted((a, b) => rankOf(a) - rankOf(b))];
 }
 
-/** Most values of a project are mere settings. This guess only orders and words things: data may hold each of them. */
+/** The words in the names of keys and logins. A setting may have one too, and then goes back with the data. */
+const keyWords =
+  /PASS|PWD?$|SECRET|KEY|TOKEN|SALT|PEPPER|CRYPT|PEM$|CERT|CREDENTIAL|DSN|CONNECTION|(?:DB|DATABASE|SQL|MONGO|POSTGRES)\w*UR[IL]/i;
+
+/**
+ * Most values of a project are mere settings. Earlier data leaves them as they are, because an earlier setting may open what has been closed
+ * since. The name is only a guess, so a setting is still backed up with the data, and a restore says that it differs.
+ */
 export const isSetting = (path: string, row: SecretRow | undefined): boolean =>
-  row?.project !== undefined && !isPasswordName(path);
+  row?.project !== undefined && !keyWords.test(path.split(/[/.]/).at(-1) ?? "");
 
 const isUsedByCluster = (world: World, path: string): boolean =>
   /^(?:tenants\/[^/]+\/)?(?:entrances|registries)\//.test(path) ||

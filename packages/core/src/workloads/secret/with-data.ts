@@ -7,7 +7,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { decideSetSecret } from "./decide.ts";
 import { SecretCameWithData, type Sealed } from "./events.ts";
-import { hasUnrelatedUser, listHeldSecrets, listHoldingVolumes } from "./holders.ts";
+import { hasUnrelatedUser, isSetting, listHeldSecrets, listHoldingVolumes } from "./holders.ts";
 import { findValueBefore, secrets } from "./state.ts";
 
 /** Undefined if the secret cannot take the value. */
@@ -23,15 +23,16 @@ export function rewindSecrets(world: World, volume: string, together: readonly s
   return listHeldSecrets(world, volume).flatMap((path) => {
     const row = world.get(secrets, path)?.row;
     const value = row && findValueBefore(row, asOf);
-    if (value === undefined || value.keyId !== row?.sealed?.keyId) return [];
+    if (value === undefined || value.keyId !== row?.sealed?.keyId || isSetting(path, row)) return [];
     // Data that stays as it is needs the present value.
     if (hasUnrelatedUser(world, path) || listHoldingVolumes(world, path).some((id) => !together.includes(id))) return [];
     return setToValueOfData(world, path, value) ?? [];
   });
 }
 
-/** When each secret of the volume's data was last set or removed. Data from before that time may have another value. */
+/** When each secret that goes back with the volume's data was last set or removed. Data from before that time may have another value. */
 export function showSecretsSetAt(world: World, volume: string): Readonly<Record<string, number>> {
   const rows = listHeldSecrets(world, volume).flatMap((path) => world.get(secrets, path) ?? []);
-  return Object.fromEntries(rows.map(({ id, row }) => [id, row.changes[0].at]));
+  const following = rows.filter(({ id, row }) => !isSetting(id, row));
+  return Object.fromEntries(following.map(({ id, row }) => [id, row.changes[0].at]));
 }

@@ -123,7 +123,9 @@ it.for([
     Array.from(site.world.all(byName(noun)), ({ id, row }) => ({ noun, id, wanted: registry.noun(noun)?.backup?.wanted(row) })),
   );
   site.apply([SecretSet.of("staff", { sealed: sealedSample("B") })]);
-  await site.deploy(routed(release, `{ ${web}, password_secret = "staff" }, { ${web}, path = "/admin", allow = ["::1"] }`));
+  await site.deploy(
+    routed(release, `{ ${web}, tls = "cluster", password_secret = "staff" }, { ${web}, path = "/admin", allow = ["::1"] }`),
+  );
   await site.pass(600_000);
   const guarded = site.routing()?.routes;
 

@@ -12,6 +12,7 @@ import { showVolume } from "@aether/core/internal/storage/volume/show";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { listHoldingVolumes } from "@aether/core/internal/workloads/secret/holders";
+import { SecretAdopted } from "@aether/core/internal/workloads/secret/events";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { describe, expect, it } from "vitest";
 import { Site } from "../../delivery/deployments/testing/site.ts";
@@ -233,4 +234,25 @@ it("a service that gets all of .env does not hold the database's password", asyn
 it("the repository's password goes into no backup, although a service names it", async () => {
   const shop = await deployed({ web: `RESTIC_PASSWORD = ${secret("restic")}, APP_KEY = ${other}` });
   expect(Object.keys(await shop.backUp(uploads))).toEqual(["shop/other"]);
+});
+
+it("a restore of data takes a project's key back, and leaves its settings as they are", async () => {
+  const paths = ["shop/ALLOW_SIGNUP", "shop/MASTERKEY"];
+  const shop = await deployed();
+  const change = (value: string): void => {
+    for (const path of paths) shop.offer(value, path);
+    shop.apply(paths.map((path) => SecretAdopted.of(path, { application: "shop" })));
+  };
+  change("first");
+  const vault = `environment = { ALLOW_SIGNUP = ${secret(paths[0]!)}, MASTERKEY = ${secret(paths[1]!)},`;
+  await shop.deploy(blueprint({}).replace("environment = {", vault));
+  await shop.pass(60_000);
+  const backup = await shop.backUp();
+  change("second");
+  await shop.pass(60_000);
+
+  const job = await shop.replaceData(restore, backup);
+
+  expect(paths.map((path) => shop.read(path))).toEqual(["second", "first"]);
+  expect(shop.world.get(volumeJobs, job)?.row.outcome.secrets).toContainEqual({ path: paths[0], state: "setting" });
 });

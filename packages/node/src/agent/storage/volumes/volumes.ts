@@ -202,7 +202,8 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const isShielded = !needsClosing || (await closeToOthers(dirname(place)));
   const mode = entry.mode ?? (isOpen && isShielded ? 0o755 : undefined);
   if (mode !== undefined) await runTool("chmod", [mode.toString(8), "--", disk.path]);
-  await takeOver(assignment, disk.path, notes);
+  // The writer beside a reader may be a container that runs as `nobody`.
+  if (entry.readOnly !== true) await takeOver(assignment, disk.path, notes);
   if (entry.owner !== undefined) return giveTo(entry.owner, disk.path, notes).then(() => ({ ...disk, isOwned: true }));
   // A reader must not take the files from their writers, and nor must one of several writers with different accounts.
   if (entry.ofApplication !== undefined && (entry.readOnly === true || isWritableByAll(entry.mode)))
