@@ -1,7 +1,16 @@
 /** The sites in the labels of caddy-docker-proxy, as claims: https://github.com/lucaslorentz/caddy-docker-proxy#labels-to-caddyfile-conversion */
 import { isWildcard } from "@aether/core/internal/delivery/routing/plan";
 import { isHarmlessOption, type readCaddyProxy } from "./caddy-proxy.ts";
-import { catchObstacle, Obstacle, unknownSetting, type Claim, type Labels, type ProxyReading, type Target } from "./claim.ts";
+import {
+  catchObstacle,
+  LoginObstacle,
+  Obstacle,
+  unknownSetting,
+  type Claim,
+  type Labels,
+  type ProxyReading,
+  type Target,
+} from "./claim.ts";
 
 type CaddyProxy = ReturnType<typeof readCaddyProxy>;
 
@@ -54,6 +63,8 @@ function listBlocks(labels: Labels): readonly Block[] {
 function readSite({ key, addresses, directives }: Block, proxy: CaddyProxy | undefined): Target {
   const proxied = directives.find(({ name, value }) => name === "reverse_proxy" && upstreams.test(value.trim()));
   const unknown = directives.find((directive) => directive !== proxied && !dispensable.test(directive.name));
+  if (unknown !== undefined && /^basic_?auth/.test(unknown.name))
+    throw new LoginObstacle(`the login of ${unknown.key} is not carried over`);
   if (unknown !== undefined) throw unknownSetting(unknown.key);
   if (proxied === undefined) throw unknownSetting(key);
   for (const address of addresses) {
