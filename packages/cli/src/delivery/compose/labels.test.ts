@@ -125,6 +125,6 @@ describe("the labels of caddy-docker-proxy", () => {
   it("open nothing behind a login", () => {
     const { routes, told } = importing(["caddy=shop.example.com", "caddy.reverse_proxy={{upstreams}}", "caddy.basic_auth.ann=x"]);
     expect(routes).toBeUndefined();
-    expect(told).toMatch(/caddy.basic_auth.ann.*password_secret/);
+    expect(told).toContain("the login of caddy.basic_auth.ann");
   });
 });
