@@ -42,7 +42,7 @@ export async function measureVolumes(stage: Stage): Promise<VolumesData> {
     const sides = round % 2 === 0 ? (["ours", "byHand"] as const) : (["byHand", "ours"] as const);
     const commands = {
       backup: {
-        ours: () => site.aether("volume", "backup", volume),
+        ours: () => site.aether("volume", "backup", "create", volume),
         byHand: () => site.shell('cd "$DATA" && restic backup -q .'),
       },
       restore: {
@@ -92,7 +92,7 @@ class Site {
   /** Until no job is open, the instance runs and nothing is left to write. */
   async settle(): Promise<void> {
     await eventually("the jobs have ended", 120_000, async () => {
-      const { jobs } = await this.#operator.json<{ jobs: JobShown[] }>("volume", "jobs");
+      const { jobs } = await this.#operator.json<{ jobs: JobShown[] }>("volume", "job", "list");
       return jobs.every(({ endedAt }) => endedAt !== null) || undefined;
     });
     await this.aether("workload", "start", "bench");

@@ -92,6 +92,6 @@ it("a cluster serves the noun's routes, keeps its rule and shows its history", {
   writeFileSync(join(copy, "cluster.toml"), cluster);
   await type(`${aether} cluster bootstrap cluster.toml`);
   expect(await type("node packages/cli/src/take-lock.ts")).toMatch(/^held by (\S+)\nrefused: \1 holds deploy$/);
-  expect(await type(`${aether} history lock/deploy`)).toContain("LockTaken");
+  expect(await type(`${aether} cluster history lock/deploy`)).toContain("LockTaken");
   expect(await type(`${aether} events`)).toContain("LockTaken");
 });

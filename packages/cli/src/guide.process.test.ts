@@ -34,7 +34,7 @@ it.skipIf(!canRun)(
       return printed;
     }
     const entrances = async () =>
-      (await typed("aether entrance list")).flatMap((line) => /^(n\d) +serving .*haproxy/.exec(line)?.[1] ?? []);
+      (await typed("aether ingress list")).flatMap((line) => /^(n\d) +serving .*haproxy/.exec(line)?.[1] ?? []);
     const names = new Bindings(guide);
     for (const { text, exitCode, prints } of readPage(guide)) {
       const line = names.fill(text);
@@ -46,7 +46,7 @@ it.skipIf(!canRun)(
     // The leader has made n6 and n7.
     await expect.poll(entrances, { timeout: 240_000, interval: 1_000 }).toEqual(["n1", "n2", "n4", "n5", "n6", "n7"]);
     expect(await typed("aether node check --only packages --only containers")).toContain("6 nodes: 12 passed");
-    expect(await typed("aether cluster apply --config cluster.toml")).toContainEqual(
+    expect(await typed("aether cluster apply cluster.toml")).toContainEqual(
       expect.stringContaining("has all but the size"),
     );
   },

@@ -101,7 +101,7 @@ function releases(): void {
     await journey.aether("deploy promote --full");
     await untilAll(({ version }) => version === "2");
     journey.editBlueprint("api", () => ({ deployment: { strategy: "immediate" } }));
-    await expect.poll(() => journey.aether("deploy history api"), patiently).toMatch(/api\.2 .* completed/);
+    await expect.poll(() => journey.aether("app history api"), patiently).toMatch(/api\.2 .* completed/);
   });
 
   step("a migration that fails stops the release, and `why` leads to it", async () => {
@@ -136,7 +136,7 @@ function releases(): void {
     expect((await nextVisits(5)).filter(({ page }) => page.includes("Welcome"))).toEqual([]);
     await journey.aether("deploy promote --full");
     await untilAll(({ page }) => page.includes("Welcome"));
-    await expect.poll(() => journey.aether("deploy history front"), patiently).toMatch(/front\.2 .* completed/);
+    await expect.poll(() => journey.aether("app history front"), patiently).toMatch(/front\.2 .* completed/);
   });
 
   step("PostgreSQL is released in place, and only its own restart costs requests", async () => {
@@ -199,7 +199,7 @@ function operations(): void {
     await journey.deploy();
     const dump = join(journey.operator.folder, "guestbook.sql");
     const fetch = async (): Promise<string> =>
-      (await journey.operator.run("cp", "nightly:dumps/guestbook.sql", dump)).code === 0 ? readFileSync(dump, "utf8") : "";
+      (await journey.operator.run("workload", "cp", "nightly:dumps/guestbook.sql", dump)).code === 0 ? readFileSync(dump, "utf8") : "";
     await expect.poll(fetch, { ...patiently, interval: 2_000 }).toContain(written.digest);
     journey.editBlueprint("nightly", () => ({ schedule: "30 2 * * *" }));
     await journey.deploy();
@@ -212,7 +212,7 @@ function operations(): void {
     await untilAll(({ version }) => version === "4");
     await journey.aether(`backup restore ${commit} --yes`);
     await untilAll(({ version }) => version === "2");
-    await expect.poll(() => journey.aether("apps"), patiently).not.toContain("deploying");
+    await expect.poll(() => journey.aether("app list"), patiently).not.toContain("deploying");
   });
 }
 
@@ -299,7 +299,7 @@ function failures(): void {
   step("the leader dies", async () => {
     const leader = await journey.leader();
     await journey.operator.killMember(leader);
-    await journey.aether("settings set motto still-here");
+    await journey.aether("setting set motto still-here");
     await nextVisits(10);
     await journey.aether("cluster start");
   });

@@ -242,7 +242,7 @@ function withoutQuorum(): void {
     "with the quorum back, the update is taken back, and the database has never restarted",
     async () => {
       await onServers(["beta", "gamma"], "systemctl start aetherd");
-      await expect.poll(() => rented.aether("settings set quorum back"), patiently).toBeDefined();
+      await expect.poll(() => rented.aether("setting set quorum back"), patiently).toBeDefined();
       await rented.aether("app rollback db");
       expect(await findDatabase("alpha", "podman")).toBe(database);
       await visitor.untilServed();

@@ -51,7 +51,7 @@ async function exercise(guest: Guest, settings: string): Promise<void> {
   assert.match(await aether("logs", "container"), /response:200/);
   await aether("exec", "container", "--", "touch", "/tmp/same");
   // Without root the guest gives a container no cgroup.
-  assert.match(await aether("top", "container"), asUser === "" ? /running +\S+ +[\d.]+ [KM]iB / : /running +- +- /);
+  assert.match(await aether("workload", "top", "container"), asUser === "" ? /running +\S+ +[\d.]+ [KM]iB / : /running +- +- /);
 
   await guest.run("kill -9 $(cat agent.pid); sleep 1");
   assert.match(await guest.run(`wget -qO- ${url}`), /Hello from a container/);
@@ -60,7 +60,7 @@ async function exercise(guest: Guest, settings: string): Promise<void> {
 
   appendFileSync(spec, `\n[[volumes]]\nname = "data"\npath = "/data"\nsize = "16MiB"\ndriver = "${driver}"\n`);
   await untilDone("run", spec);
-  await aether("cp", spec, "container:/data/copy");
+  await aether("workload", "cp", spec, "container:/data/copy");
   await aether("workload", "restart", "container");
   await guest.run(`grep -r 16MiB ${volumes}/container.0.data`);
   await aether("workload", "show", "container");

@@ -22,7 +22,7 @@ async function exercise(operator: Operator, guest: Guest): Promise<void> {
   async function cutPower(): Promise<readonly (string | undefined)[]> {
     process.stdout.write("\nthe guest loses its power, and boots\n");
     await guest.powerOff();
-    await aether("settings", "set", "written", String(Date.now()));
+    await aether("setting", "set", "written", String(Date.now()));
     await guest.powerOn();
     return waitFor({ what: "the guest's node has caught up", withinMs: 300_000, everyMs: 2_000 }, async () => {
       const { members, digests } = await operator.json<ClusterView>("cluster", "status");
@@ -32,9 +32,9 @@ async function exercise(operator: Operator, guest: Guest): Promise<void> {
     });
   }
   await guest.run("date -s '+5 minutes'");
-  assert.match((await operator.run("cloud", "check", "--config", operator.file)).stdout, /clock +NO +\d+ s ahead/);
+  assert.match((await operator.run("cloud", "check", operator.file)).stdout, /clock +NO +\d+ s ahead/);
   await guest.run("date -s '-5 minutes'");
-  await aether("cloud", "check", "--config", operator.file);
+  await aether("cloud", "check", operator.file);
   await aether("cluster", "bootstrap", "--config", operator.file);
   await cutPower();
   await aether("cluster", "upgrade", "--yes", "--to", (await makeTestBundle(operator.folder, next, { withNode: true })).file);

@@ -82,7 +82,7 @@ async function trial(): Promise<void> {
   await nextCopy();
 
   const primary = (await volume())?.node ?? "";
-  await aether("fence", primary, "--because", "trial", "--yes");
+  await aether("fence", "start", primary, "--reason", "trial", "--yes");
   const sums = ["abalance) from pgbench_accounts", "bbalance) from pgbench_branches", "delta) from pgbench_history"];
   const balances = await until("the promotion", () => sql(sums.map((sum) => `select sum(${sum}`).join(" union ")));
   assert.match(balances, /^-?\d+$/);

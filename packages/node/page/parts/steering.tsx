@@ -25,7 +25,7 @@ export function Steering({ id, verbs }: { readonly id: string; readonly verbs: r
       {verbs.includes("rollback") && (
         <Action
           label="Roll back"
-          command={({ reason, agreed }) => aether`app cancel ${id} --reason ${reason} --confirm-volume ${agreed}`}
+          command={({ reason, agreed }) => aether`deploy rollback ${id} --reason ${reason} --confirm-volume ${agreed}`}
           path={paths.rollback(id)}
           run={rollBack}
           kind="danger"

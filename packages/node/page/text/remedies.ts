@@ -67,7 +67,7 @@ export const plainRequests: Readonly<Record<string, PlainRequest>> = {
 
 /** Commands that have a plan, or must first read their subject. parts/remedies/dialogs.tsx draws them. */
 export const plannedCommands = {
-  "app cancel": {},
+  "deploy rollback": {},
   "app promote": {},
   "app resume": {},
   "app restore": { flags: ["backup", "undo"] },

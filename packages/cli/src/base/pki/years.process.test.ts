@@ -47,8 +47,8 @@ describe.runIf(canShift)("a cluster as the years pass", { timeout: 180_000 }, ()
   const liveToDay = async (day: number): Promise<void> => {
     goToDay(day);
     const dated = async (): Promise<number> => {
-      await admin.succeed("settings", "set", "tick", String(Date.now()));
-      return Math.round(((await admin.json<{ at: number }>("settings", "get", "tick")).at - Date.now()) / dayMs);
+      await admin.succeed("setting", "set", "tick", String(Date.now()));
+      return Math.round(((await admin.json<{ at: number }>("setting", "show", "tick")).at - Date.now()) / dayMs);
     };
     await expect.poll(dated, patiently).toBe(day);
   };
@@ -92,11 +92,11 @@ describe.runIf(canShift)("a cluster as the years pass", { timeout: 180_000 }, ()
   });
 
   it("after a year names an expired certificate on every command, with a cure that works", async () => {
-    const follower = admin.begin(["events", "--follow", "--from", "1"], { AETHER_HOME: join(admin.folder, "guest") });
+    const follower = admin.begin(["events", "--follow", "--from-index", "1"], { AETHER_HOME: join(admin.folder, "guest") });
     await expect.poll(() => follower.stdout(), patiently).toContain("OperatorAdded");
     await liveToDay(370);
     expect(await as("active", "node", "list")).toMatchObject({ code: exit.done, stderr: "" });
-    for (const line of ["cluster status", "settings set a 1", "events --follow", "backup list", "operator list"]) {
+    for (const line of ["cluster status", "setting set a 1", "events --follow", "backup list", "operator list"]) {
       const ended = await as("absent", ...line.split(" "));
       expect(ended, line).toMatchObject({ code: exit.failed, stdout: "" });
       expect(ended.stderr, line).toMatch(/certificate of absent expired at .*\nhint: .*aether operator add absent/);
@@ -142,7 +142,7 @@ describe.runIf(canShift)("a cluster as the years pass", { timeout: 180_000 }, ()
     await liveToDay(3_700);
     expect(endOf("n3")).toBe(7_350);
     expect((await status()).expiring).toBeUndefined();
-    expect(await admin.run("audit", "verify")).toMatchObject({ code: exit.done });
+    expect(await admin.run("cluster", "audit", "verify")).toMatchObject({ code: exit.done });
   });
 
   it("names a clock that is outside of the CA's life, and keeps the certificate", async () => {
@@ -162,6 +162,6 @@ describe.runIf(canShift)("certificates that were made while the clock ran three 
     const made = new X509Certificate(readFileSync(join(admin.clusterFolder, "pki", "operator.pem")));
     expect(made.validFromDate.getTime()).toBeGreaterThan(Date.now());
     expect(await admin.bootstrap()).toMatchObject({ code: exit.done });
-    expect(await admin.run("settings", "set", "a", "1")).toMatchObject({ code: exit.done });
+    expect(await admin.run("setting", "set", "a", "1")).toMatchObject({ code: exit.done });
   });
 });

@@ -47,7 +47,7 @@ describe.runIf(canOthersRun)("root", () => {
     expect([...uidsIn(operator.home)]).toEqual([owner]);
     expect(uidOfDaemon()).toBe(owner);
     for (const words of [
-      ["settings", "set", "app/x", "1"],
+      ["setting", "set", "app/x", "1"],
       ["cluster", "stop"],
       ["cluster", "start"],
     ]) {

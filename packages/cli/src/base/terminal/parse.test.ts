@@ -74,8 +74,8 @@ describe("a command line", () => {
   });
 
   it("takes negative numbers and what follows -- as arguments", () => {
-    expect(parsed("settings set delta -5").arg("value")).toBe("-5");
-    expect(parsed("settings set text -- --help").arg("value")).toBe("--help");
+    expect(parsed("setting set delta -5").arg("value")).toBe("-5");
+    expect(parsed("setting set text -- --help").arg("value")).toBe("--help");
   });
 
   it.each([
@@ -92,7 +92,7 @@ describe("a command line", () => {
     ["cluster scale --members 3 --members 5", "--members is given twice", "see:"],
     ["cluster start --timeout soon", '--timeout "soon": a duration', "--timeout 30s"],
     ["cluster status -o xml", '"xml": one of table, wide, json is expected', "for example --output json"],
-    ["settings get a -o wide", "aether setting show has no output wide", "it has: table, json"],
+    ["setting show a -o wide", "aether setting show has no output wide", "it has: table, json"],
     ["node drain", "aether node drain needs NODE", "see: aether node drain --help"],
     ["node drain n1 n2", 'aether node drain takes NODE: what is "n2" for?', "see:"],
     ["node drain n1 --detach=yes", "--detach takes no value", "see:"],

@@ -107,7 +107,7 @@ describe("the depot", { timeout: 300_000 }, () => {
     expect(versions("a", "b", "by-class")).toBe("1 1 1");
     expect(readFileSync(join(boxes["a"]!.root, "opt/firmware")).equals(firmware)).toBe(true);
     expect(await says("bundle status a --watch")).toMatch(/fetch +1\.1: 5 of 5 blobs.*\n +files +3 changes/);
-    expect((await says("history node-role/a")).match(/NodeRoleStepped/g)).toHaveLength(2);
+    expect((await says("cluster history node-role/a")).match(/NodeRoleStepped/g)).toHaveLength(2);
   });
 
   it("gives blobs to no agent of another role, and changes no host that its agent does not own", async () => {
@@ -159,7 +159,7 @@ describe("the depot", { timeout: 300_000 }, () => {
     expect(versions("a", "b", "late", "by-class")).toBe("2 2 2 1");
     expect(
       await says(
-        "history operation-target/" + (await json<{ operation: string }>("rollout status masts")).operation + "/a -o json",
+        "cluster history operation-target/" + (await json<{ operation: string }>("rollout status masts")).operation + "/a -o json",
       ),
     ).toContain('"fetchBytes":10');
     await expect.poll(() => says("bundle list"), patiently).toMatch(/1\.2 +2 .* 3 .*\n.*1\.1 +1 .* 1 /);

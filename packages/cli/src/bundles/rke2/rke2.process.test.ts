@@ -94,7 +94,7 @@ it(
       false,
     ]);
     expect(existsSync(join(boxes.get("gnb-1")!.root, "etc/rancher/rke2/agent-token"))).toBe(false);
-    expect(await says("events --from 1 -o json")).not.toContain(serverToken.trim());
+    expect(await says("events --from-index 1 -o json")).not.toContain(serverToken.trim());
 
     expect(await says("bundle rke2 list")).toMatch(/first server core-2\n.*\ncore-1 +server/);
     expect(await says("bundle rke2 set core --first core-1", exit.rejected)).toContain("would start a second cluster");

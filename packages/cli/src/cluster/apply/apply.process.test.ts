@@ -50,17 +50,17 @@ describe("aether cluster apply", () => {
   });
 
   it("asks before it changes anything, and refuses what can never change", async () => {
-    const unasked = await operator.run("cluster", "apply", "--config", changed);
+    const unasked = await operator.run("cluster", "apply", changed);
     expect([unasked.code, unasked.stderr]).toEqual([exit.rejected, expect.stringContaining("--yes")]);
     write("[local]\nbase_port = 7500\n[history]\nkeep = 500\n");
-    const moved = await operator.run("cluster", "apply", "--config", changed, "--yes");
+    const moved = await operator.run("cluster", "apply", changed, "--yes");
     expect([moved.code, moved.stderr]).toEqual([exit.rejected, expect.stringContaining("local.base_port cannot change")]);
     expect((await ask<ClusterAnswer>("/v1/cluster")).configurationIndex).toBeUndefined();
   });
 
   it("warns of a remote that takes no backup, and still applies the file", async () => {
     write(`[backup]\nremote = "${join(operator.file, "no-folder.git")}"\n`);
-    const applied = await operator.run("cluster", "apply", "--config", changed, "--yes");
+    const applied = await operator.run("cluster", "apply", changed, "--yes");
     expect(applied.code, applied.stderr).toBe(exit.done);
     expect(applied.stderr).toMatch(/warning: backups do not reach the remote: .*no-folder\.git.*aether backup push/s);
   });
@@ -72,17 +72,17 @@ describe("aether cluster apply", () => {
     );
     const before = await members();
     const env = { AETHER_SECRET_BACKUP_TOKEN: "a-token-of-nobody" };
-    const applied = await operator.begin(["cluster", "apply", "--config", changed, "--yes", "-o", "json"], env).ended;
+    const applied = await operator.begin(["cluster", "apply", changed, "--yes", "-o", "json"], env).ended;
     expect(applied.code, applied.stderr).toBe(exit.done);
     expect(applied.stderr).not.toContain("warning:");
     expect(JSON.parse(applied.stdout)).toMatchObject({ restarted: [], away: [], renewed: ["n1", "n2", "n3"] });
-    await operator.run("settings", "set", "app/a", "1");
+    await operator.run("setting", "set", "app/a", "1");
     await expect.poll(async () => (await ask<BackupsAnswer>("/v1/backups")).pushed?.remote, { timeout: 60_000 }).toBe(remote);
     expect((await members()).map(({ started }) => started)).toEqual(before.map(({ started }) => started));
     const token = join(operator.clusterFolder, "nodes/n2/backup-token");
     expect([readFileSync(token, "utf8"), statSync(token).mode & 0o777]).toEqual(["a-token-of-nobody\n", 0o600]);
     expect(JSON.stringify(await ask<ClusterAnswer>("/v1/cluster"))).not.toContain("a-token");
-    const settled = await operator.begin(["cluster", "apply", "--config", changed], env).ended;
+    const settled = await operator.begin(["cluster", "apply", changed], env).ended;
     expect(settled.stdout).toBe(`apply has all that ${changed} says\n`);
   });
 
@@ -91,13 +91,13 @@ describe("aether cluster apply", () => {
     writeFileSync(changed, `${text}[raft]\ntick_ms = 60\nelection_ticks = 20\nheartbeat_ticks = 2\n`);
     const env = { AETHER_SECRET_BACKUP_TOKEN: "a-token-of-nobody" };
     const stream = await startStream(operator.home);
-    const first = operator.begin(["cluster", "apply", "--config", changed, "--yes"], env);
+    const first = operator.begin(["cluster", "apply", changed, "--yes"], env);
     await first.sees("restarting members");
     first.process.kill("SIGKILL");
     await first.ended;
     const restarts = async () => (await ask<{ operations: OperationSummary[] }>("/v1/operations?kind=restart")).operations;
     await expect.poll(restarts, { timeout: 120_000, interval: 500 }).toMatchObject([{ state: "completed", counts: { done: 3 } }]);
-    const second = await operator.begin(["cluster", "apply", "--config", changed, "--yes"], env).ended;
+    const second = await operator.begin(["cluster", "apply", changed, "--yes"], env).ended;
     expect(second.code, second.stderr).toBe(exit.done);
     const result = await stream.stop();
     expect(result.acknowledged.size).toBeGreaterThan(0);
@@ -116,7 +116,7 @@ describe("aether cluster apply", () => {
   it("restarts no further member while its operation is paused, and ends when that is cancelled", async () => {
     writeFileSync(changed, readFileSync(changed, "utf8").replace("tick_ms = 60", "tick_ms = 70"));
     const env = { AETHER_SECRET_BACKUP_TOKEN: "a-token-of-nobody" };
-    const apply = () => operator.begin(["cluster", "apply", "--config", changed, "--yes"], env);
+    const apply = () => operator.begin(["cluster", "apply", changed, "--yes"], env);
     // While the budget is taken, no member begins.
     const body = { purpose: "replace", node: "n1", forMs: 120_000 };
     const { index } = await withApi(operator.home, (api) => api.call<Written>("POST", "/v1/disruption", { body }));
@@ -140,7 +140,7 @@ describe("aether cluster apply", () => {
     expect(JSON.parse(closed.stdout)).toMatchObject({ name: "apply", changed: true });
     expect((await ask<ClusterAnswer>("/v1/cluster")).configuration).toMatchObject({ network: { private_ports: true } });
     expect((await operator.run("cluster", "close-ports")).stdout).toContain("are private already");
-    const compared = await operator.run("cluster", "apply", "--config", changed, "--dry-run");
+    const compared = await operator.run("cluster", "apply", changed, "--dry-run");
     expect([compared.code, compared.stdout]).toEqual([exit.done, expect.not.stringContaining("network")]);
   });
 
@@ -154,7 +154,7 @@ describe("aether cluster apply", () => {
     operator.env["AETHER_SECRET_BACKUP_TOKEN"] = "a-token-of-nobody";
     const apply = async (isOn: boolean) => {
       writeFileSync(changed, `${text}[members]\nagents = ${isOn}\nentrances = ${isOn}\n`);
-      await operator.json("cluster", "apply", "--config", changed, "--yes");
+      await operator.json("cluster", "apply", changed, "--yes");
     };
     await apply(true);
     expect((await ask<{ entrances: unknown[] }>("/v1/entrances")).entrances).toHaveLength(3);

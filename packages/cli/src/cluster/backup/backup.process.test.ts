@@ -24,10 +24,10 @@ describe("backups of a cluster", () => {
   afterAll(() => operator.dispose());
   const run = (line: string) => operator.run(...line.split(" "));
   const set = async (key: string, value: unknown): Promise<void> => {
-    expectExit(await operator.run("settings", "set", key, JSON.stringify(value)), exit.done);
+    expectExit(await operator.run("setting", "set", key, JSON.stringify(value)), exit.done);
   };
-  const value = async (key: string) => (await operator.run("settings", "get", key)).stdout.trim();
-  const settings = async () => (await operator.json<SettingsAnswer>("settings", "list")).settings;
+  const value = async (key: string) => (await operator.run("setting", "show", key)).stdout.trim();
+  const settings = async () => (await operator.json<SettingsAnswer>("setting", "list")).settings;
   const index = async () => (await operator.json<StatusView>("cluster", "status")).index;
   let first: BackupTaken;
   let second: BackupTaken;
@@ -55,7 +55,7 @@ describe("backups of a cluster", () => {
     });
     await set("app/x", 2);
     await set("app/z", "new");
-    expectExit(await run("settings set cpu_warning 0.6"), exit.done);
+    expectExit(await run("setting set cpu_warning 0.6"), exit.done);
     second = await operator.json<BackupTaken>("backup", "trigger");
     expect(second).toMatchObject({ new: true, changed: 3, things: first.things + 1 });
     const later = await operator.run("backup", "trigger", "--detach");
@@ -127,12 +127,12 @@ describe("backups of a cluster", () => {
     expect(done.code, done.stderr).toBe(exit.done);
     const [, at = "", before = ""] =
       /restored 3 things at index (\d+)\nundo: aether backup restore --at-index (\d+)\n$/.exec(done.stdout) ?? [];
-    expect([await value("app/x"), await value("cpu_warning"), (await run("settings get app/z")).code]).toEqual([
+    expect([await value("app/x"), await value("cpu_warning"), (await run("setting show app/z")).code]).toEqual([
       "1",
       "0.75",
       exit.notFound,
     ]);
-    const history = await run("history setting/app/x");
+    const history = await run("cluster history setting/app/x");
     expect(history.stdout).toContain("value=2");
     expect(Number(at)).toBeGreaterThan(Number(before));
     const undone = await operator.json<RestoreAnswer>("backup", "restore", "--at-index", before, "--yes");

@@ -17,7 +17,7 @@ describe("a drill", () => {
   let taken: BackupTaken;
   beforeAll(async () => {
     expectExit(await operator.bootstrap(), exit.done);
-    expectExit(await operator.run("settings", "set", "app/x", '{"deep":["ä",1]}'), exit.done);
+    expectExit(await operator.run("setting", "set", "app/x", '{"deep":["ä",1]}'), exit.done);
     taken = await operator.json<BackupTaken>("backup", "trigger");
   });
   afterAll(() => operator.dispose());
@@ -58,10 +58,10 @@ describe("a drill", () => {
     const copy = join(operator.folder, "elsewhere.git");
     const { repository } = await operator.json<BackupsAnswer>("backup", "list");
     cpSync(repository.path, copy, { recursive: true });
-    const done = await drill("--from", `${copy}@${taken.commit.slice(0, 8)}`, "-o", "json").ended;
+    const done = await drill("--from-backup", `${copy}@${taken.commit.slice(0, 8)}`, "-o", "json").ended;
     expect(done.code, done.stderr).toBe(exit.done);
     expect(JSON.parse(done.stdout)).toMatchObject({ commit: taken.commit, sound: true, recorded: true });
-    expectExit(await drill("--from", "0123456789").ended, exit.notFound);
+    expectExit(await drill("--from-backup", "0123456789").ended, exit.notFound);
   });
 
   it("of a repository that has rotted fails, says what is damaged, and the status warns of it", async () => {
@@ -74,7 +74,7 @@ describe("a drill", () => {
       for (let at = Math.floor(bytes.length / 2); at < bytes.length - 24; at += 7) bytes[at] = (bytes[at] ?? 0) ^ 0x55;
       writeFileSync(join(packs, name), bytes);
     }
-    const failed = await drill("--from", `${copy}@${taken.commit}`).ended;
+    const failed = await drill("--from-backup", `${copy}@${taken.commit}`).ended;
     expectExit(failed, exit.failed);
     expect(failed.stdout + failed.stderr).toMatch(/damaged|cannot be read/);
   });

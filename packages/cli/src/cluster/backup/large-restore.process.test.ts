@@ -85,7 +85,7 @@ describe("a restore in many parts that is killed in the middle", { timeout: limi
   it("is one entry of the log, which another one undoes", async () => {
     const done = await operator.json<RestoreAnswer>("backup", "restore", first.commit, "--yes");
     expect(done.things).toBe(many);
-    const { stdout } = await operator.run("events", "--from", String(done.index), "--limit", "1", "-o", "json");
+    const { stdout } = await operator.run("events", "--from-index", String(done.index), "--limit", "1", "-o", "json");
     expect(JSON.parse(stdout)).toMatchObject({ index: done.index, events: [{ type: "RestoreApplied", things: many }] });
     await operator.json<RestoreAnswer>("backup", "restore", "--at-index", String(done.before), "--yes");
     expect(await changed()).toBe(many);

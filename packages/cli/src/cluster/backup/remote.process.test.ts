@@ -58,7 +58,7 @@ describe("backups pushed to a git server of a company", () => {
   });
 
   it("arrive there, and nothing but the certificate of the authority's file is on the nodes", async () => {
-    expectExit(await run("settings set app/x 1"), exit.done);
+    expectExit(await run("setting set app/x 1"), exit.done);
     const { commit } = await operator.json<BackupTaken>("backup", "trigger");
     const pushed = await run("backup push");
     expect(pushed, pushed.stderr).toMatchObject({ code: exit.done });
@@ -76,7 +76,7 @@ describe("backups pushed to a git server of a company", () => {
     const hook = join(remote, "hooks/pre-receive");
     writeFileSync(hook, "#!/bin/sh\nseq 5000 >&2\necho 'the freeze ends on monday' >&2\nexit 1\n");
     chmodSync(hook, 0o755);
-    await run("settings set app/x 2");
+    await run("setting set app/x 2");
     await run("backup trigger");
     const refused = await run("backup push");
     expect(refused).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("the freeze ends on monday)") });
@@ -89,7 +89,7 @@ describe("backups pushed to a git server of a company", () => {
     expectExit(await run("backup push"), exit.done);
     const there = git("rev-parse", "main");
     for (let n = 3; n < 12; n++) {
-      await run(`settings set app/x ${n}`);
+      await run(`setting set app/x ${n}`);
       await run("backup trigger");
     }
     const pushed = await run("backup push");
@@ -106,7 +106,7 @@ describe("backups pushed to a git server of a company", () => {
     expectExit(await run("backup push"), exit.done);
     const secret = readFileSync(join(operator.clusterFolder, "secret"), "utf8");
     expect((await run("cluster destroy --dry-run")).stderr).toBe("");
-    await run("settings set app/late 1");
+    await run("setting set app/late 1");
     const gone = await run("cluster destroy --yes");
     expect(gone.stderr).toContain("the newest backup that stays lacks 1 change;");
     expect(gone.stdout).toContain(`its backups stay, with all settings in them:\n  ${server.url}a.git\n`);

@@ -58,7 +58,7 @@ describe("a cluster that is made from a backup", () => {
     return one.begin(["cluster", "bootstrap", "--config", one.file, "--from-backup", place], env);
   };
   const settings = async (one: Operator) =>
-    new Map((await one.json<SettingsAnswer>("settings", "list")).settings.map(({ key, value }) => [key, value]));
+    new Map((await one.json<SettingsAnswer>("setting", "list")).settings.map(({ key, value }) => [key, value]));
 
   describe("though it is killed at each of its fourteen steps", () => {
     const killed = operator("anew");

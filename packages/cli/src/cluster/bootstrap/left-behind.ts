@@ -79,7 +79,7 @@ const descriptions: Readonly<Record<string, Describe>> = {
   }),
   chassis: (id) => ({
     what: `chassis ${id}; its settings are in chassis/ of the backup`,
-    command: `${commandLine("chassis set", id)} --help`,
+    command: `${commandLine("machine chassis set", id)} --help`,
   }),
   "trust-rule": (id) => ({
     what: `the pipeline of trust rule ${id} needs the new addresses, and its rule may be suspended`,

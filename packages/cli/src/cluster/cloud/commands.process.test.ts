@@ -107,14 +107,14 @@ describe("a clock for fakes", () => {
   it("is refused when it is none", async () => {
     const there = await open();
     const env = { ...there.env, AETHER_CLOUD_PACE: "fast" };
-    const ended = await there.operator.begin(["cloud", "orphans", "--config", there.operator.file], env).ended;
+    const ended = await there.operator.begin(["cloud", "orphans", there.operator.file], env).ended;
     expect(ended).toMatchObject({ code: exit.usage, stderr: expect.stringContaining("AETHER_CLOUD_PACE is above 0") });
   });
 });
 
 describe("a bootstrap that cloud check calls NO", () => {
   const checksOf = async (there: Stage, file: string): Promise<readonly Checked[]> => {
-    const ended = await there.run("cloud", "check", "--config", file, "-o", "json");
+    const ended = await there.run("cloud", "check", file, "-o", "json");
     return (JSON.parse(ended.stdout) as { readonly checks: readonly Checked[] }).checks.filter(({ ok }) => !ok);
   };
   /** The stage's own file with other lines in place of some. */
@@ -284,7 +284,7 @@ describe("cloud orphans", () => {
     const there = await open();
     await bootstrapInVain(there);
     const orphans = () =>
-      there.json<{ readonly orphans: readonly Orphan[] }>("cloud", "orphans", "--config", there.operator.file);
+      there.json<{ readonly orphans: readonly Orphan[] }>("cloud", "orphans", there.operator.file);
     expect((await orphans()).orphans).toEqual([]);
     rmSync(there.operator.home, { recursive: true });
     const found = (await orphans()).orphans;
@@ -294,10 +294,10 @@ describe("cloud orphans", () => {
       ["prod", "n3", "cx23"],
     ]);
     expect(found[0]).toMatchObject({ why: "no cluster of this id is known here", cost: expect.stringContaining("EUR an hour") });
-    const unasked = await there.run("cloud", "orphans", "--config", there.operator.file, "--delete");
+    const unasked = await there.run("cloud", "orphans", there.operator.file, "--delete");
     expect(unasked).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("--yes") });
     expect(there.vendor.living()).toHaveLength(3);
-    const deleted = await there.run("cloud", "orphans", "--config", there.operator.file, "--delete", "--yes");
+    const deleted = await there.run("cloud", "orphans", there.operator.file, "--delete", "--yes");
     expect(deleted.code, deleted.stderr).toBe(exit.done);
     expect(there.vendor.living()).toEqual([]);
   });
@@ -317,7 +317,6 @@ describe("cloud check", () => {
     const { checks } = await there.json<{ readonly checks: readonly Checked[] }>(
       "cloud",
       "check",
-      "--config",
       there.operator.file,
     );
     expect(checks.filter(({ ok }) => !ok)).toEqual([]);
@@ -328,7 +327,7 @@ describe("cloud check", () => {
       bad,
       `${text}region = "mars1"\ninstance_type = "cx23"\nbundle_url = "http://127.0.0.1:9/a.tgz#sha256=${"0".repeat(64)}"\n`,
     );
-    const ended = await there.run("cloud", "check", "--config", bad, "-o", "json");
+    const ended = await there.run("cloud", "check", bad, "-o", "json");
     expect(ended.code, ended.stderr).toBe(exit.failed);
     const wrong = (JSON.parse(ended.stdout) as { readonly checks: readonly Checked[] }).checks.filter(({ ok }) => !ok);
     expect(wrong.every(({ hint }) => hint !== "")).toBe(true);
@@ -336,7 +335,7 @@ describe("cloud check", () => {
     for (const check of ["the location", "the bundle", "the secrets"]) expect(names).toContain(check);
     const sizes = 'region = "fsn1"\ninstance_type = "cx23"\nother_instance_types = ["cax11"]\n';
     writeFileSync(bad, `${text}${sizes}bundle_url = "http://127.0.0.1:9/a.tgz#sha256=${"0".repeat(64)}"\n`);
-    expect((await there.run("cloud", "check", "--config", bad)).stdout).toContain("the sizes mix x64 and arm64");
+    expect((await there.run("cloud", "check", bad)).stdout).toContain("the sizes mix x64 and arm64");
   });
 
   it.each<[string, (machines: typeof noMachines) => Vendor]>([
@@ -346,12 +345,12 @@ describe("cloud check", () => {
   ])("finds all well at %s too, and plans and looks for orphans there", async (_name, vendorOf) => {
     const there = await CloudStage.open("prod", 3, () => vendorOf(noMachines));
     stage = there;
-    const ended = await there.run("cloud", "check", "--config", there.operator.file, "-o", "json");
+    const ended = await there.run("cloud", "check", there.operator.file, "-o", "json");
     expect((JSON.parse(ended.stdout) as { readonly checks: readonly Checked[] }).checks.filter(({ ok }) => !ok)).toEqual([]);
     const plan = await there.json<CloudPlan>("cluster", "bootstrap", "--config", there.operator.file, "--dry-run");
     expect(plan).toMatchObject({ unasked: null });
     expect(new Set(plan.machines.map(({ machine }) => machine.zone)).size).toBe(2);
-    expect(await there.json("cloud", "orphans", "--config", there.operator.file)).toEqual({ orphans: [], resources: [] });
+    expect(await there.json("cloud", "orphans", there.operator.file)).toEqual({ orphans: [], resources: [] });
     const none = await there.run("cluster", "destroy", "--config", there.operator.file, "--yes", "--volumes");
     expect(none.code, none.stderr).toBe(exit.done);
   });
@@ -364,7 +363,7 @@ describe("cloud check", () => {
     const named = (reference: string) => readFileSync(there.operator.file, "utf8").replace("secrets:cluster/secret", reference);
     const secretsOf = async (reference: string): Promise<Checked | undefined> => {
       writeFileSync(file, named(reference));
-      const ended = await there.run("cloud", "check", "--config", file, "-o", "json");
+      const ended = await there.run("cloud", "check", file, "-o", "json");
       expect(ended.stdout).not.toContain("from-the-vendors-store");
       return (JSON.parse(ended.stdout) as { readonly checks: readonly Checked[] }).checks.find(
         ({ check }) => check === "the secrets",
@@ -377,7 +376,7 @@ describe("cloud check", () => {
   it("says that a token may not create, and shows it nowhere", async () => {
     const there = await open();
     const env = { ...there.env, HCLOUD_TOKEN: fakeDefaults.readOnlyToken };
-    const ended = await there.operator.begin(["cloud", "check", "--config", there.operator.file], env).ended;
+    const ended = await there.operator.begin(["cloud", "check", there.operator.file], env).ended;
     expectExit(ended, exit.failed);
     expect(ended.stdout).toMatch(/the token may create\s+NO/);
     expect(ended.stdout + ended.stderr).not.toContain(fakeDefaults.readOnlyToken);

@@ -58,7 +58,7 @@ describe.each(pairs)("a cluster in a cloud", (vendors) => {
           });
           await expect.poll(() => vendor.targets?.(), { timeout: healMs }).toBe(3);
           writeFileSync(there.operator.file, healing.replace("cx23", "cx31"));
-          const doubted = await there.run("cluster", "apply", "--dry-run", "--config", there.operator.file);
+          const doubted = await there.run("cluster", "apply", "--dry-run", there.operator.file);
           expect(doubted).toMatchObject({ code: 0, stderr: expect.stringContaining("cx31 is withdrawn): cx33 has 4 vCPU") });
           writeFileSync(there.operator.file, healing);
         }
@@ -108,7 +108,7 @@ describe.each(pairs)("a cluster in a cloud", (vendors) => {
 /** Without healing, load balancer and second zone. */
 const bare = (file: string): string => file.replaceAll(/^(heal_after|load_balancer) = .*$/gm, "").replace(', "nbg1"', "");
 const healingChanged = { key: "cloud.heal_after", now: "off", wanted: "10s" };
-const apply = ["cluster", "apply", "--yes", "--config"];
+const apply = ["cluster", "apply", "--yes"];
 const grow = ["cluster", "scale", "--nodes", "4"];
 
 /** Another operator's computer: an access file that a member has signed, but no journal and no credentials for the vendor. */
@@ -122,7 +122,7 @@ async function elsewhere({ operator }: CloudStage<Vendor>): Promise<Ended> {
 
 /** A computer with the same account, to which this cluster is nobody's. */
 function strangersOrphans({ operator, env }: CloudStage<Vendor>): Promise<Ended> {
-  const words = ["cloud", "orphans", "--config", operator.file, "--delete", "--yes"];
+  const words = ["cloud", "orphans", operator.file, "--delete", "--yes"];
   return operator.begin(words, { ...env, AETHER_HOME: `${operator.folder}/strangers-home` }).ended;
 }
 

@@ -71,33 +71,33 @@ describe("a cluster in an operator's hands", () => {
   });
 
   it("keeps settings with versions, and refuses a write that was decided on an older one", async () => {
-    const first = await operator.json<SettingAnswer>("settings", "set", "site.motto", "hello");
+    const first = await operator.json<SettingAnswer>("setting", "set", "site.motto", "hello");
     expect(first).toMatchObject({ key: "site.motto", value: "hello", version: 1 });
-    expect(await operator.json("settings", "get", "site.motto")).toMatchObject({
+    expect(await operator.json("setting", "show", "site.motto")).toMatchObject({
       key: "site.motto",
       value: "hello",
       version: 1,
       index: first.index,
     });
-    expect((await operator.run("settings", "get", "site.motto")).stdout).toBe("hello\n");
-    const second = await operator.json<SettingAnswer>("settings", "set", "site.motto", '{"en":"hi"}', "--if-version", "1");
+    expect((await operator.run("setting", "show", "site.motto")).stdout).toBe("hello\n");
+    const second = await operator.json<SettingAnswer>("setting", "set", "site.motto", '{"en":"hi"}', "--if-version", "1");
     expect(second).toMatchObject({ value: { en: "hi" }, version: 2 });
-    const stale = await operator.run("settings", "set", "site.motto", "x", "--if-version", "1");
+    const stale = await operator.run("setting", "set", "site.motto", "x", "--if-version", "1");
     expect(stale).toMatchObject({ code: exit.rejected, stdout: "", stderr: expect.stringMatching(/^error: .*\n(hint: .*\n)?$/) });
-    expectExit(await operator.run("settings", "get", "site.nothing"), exit.notFound);
-    expectExit(await operator.run("settings", "set", "Bad Key", "1"), exit.usage);
-    expect((await operator.run("settings", "list")).stdout).toMatch(/site\.motto +\{"en":"hi"\} +2 /);
+    expectExit(await operator.run("setting", "show", "site.nothing"), exit.notFound);
+    expectExit(await operator.run("setting", "set", "Bad Key", "1"), exit.usage);
+    expect((await operator.run("setting", "list")).stdout).toMatch(/site\.motto +\{"en":"hi"\} +2 /);
   });
 
   it("sets thresholds within their rules", async () => {
     expect(await operator.json("thresholds", "set", "cpu_warning", "0.75")).toMatchObject({ key: "cpu_warning", value: 0.75 });
     expect((await operator.run("thresholds", "set", "cpu_warnig", "0.7")).stderr).toContain(
-      "did you mean: aether alert threshold set cpu_warning 0.7",
+      "did you mean: aether thresholds set cpu_warning 0.7",
     );
     expectExit(await operator.run("thresholds", "set", "cpu_warning", "75"), exit.usage);
     const above = await operator.run("thresholds", "set", "cpu_warning", "0.95");
     expect([exit.usage, exit.rejected]).toContain(above.code);
-    expect((await operator.run("thresholds", "list")).stdout).toMatch(/cpu_warning +0\.75/);
+    expect((await operator.run("alert", "threshold", "list")).stdout).toMatch(/cpu_warning +0\.75/);
   });
 
   it("tells everything that happened, one entry a line", async () => {
@@ -109,22 +109,22 @@ describe("a cluster in an operator's hands", () => {
       "hello",
       { en: "hi" },
     ]);
-    expect(await entries("--from", String(all[2]?.index), "--limit", "2")).toEqual(all.slice(2, 4));
-    expect((await operator.run("history", "node/n2")).stdout).toMatch(/NodeJoined n2/);
-    expectExit(await operator.run("history", "node/n99"), exit.notFound);
+    expect(await entries("--from-index", String(all[2]?.index), "--limit", "2")).toEqual(all.slice(2, 4));
+    expect((await operator.run("cluster", "history", "node/n2")).stdout).toMatch(/NodeJoined n2/);
+    expectExit(await operator.run("cluster", "history", "node/n99"), exit.notFound);
   });
 
   it("follows events as they commit", async () => {
     const { index } = await status();
-    const follower = operator.begin(["events", "--follow", "--from", String(index + 1), "--limit", "1", "-o", "json"]);
-    const written = await operator.json<SettingAnswer>("settings", "set", "site.live", "1");
+    const follower = operator.begin(["events", "--follow", "--from-index", String(index + 1), "--limit", "1", "-o", "json"]);
+    const written = await operator.json<SettingAnswer>("setting", "set", "site.live", "1");
     const ended = await follower.ended;
     expectExit(ended, exit.done);
     expect((JSON.parse(ended.stdout) as EntryAnswer).index).toBeLessThanOrEqual(written.index);
   });
 
   it("shows the daemons' logs, of one node or of all in the order of their times", async () => {
-    const one = await operator.run("node", "logs", "node-1", "--lines", "2000");
+    const one = await operator.run("node", "logs", "node-1", "--limit", "2000");
     expect(one.stdout).toMatch(/^\S+Z info starting node=n1 /);
     expect(one.stdout).not.toContain("node=n2");
     const times = (await operator.run("node", "logs")).stdout.split("\n").flatMap((line) => line.split(" ", 1).filter(Boolean));
@@ -160,11 +160,10 @@ describe("a cluster in an operator's hands", () => {
   });
 
   it("proves its log", async () => {
-    const proof = await operator.run("audit", "verify");
+    const proof = await operator.run("cluster", "audit", "verify");
     expect(proof).toMatchObject({ code: exit.done, stdout: expect.stringContaining("are unbroken") });
     const json = await operator.json<{ verified: boolean; others: readonly { agrees: boolean }[] }>(
-      "audit",
-      "verify",
+      "cluster", "audit", "verify",
       "--member",
       "n2",
     );
@@ -174,9 +173,9 @@ describe("a cluster in an operator's hands", () => {
   it("refuses a viewer's write, a foreign certificate and an unknown node by their exit codes, and records what was refused", async () => {
     const viewer = operator.copyContexts((config) => config.replaceAll("operator.", "viewer."));
     const asViewer = (...words: readonly string[]) => operator.begin(words, { AETHER_HOME: viewer }).ended;
-    expect((await asViewer("settings", "get", "cpu_warning")).stdout).toBe("0.75\n");
-    expect(await asViewer("settings", "set", "cpu_warning", "0.5")).toMatchObject({ code: exit.rejected });
-    expect((await operator.run("settings", "get", "cpu_warning")).stdout).toBe("0.75\n");
+    expect((await asViewer("setting", "show", "cpu_warning")).stdout).toBe("0.75\n");
+    expect(await asViewer("setting", "set", "cpu_warning", "0.5")).toMatchObject({ code: exit.rejected });
+    expect((await operator.run("setting", "show", "cpu_warning")).stdout).toBe("0.75\n");
     expectExit(await operator.run("node", "show", "n9"), exit.notFound);
     // Its instances are processes of the computer with the journal.
     const noJournal = { code: exit.notFound, stderr: expect.stringContaining("can only be managed where it was bootstrapped") };
@@ -192,10 +191,10 @@ describe("a cluster in an operator's hands", () => {
     const stranger = operator.copyContexts((config) =>
       config.replaceAll(/"[^"]*operator\.(pem|key)"/g, `"${operator.folder}/foreign.$1"`),
     );
-    const refused = await operator.begin(["settings", "set", "cpu_warning", "0.5"], { AETHER_HOME: stranger }).ended;
+    const refused = await operator.begin(["setting", "set", "cpu_warning", "0.5"], { AETHER_HOME: stranger }).ended;
     expect(refused).toMatchObject({ code: exit.failed, stderr: expect.stringContaining("certificate") });
     rmSync(stranger, { recursive: true });
-    expect((await operator.run("settings", "get", "cpu_warning")).stdout).toBe("0.75\n");
+    expect((await operator.run("setting", "show", "cpu_warning")).stdout).toBe("0.75\n");
     await expect
       .poll(async () => (await entries()).flatMap((entry) => entry.events).filter((event) => event.type === "AccessRefused"), {
         timeout: 10_000,
@@ -237,30 +236,30 @@ describe("a cluster in an operator's hands", () => {
     process.kill(victim.pid ?? 0, "SIGKILL");
     await expect.poll(async () => (await status()).leader, { timeout: 20_000 }).not.toBe(leader);
     await expect.poll(async () => (await status()).quorum.holds, { timeout: 20_000 }).toBe(true);
-    expectExit(await operator.run("settings", "set", "site.after", "kill"), exit.done);
+    expectExit(await operator.run("setting", "set", "site.after", "kill"), exit.done);
     expect(await member(victim.name)).toMatchObject({ role: "unknown", applied: null, state: "ended by itself", answers: false });
     const started = await operator.json<{ started: readonly string[] }>("cluster", "start");
     expect(started).toMatchObject({ started: [victim.name] });
     const result = await stream.stop();
     expect(result.acknowledged.size).toBeGreaterThan(10);
     expect(result.refused.filter(({ reason }) => reason === null)).toEqual([]);
-    expect(lostWrites(result, await operator.json<SettingsAnswer>("settings", "list"))).toEqual([]);
+    expect(lostWrites(result, await operator.json<SettingsAnswer>("setting", "list"))).toEqual([]);
     expect(await member(victim.name)).toMatchObject({ role: "follower", id: victim.id, state: "running" });
   });
 
   it("is stopped and started as a whole, with the same state", async () => {
-    const before = await operator.json<SettingAnswer>("settings", "get", "site.after");
+    const before = await operator.json<SettingAnswer>("setting", "show", "site.after");
     expectExit(await operator.run("cluster", "stop"), exit.done);
     const dark = await status();
     expect(dark).toMatchObject({ leader: null, quorum: { answering: 0, holds: false } });
     expect(dark.members.map(({ state }) => state)).toEqual(["stopped", "stopped", "stopped"]);
-    expect(await operator.run("settings", "get", "site.after")).toMatchObject({
+    expect(await operator.run("setting", "show", "site.after")).toMatchObject({
       code: exit.notReady,
       stderr: expect.stringContaining("aether cluster start"),
     });
     expect(await operator.json("cluster", "start")).toMatchObject({ started: ["n1", "n2", "n3"] });
-    expect(await operator.json("settings", "get", "site.after")).toEqual(before);
-    expectExit(await operator.run("audit", "verify"), exit.done);
+    expect(await operator.json("setting", "show", "site.after")).toEqual(before);
+    expectExit(await operator.run("cluster", "audit", "verify"), exit.done);
   });
 
   it("grows to five and shrinks to three again under a stream of writes, and does nothing when it is asked for what it has", async () => {
@@ -278,7 +277,7 @@ describe("a cluster in an operator's hands", () => {
     const result = await stream.stop();
     expect(result.acknowledged.size).toBeGreaterThan(10);
     expect(result.refused.filter(({ reason }) => reason === null)).toEqual([]);
-    expect(lostWrites(result, await operator.json<SettingsAnswer>("settings", "list"))).toEqual([]);
+    expect(lostWrites(result, await operator.json<SettingsAnswer>("setting", "list"))).toEqual([]);
     expect((await status()).members.map(({ name }) => name)).toEqual(["n1", "n2", "n3"]);
     expect([readStartTime(fourth?.pid ?? 0), readStartTime(fifth?.pid ?? 0)]).toEqual([null, null]);
     expect(operator.instances().map(({ name }) => name)).toEqual(["n1", "n2", "n3"]);
@@ -331,6 +330,6 @@ describe("a cluster in an operator's hands", () => {
     await expect.poll(() => shown).toContain("Why?");
     terminal.write("rack is moved\r");
     expect(await ended, shown).toBe(exit.done);
-    expect((await operator.run("history", "node/n3")).stdout).toContain("rack is moved");
+    expect((await operator.run("cluster", "history", "node/n3")).stdout).toContain("rack is moved");
   });
 });

@@ -36,7 +36,7 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
       .toSorted();
   const settles = async () =>
     await expect
-      .poll(() => aether("history generation/current"), { timeout: 60_000, interval: 500 })
+      .poll(() => aether("cluster history generation/current"), { timeout: 60_000, interval: 500 })
       .toContain("GenerationSettled");
   afterAll(() => operator.dispose());
 
@@ -78,7 +78,7 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
     if (victim != null && signalProcess(victim, "SIGKILL")) await awaitEnd(victim, 5_000);
     const agents = { count: 1, added: [], removed: ["a2"], lost: [] };
     expect(await operator.json("cluster", "scale", "--agents", "1")).toEqual({ name: "local", agents });
-    expect(await aether("history agent/a2")).toContain("AgentDrained");
+    expect(await aether("cluster history agent/a2")).toContain("AgentDrained");
     expect(running()).toEqual(["a1", "n1", "n2"]);
   });
 
@@ -112,10 +112,10 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
 
   it("follow the cluster file, and end when their node is shut down", async () => {
     writeFileSync(operator.file, toml);
-    await aether("cluster apply --config FILE --yes");
+    await aether("cluster apply FILE --yes");
     expect(running()).toEqual(["a1", "n1"]);
     writeFileSync(operator.file, toml.replace("member_agents = true", "member_agents = false"));
-    await aether("cluster apply --config FILE --yes");
+    await aether("cluster apply FILE --yes");
     await aether("node shutdown a1 --force --reason test");
     expect([records(), [...everStarted.values()].filter(isAlive)]).toEqual([[], []]);
   });

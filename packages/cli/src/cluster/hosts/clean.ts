@@ -16,7 +16,7 @@ import { HostsCluster } from "./hosts-cluster.ts";
 export const run: Run = async (call, shell) => {
   const { instances, folder } = await HostsCluster.openSynced((await resolveContext(call, shell)).cluster.name, shell);
   const { name, login } = await onHosts(async () => instances.hostNamed(call.arg("host")));
-  const removed = await withClusterLock(folder, "host clean", async () => {
+  const removed = await withClusterLock(folder, "cluster host clean", async () => {
     const record = (await onHosts(() => instances.records())).find(({ host }) => host === name);
     if (record === undefined) return false;
     if (record.abandoned !== true)

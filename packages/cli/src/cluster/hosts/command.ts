@@ -44,7 +44,7 @@ export const run: Run = async (call, shell) => {
   const reserve = () => onHosts(() => openHosts(instances.options.settings, cluster.folder, shell).reserve(spec));
   // A command that waits for this host holds the lock, and has written the record.
   const isRecorded = (await onHosts(() => instances.records())).some((one) => one.host === host.name);
-  const { record } = await (isRecorded ? reserve() : withClusterLock(cluster.folder, "host command", reserve));
+  const { record } = await (isRecorded ? reserve() : withClusterLock(cluster.folder, "cluster host command", reserve));
   const bundle = call.text("bundle") ?? "aether.tar.gz";
   const journal = await readJournal(cluster.folder.journal);
   const command = buildInstallLine(record, spec, fetches ? null : bundle, wantedPackagesIn(journal?.configuration, "member"));
@@ -108,7 +108,7 @@ async function decideIdentity(plan: ClusterPlan, host: string, shell: Shell): Pr
   const folder = clusterFolder(shell.home, plan.name);
   if (((await readJournal(folder.journal))?.identity ?? null) !== null) return;
   await onHosts(async () => openHosts(hosts, folder, shell).hostNamed(host));
-  await withClusterLock(folder, "host command", async () => {
+  await withClusterLock(folder, "cluster host command", async () => {
     const steps = new Steps(shell, false);
     await steps.open(plan, folder);
     const { result: secret } = await resolveSecret(plan, folder, shell);

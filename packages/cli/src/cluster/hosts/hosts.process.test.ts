@@ -69,14 +69,14 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
 
     it("changes no machine when one has the data of an earlier cluster", async () => {
       await lab.on("beta", "mkdir -p /var/lib/aether/data");
-      expect(await aether("cloud check --config FILE", exit.failed)).toMatch(/beta.lab +leftovers +NO +\/var\/lib\/aether/);
+      expect(await aether("cloud check FILE", exit.failed)).toMatch(/beta.lab +leftovers +NO +\/var\/lib\/aether/);
       expect(await aether(`${bootstrap} --ignore-check all`, exit.failed)).toContain("beta.lab, leftovers: /var/lib/aether");
       expect(await traces("alpha")).toBe("");
       await lab.on("beta", "rm -r /var/lib/aether");
     });
 
     it("prints one line that a terminal takes, before there is a cluster", async () => {
-      line = (await operator.run(...wordsOf("host command delta --config FILE"))).stdout;
+      line = (await operator.run(...wordsOf("cluster host command delta --config FILE"))).stdout;
       expect(line).toMatch(/^[^\n]{100,4000}\n$/);
       await expect(lab.on("delta", line)).rejects.toThrow("there is no /aether.tar.gz");
       expect(await traces("delta")).toBe("");
@@ -130,7 +130,7 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
     ];
     const apply = (entries: readonly string[], code?: number, flags = "") => {
       writeFileSync(operator.file, `${hostsFile("nat", 1, withBundle(entries))}\n[backup]\npath = "/srv/backups"`);
-      return aether(`cluster apply --config FILE --yes${flags}`, code);
+      return aether(`cluster apply FILE --yes${flags}`, code);
     };
     beforeAll(
       () => void (operator = operatorIn(lab, "nat", 1, withBundle(['address = "192.0.2.11"\nlogin = "careful@192.0.2.11"']))),
@@ -188,7 +188,7 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
       const before = readFileSync(journal);
       await apply(mistyped, exit.done, " --skip-route-check");
       writeFileSync(journal, before);
-      await aether("host list");
+      await aether("cluster host list");
       expect(operator.journal().hosts?.inventory[0]?.routes).toEqual({ "10.9.0.13:7400": "192.0.2.11:1" });
     });
 
@@ -208,7 +208,7 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
       for (const host of ["alpha", "gamma", "delta"])
         await lab.on(host, `sed -i '1a "routeOverrides": ${JSON.stringify(overrides)},' /var/lib/aether/node.json`);
       await lab.powerOff("delta");
-      expect(await aether("host list")).toMatch(/n1 +inactive.*n2 +inactive.*n3 +off/s);
+      expect(await aether("cluster host list")).toMatch(/n1 +inactive.*n2 +inactive.*n3 +off/s);
       expect(await aether("cluster start")).toContain("started n1, n2, n3");
       await aether("node list --endpoint 192.0.2.13:17400");
       await apply([`${alpha}\n${routes}`, gamma, delta]);
@@ -219,7 +219,7 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
       expect(await aether("node replace n3 --host alpha --yes", exit.rejected)).toContain("alpha has n1");
       expect(await aether("node replace delta", exit.notFound)).toContain("aether node replace n3");
       expect(await aether("node replace n3 --host 2001:db8::14 --yes", exit.failed)).toContain("the same machine as delta");
-      expect(await aether("host clean delta", exit.rejected)).toContain("has a node");
+      expect(await aether("cluster host clean delta", exit.rejected)).toContain("has a node");
       await killAt("node replace n3 --host delta --yes", "enrolling n3");
       expect(await aether("node replace n3 --host delta --yes")).toContain("n3 is on duty on delta, as member 4");
     });
@@ -236,11 +236,11 @@ describe.skipIf(obstacle !== null)(`on hosts${obstacle === null ? "" : ` (skippe
       const secret = readFileSync(clusterFolder(operator.home, "nat").secret, "utf8").trim();
       const holders = (host: string) => lab.on(host, `grep -rlF -e '${secret}' /etc/aether /var/lib/aether || true`);
       expect([await holders("alpha"), await holders("delta")]).toEqual([expect.stringContaining("/"), ""]);
-      expect(await aether("host clean delta", exit.rejected)).toContain("aether node shutdown a1");
+      expect(await aether("cluster host clean delta", exit.rejected)).toContain("aether node shutdown a1");
       expect(await apply([`${alpha}\n${routes}`, gamma], exit.rejected)).toContain("a1 runs at delta:7400");
       await lab.on("delta", "systemctl stop aetherd");
       expect(await aether("cluster start")).toContain("started a1");
-      expect(await aether("host list")).toMatch(/delta +a1 +active/);
+      expect(await aether("cluster host list")).toMatch(/delta +a1 +active/);
     });
 
     it("gives the host of a revoked agent to the next one", async () => {

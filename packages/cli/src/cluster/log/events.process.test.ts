@@ -33,7 +33,7 @@ describe("events of three members", patient, () => {
 
   it("--for, --last and --since choose from what history shows", async () => {
     await writeMany(operator.home, 3_300, "a", { keyOf: (at) => (at % 3 === 0 ? "busy" : "other"), bytes: 10 });
-    const all = await shown("history", "setting/busy");
+    const all = await shown("cluster", "history", "setting/busy");
     expect(all).toHaveLength(1_100);
     const busy = (...words: readonly string[]) => shown("events", "--for", "setting/busy", ...words);
     expect(await busy("--last", "5000")).toEqual(all);
@@ -52,15 +52,15 @@ describe("events of three members", patient, () => {
     await writeMany(operator.home, 5, "b", { keyOf: () => "late" });
     follower.process.kill("SIGCONT");
     const { stdout, stderr } = await follower.ended;
-    expect(entriesOf(stdout)).toEqual(await shown("history", "setting/late"));
+    expect(entriesOf(stdout)).toEqual(await shown("cluster", "history", "setting/late"));
     expect(stderr).toContain("reconnected; following from index");
   });
 
   it("without a quorum a read names --stale, which works", async () => {
     const { members } = await operator.json<StatusView>("cluster", "status");
     process.kill(members.find(({ answers }) => answers)?.pid ?? Number.NaN, "SIGKILL");
-    expect((await operator.run("settings", "get", "late")).stderr).toContain("hint: add --stale");
-    for (const line of ["settings get late", "settings list", "thresholds list", "node list", "history node/n1"]) {
+    expect((await operator.run("setting", "show", "late")).stderr).toContain("hint: add --stale");
+    for (const line of ["setting show late", "setting list", "alert threshold list", "node list", "cluster history node/n1"]) {
       expect(await operator.run(...line.split(" "), "--stale"), line).toMatchObject({ code: exit.done });
     }
   });
@@ -76,7 +76,7 @@ describe("events of a member that keeps little", patient, () => {
     const follower = await follow(operator);
     follower.process.stdout?.pause();
     await writeMany(operator.home, 500, "a", large);
-    const { index } = await operator.json<Written>("settings", "set", "end", "1");
+    const { index } = await operator.json<Written>("setting", "set", "end", "1");
     const readBytes = Number(/rchar: (\d+)/.exec(readFileSync(`/proc/${follower.process.pid}/io`, "utf8"))?.[1]);
     expect(readBytes).toBeLessThan(10e6);
     follower.process.stdout?.resume();
@@ -101,7 +101,7 @@ describe("events of a member that keeps little", patient, () => {
     expect(stderr).toMatch(/hint: go on after the gap: aether events --from-index \d+ --follow\n/);
   });
 
-  it.each(["history node/n1", "history setting/small", "events --for node/n1 --from 1", "events --since 1h"])(
+  it.each(["cluster history node/n1", "cluster history setting/small", "events --for node/n1 --from-index 1", "events --since 1h"])(
     "%s says what is no longer held",
     async (line) => {
       expect((await operator.run(...line.split(" "))).stderr).toMatch(/entries before index \d+ are no longer held/);

@@ -63,7 +63,7 @@ describe("a log that was rewritten on one machine, with all its checksums repair
   beforeAll(async () => {
     const made = await operator.bootstrap();
     if (made.code !== 0) throw new Error(made.stderr);
-    for (const value of ["100", "200"]) await operator.json("settings", "set", "limits/payments", value);
+    for (const value of ["100", "200"]) await operator.json("setting", "set", "limits/payments", value);
     const view = await operator.json<ClusterView>("cluster", "status");
     const follower = view.members.find((one) => one.name !== view.leader);
     if (follower?.dataDir == null) throw new Error("there is no follower with a folder");
@@ -79,7 +79,7 @@ describe("a log that was rewritten on one machine, with all its checksums repair
     renameSync(join(victim.dataDir, "genuine-state"), join(victim.dataDir, "state"));
     const started = await operator.run("cluster", "start");
     expect(started.stderr).not.toContain("error");
-    const proof = await operator.run("audit", "verify", "--member", victim.name);
+    const proof = await operator.run("cluster", "audit", "verify", "--member", victim.name);
     expectExit(proof, exit.failed);
     expect(proof.stderr).toContain(`the log of ${victim.name} is NOT what was written`);
     expect(first).toBeGreaterThan(1);
@@ -90,7 +90,7 @@ describe("a log that was rewritten on one machine, with all its checksums repair
     const honest = view.members.find((one) => one.name !== victim.name && one.answers);
     const whole = await operator.json<ClusterView>("cluster", "status");
     const upTo = String(Math.min(...whole.members.map((one) => one.applied ?? Number.MAX_SAFE_INTEGER), first - 1));
-    const proof = await operator.run("audit", "verify", "--member", honest?.name ?? "", "--to", upTo);
+    const proof = await operator.run("cluster", "audit", "verify", "--member", honest?.name ?? "", "--to-index", upTo);
     expect(proof.stderr).not.toContain("NOT what was written");
     expectExit(proof, exit.done);
   });
@@ -101,7 +101,7 @@ describe("a log that was rewritten on one machine, with all its checksums repair
     rmSync(join(victim.dataDir, "state"), { recursive: true });
     const starting = operator.begin(["cluster", "start"]);
     await starting.ended;
-    const proof = await operator.run("audit", "verify");
+    const proof = await operator.run("cluster", "audit", "verify");
     expectExit(proof, exit.failed);
     expect(proof.stderr).toMatch(/NOT what was written|recorded another digest/);
   });

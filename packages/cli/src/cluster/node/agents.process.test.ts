@@ -116,7 +116,7 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
       "pool edge; labels url=a=b&c-; limits -",
     );
     expect(await names("--label url=a=b&c- --class gpu")).toEqual(["web"]);
-    expect(await says("history node/web")).toContain("AgentLabelled web  class=gpu pool=edge");
+    expect(await says("cluster history node/web")).toContain("AgentLabelled web  class=gpu pool=edge");
   });
 
   it("wrong input is named as it was typed", async () => {
@@ -163,7 +163,7 @@ describe("agents, as an operator sees them", { timeout: 120_000 }, () => {
     expect(await says(`backup restore ${before} --yes`)).toContain("agent stolen stays as it is");
     await expect.poll(() => watched("db")?.duty, patiently).toBe("on-duty");
     expect([watched("web")?.agent?.labels, watched("stolen")?.agent?.revoked]).toEqual([{ url: "a=b&c-" }, true]);
-    await says(`backup drill --from ${commit}`);
+    await says(`backup drill --from-backup ${commit}`);
   });
 
   it("top and logs show what a box measures and writes", async () => {

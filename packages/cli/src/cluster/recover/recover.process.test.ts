@@ -87,7 +87,7 @@ describe("a cluster of which one disk is left", () => {
   let acknowledged: ReadonlyMap<string, number>;
   let outcome: Outcome;
   let backedUp: { readonly commit: string };
-  const settings = async (): Promise<SettingsAnswer> => operator.json<SettingsAnswer>("settings", "list");
+  const settings = async (): Promise<SettingsAnswer> => operator.json<SettingsAnswer>("setting", "list");
   const dataOf = (name: string): string => join(operator.clusterFolder, "nodes", name, "data");
   beforeAll(async () => {
     const made = await operator.bootstrap();
@@ -215,12 +215,11 @@ describe("a cluster of which one disk is left", () => {
 
   it("has one log from its first entry on, whose proof holds over what was written before and after", async () => {
     const proof = await operator.json<{ verified: boolean; from: number; to: number; signedUpTo: number | null }>(
-      "audit",
-      "verify",
+      "cluster", "audit", "verify",
     );
     expect(proof).toMatchObject({ verified: true, from: 1 });
     expect(proof.to).toBeGreaterThan(outcome.upTo);
-    const { stdout } = await operator.run("events", "--from", String(outcome.upTo + 1), "--for", "cluster/worst", "-o", "json");
+    const { stdout } = await operator.run("events", "--from-index", String(outcome.upTo + 1), "--for", "cluster/worst", "-o", "json");
     const [entry] = stdout
       .split("\n")
       .filter(Boolean)
@@ -296,9 +295,9 @@ describe("a cluster of which one disk is left", () => {
       [6, "n5", "on-duty"],
     ]);
     await killAll(operator, ["n2"]);
-    expectExit(await operator.run("settings", "set", "after", "1"), exit.done);
+    expectExit(await operator.run("setting", "set", "after", "1"), exit.done);
     expectExit(await operator.run("cluster", "start"), exit.done);
-    const proofs = ["n2", "n4", "n5"].map((name) => operator.json<{ verified: boolean }>("audit", "verify", "--member", name));
+    const proofs = ["n2", "n4", "n5"].map((name) => operator.json<{ verified: boolean }>("cluster", "audit", "verify", "--member", name));
     expect(await Promise.all(proofs)).toMatchObject([{ verified: true }, { verified: true }, { verified: true }]);
     const values = new Map((await settings()).settings.map(({ key }) => [key, true]));
     for (const [key, index] of acknowledged) if (index <= outcome.upTo) expect(values.has(key)).toBe(true);
@@ -321,7 +320,7 @@ describe("a disk that was brought from another computer", () => {
   beforeAll(async () => {
     const made = await there.bootstrap();
     if (made.code !== 0) throw new Error(made.stderr);
-    await there.run("settings", "set", "site.motto", "hello");
+    await there.run("setting", "set", "site.motto", "hello");
   });
   afterAll(async () => {
     await there.dispose();
@@ -350,11 +349,11 @@ describe("a disk that was brought from another computer", () => {
     running.process.kill("SIGKILL");
     await running.ended;
     const outcome = await here.json<Outcome>(...recover, "--data-dir", disk);
-    expect((await here.run("settings", "get", "site.motto")).stdout).toBe("hello\n");
+    expect((await here.run("setting", "show", "site.motto")).stdout).toBe("hello\n");
     expect(await here.json<ClusterView>("cluster", "status")).toMatchObject({ name: "brought", id: outcome.id, leader: "n2" });
     expect(readdirSync(disk)).not.toContain("recovered.json");
     expect((await lastOf(disk, outcome.oldId, 2)).last).toBe(outcome.upTo);
-    expectExit(await here.run("audit", "verify"), exit.done);
+    expectExit(await here.run("cluster", "audit", "verify"), exit.done);
     expectExit(await here.run("cluster", "destroy", "--yes", "--volumes"), exit.done);
   });
 });

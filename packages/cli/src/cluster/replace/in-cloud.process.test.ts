@@ -78,7 +78,7 @@ it("a pool's database outlives a replaced and a deleted machine", { timeout: 420
   writeFileSync(at("password"), "a-password");
   await aether(`secret set backup/password @${at("password")}`);
   await runDatabase("data", `[backup]\nrepository = "${at("repository")}"\npassword = "\${secrets:backup/password}"`);
-  await aether("volume backup db.0.data");
+  await aether("volume backup create db.0.data");
   expect(await aether(`node replace ${await nodeOfVolume()} --yes --timeout 60s`)).toContain("on a new machine: cx53");
   await expectRows();
 

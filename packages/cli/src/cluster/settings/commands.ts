@@ -84,8 +84,8 @@ export const settingCommands: readonly CommandSpec[] = [
     summary: "Set one threshold, a share from 0 to 1",
     about: "A node goes by the narrowest that is set: its own, a label's, its class's, its\npool's, then that of all nodes.",
     examples: [
-      { line: "aether alert threshold set cpu_warning 0.8", about: "warn at four fifths" },
-      { line: "aether alert threshold set cpu_critical 0.99 --pool batch", about: "for a group" },
+      { line: "aether thresholds set cpu_warning 0.8", about: "warn at four fifths" },
+      { line: "aether thresholds set cpu_critical 0.99 --pool batch", about: "for a group" },
     ],
     args: [metric, { name: "value", about: "from 0 to 1, or from 0% to 100%" }],
     flags: [{ name: "if-version", kind: "integer", placeholder: "N", about: "refuse unless this is its version" }, ...scopeFlags],

@@ -22,7 +22,7 @@ export const run: Run = async (call, shell) => {
   }
 };
 
-/** A file's last line end is not part of the value: `settings get` prints one. */
+/** A file's last line end is not part of the value: `setting show` prints one. */
 async function readValueText(given: string, shell: Shell): Promise<string> {
   if (given !== "-" && !/^@./s.test(given)) return given;
   if (given === "-" && shell.inIsTerminal) shell.err("type the value, then Ctrl-D\n");

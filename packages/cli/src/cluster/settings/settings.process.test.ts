@@ -33,10 +33,10 @@ describe("settings of any text and size", { timeout: 120_000 }, () => {
     (await http<SettingAnswer>("GET", `/v1/settings/${encodeURIComponent(key)}`)).value;
 
   it("the command keeps a number as text that would be altered, and says so", async () => {
-    const { stderr } = await operator.run("settings", "set", "release", '{"a":[7e12345,9007199254740993,1.10,1.5]}');
+    const { stderr } = await operator.run("setting", "set", "release", '{"a":[7e12345,9007199254740993,1.10,1.5]}');
     expect(stderr).toBe("note: 7e12345 is kept as text: as a number it would become null\n");
     expect(await valueOf("release")).toEqual({ a: ["7e12345", "9007199254740993", "1.10", 1.5] });
-    await operator.run("settings", "set", "cpu_warning", "0.80");
+    await operator.run("setting", "set", "cpu_warning", "0.80");
     expect(await valueOf("cpu_warning")).toBe(0.8);
   });
 
@@ -50,7 +50,7 @@ describe("settings of any text and size", { timeout: 120_000 }, () => {
 
   it("what is no key is refused with the rule", async () => {
     for (const key of ["../nodes", "", "k".repeat(300)]) {
-      const { code, stdout, stderr } = await operator.run("settings", "get", key);
+      const { code, stdout, stderr } = await operator.run("setting", "show", key);
       expect([code, stdout]).toEqual([exit.usage, ""]);
       expect(stderr).toContain("a key has 1 to 128");
     }
@@ -58,21 +58,21 @@ describe("settings of any text and size", { timeout: 120_000 }, () => {
   });
 
   it.each(["a/../../nodes", "k/".repeat(64)])("%s is a key like any other", async (key) => {
-    await operator.run("settings", "set", key, "1");
-    expect(await operator.json("settings", "get", key)).toMatchObject({ key, value: 1 });
-    expect(await operator.json("history", `setting/${key}`)).toMatchObject({ events: [{ id: key }] });
-    expect(await operator.json("settings", "remove", key)).toMatchObject({ key, changed: true });
+    await operator.run("setting", "set", key, "1");
+    expect(await operator.json("setting", "show", key)).toMatchObject({ key, value: 1 });
+    expect(await operator.json("cluster", "history", `setting/${key}`)).toMatchObject({ events: [{ id: key }] });
+    expect(await operator.json("setting", "remove", key)).toMatchObject({ key, changed: true });
   });
 
   it("a file is read as Windows saves it", async () => {
     const file = join(operator.folder, "value.json");
     writeFileSync(file, '\uFEFF{"city":\r\n"Köln"}\r\n', "utf16le");
-    await operator.run("settings", "set", "file", `@${file}`);
+    await operator.run("setting", "set", "file", `@${file}`);
     expect(await valueOf("file")).toEqual({ city: "Köln" });
-    await operator.run("settings", "set", "file", `@${file}`, "--string");
+    await operator.run("setting", "set", "file", `@${file}`, "--string");
     expect(await valueOf("file")).toBe('{"city":\r\n"Köln"}');
     writeFileSync(file, '// exported\n{"a": 1}\n');
-    expect((await operator.run("settings", "set", "file", `@${file}`)).stderr).toContain("not valid JSON");
+    expect((await operator.run("setting", "set", "file", `@${file}`)).stderr).toContain("not valid JSON");
   });
 
   it("40 MB are listed by a command with a smaller heap, completed, and answered whole", async () => {
@@ -87,21 +87,21 @@ describe("settings of any text and size", { timeout: 120_000 }, () => {
     );
     // V8 gives up when the young generation would not fit into the old one, however little of it is alive.
     const small = { NODE_OPTIONS: "--max-old-space-size=28 --max-semi-space-size=2" };
-    const listed = await operator.begin(["settings", "list", "-o", "json"], small).ended;
+    const listed = await operator.begin(["setting", "list", "-o", "json"], small).ended;
     expect((JSON.parse(listed.stdout) as SettingsAnswer).settings).toEqual(whole.settings);
-    const tabled = await operator.begin(["settings", "list"], small).ended;
+    const tabled = await operator.begin(["setting", "list"], small).ended;
     expect(tabled.stderr).toBe("");
     const table = tabled.stdout.trimEnd().split("\n");
     expect(table.map((line) => line.split(" ")[0])).toEqual(["KEY", ...keysOf(whole)]);
     expect(table.filter((line) => line.length > 80)).toEqual([]);
-    expect(keysOf(await operator.json("thresholds", "list"))).toHaveLength(6);
+    expect(keysOf(await operator.json("alert", "threshold", "list"))).toHaveLength(6);
     expect((await operator.run("__complete", "setting", "--", "many.999")).stdout).toBe("many.999\n");
   });
 
   it("pages follow each other", async () => {
     const page = (after: string) => http<SettingsAnswer>("GET", `/v1/settings?prefix=cpu_&limit=1&after=${after}`);
     expect(await page("")).toMatchObject({ settings: [{ key: "cpu_critical" }], next: "cpu_critical" });
-    expect((await operator.run("settings", "list", "--prefix", "cpu_", "--limit", "1")).stderr).toContain("--after cpu_critical");
+    expect((await operator.run("setting", "list", "--prefix", "cpu_", "--limit", "1")).stderr).toContain("--after cpu_critical");
     const last = await page("cpu_critical");
     expect([keysOf(last), last.next]).toEqual([["cpu_warning"], undefined]);
   });

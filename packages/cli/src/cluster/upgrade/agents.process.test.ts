@@ -139,7 +139,7 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
   it("brings it back in time for the lease when the new agent never connects", async () => {
     const port = await freePort();
     const ports = ["--http-port", String(port), "--https-port", String(await freePort())];
-    await typed("entrance", "open", "a1", "--address", "127.0.0.1", ...ports, "--proxy", "builtin");
+    await typed("ingress", "open", "a1", "--address", "127.0.0.1", ...ports, "--proxy", "builtin");
     await typed("deploy", written("shop.toml", blueprint));
     await runOnCanary("single", `${notesItsStarts}\nsingleton = true\nwhen_cut_off = "stop"`);
     await runOnCanary(

@@ -70,7 +70,7 @@ describe(`a cluster of version ${old.version} that serves an application`, { tim
   it("is finalized and releases, and has served its visitor and kept its singleton throughout", async () => {
     expect(await operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({ from: floorLevel, featureLevel });
     await today(deploy(2));
-    await today("audit verify");
+    await today("cluster audit verify");
     const exchanges = (await load?.end()) ?? [];
     expect(exchanges.filter(({ lost }) => lost !== undefined)).toEqual([]);
     expect([...new Set(exchanges.flatMap((one) => one.version ?? []))]).toEqual([1, 2]);

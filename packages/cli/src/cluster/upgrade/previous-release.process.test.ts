@@ -80,7 +80,7 @@ describe(`a cluster of version ${previous.version} that serves an application`, 
     await today("backup trigger");
     await today("cluster upgrade --yes --back");
     await before("backup verify");
-    await before("audit verify");
+    await before("cluster audit verify");
     await expectNoNewRelease(before, 2);
   });
 

@@ -141,7 +141,7 @@ describe("a good release", { timeout: 240_000 }, () => {
     }
     expectExit(await operator.run("node", "undrain", "n2"), exit.done);
     await expect.poll(status).toMatchObject({ featureLevel, members: pids.map((pid) => ({ pid, version: "91.0.0" })) });
-    const history = (await operator.run("history", "upgrade/next", "-o", "json")).stdout;
+    const history = (await operator.run("cluster", "history", "upgrade/next", "-o", "json")).stdout;
     expect(history.match(/"MemberUpgraded"/g)).toHaveLength(3);
     expect(readdirSync(join(dataOf("n1"), "releases")).map((name) => name.split("+")[0])).toEqual([
       version,
@@ -165,7 +165,7 @@ describe("a good release", { timeout: 240_000 }, () => {
     expect((await upgrade("--back")).stdout).toContain("already");
     const result = await stream.stop();
     expect(result.acknowledged.size).toBeGreaterThan(50);
-    expect(lostWrites(result, await operator.json<SettingsAnswer>("settings", "list"))).toEqual([]);
+    expect(lostWrites(result, await operator.json<SettingsAnswer>("setting", "list"))).toEqual([]);
   });
 
   it("leaves a cluster whose new members keep its version, whatever is installed later", async () => {

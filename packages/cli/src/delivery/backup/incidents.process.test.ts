@@ -72,7 +72,7 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of an application", 
   it("is restored without a dead node, and undone when that node has returned", async () => {
     writeFileSync(fileOn("a1", "rows"), "newer");
     await aether("cluster scale --agents 2");
-    await aether("fence a1 --because test --yes");
+    await aether("fence start a1 --reason test --yes");
     expect(await aether("app restore blog --yes")).toContain("stays on a1, which does not answer");
     expect(rowsOn("a2")).toBe("backed up");
     await aether("cluster start");

@@ -75,7 +75,7 @@ it("all values of a project are stored at once, change with a release, and are r
   expect((await operator.run("secret", "get", "shop/LOG_LEVEL")).stdout).toBe("planted-info");
   expect(await aether(0, "apply", file, "--replace", "--detach", "--yes")).toContain("web.2");
   expect((await operator.run("secret", "get", "shop/LOG_LEVEL")).stdout).toBe("planted-debug");
-  await aether(0, "app", "cancel", "web.2", "--detach");
+  await aether(0, "deploy", "rollback", "web.2", "--detach");
   await expect.poll(async () => (await operator.run("secret", "get", "shop/LOG_LEVEL")).stdout).toBe("planted-info");
 
   const viewer = await addPerson("auditor", "--role", "viewer");

@@ -63,7 +63,7 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   expect(await says("aether app status")).toMatch(/is observing 5%/);
   expect([await served("stable"), await served("candidate")]).toEqual(["1.0.0", "1.1.0"]);
   expect(await says("aether logs my-service 2>&1")).toMatch(/my-service-r1.*my-service-r2/);
-  expect(await says("aether app cancel")).toMatch(/was rolled back/);
+  expect(await says("aether deploy rollback")).toMatch(/was rolled back/);
   expect(await served("candidate")).toBe("1.0.0");
   await typed("aether deploy target/blueprint.toml --strategy canary");
   await typed("aether app promote");

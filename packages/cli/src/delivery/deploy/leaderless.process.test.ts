@@ -103,7 +103,7 @@ it("services outlive two members, and then all three", { timeout: 500_000 }, asy
   await operator.json("operator", "add", "oncall", "--file", inFolder("oncall.pem"));
   expect((await asOncall("context", "import", inFolder("oncall.pem"))).code).toBe(0);
   await operator.json("operator", "revoke", "oncall");
-  const ca = (await operator.run("tls", "ca")).stdout;
+  const ca = (await operator.run("ingress", "tls", "ca")).stdout;
   const { entrances } = await site.call<{ entrances: EntranceShown[] }>("GET", "/v1/entrances");
   const visitSecurely = ({ settings }: EntranceShown) =>
     get({ port: settings.httpsPort, headers: { host }, ca } as never, undefined, requestSecurely).then(
@@ -151,7 +151,7 @@ it("services outlive two members, and then all three", { timeout: 500_000 }, asy
 
   rmSync(inFolder("unready-till-r1.1"));
   await operator.json("cluster", "start");
-  const history = async () => (await operator.run("history", "access/till-r1")).stdout;
+  const history = async () => (await operator.run("cluster", "history", "access/till-r1")).stdout;
   await expect.poll(history, { ...patiently, interval: 1_000 }).toMatch(/AccessOpened[^]*AccessClosed.*code=7/);
   await operator.json("scale", "till", "--instances", "2");
   const held = () => ["n1", "n2", "n3"].map((node) => textIn(join(dataOf(node), "held-ports.json"))).join();

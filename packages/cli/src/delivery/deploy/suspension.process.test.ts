@@ -36,7 +36,7 @@ it("a release that fails only on POST loses its visitors, and gives way to its f
   await operator.succeed("cluster", "bootstrap", "--config", operator.file);
   const port = await freePort();
   const ports = ["--http-port", String(port), "--https-port", String(await freePort())];
-  await operator.succeed("entrance", "open", "n1", "--address", "127.0.0.1", ...ports);
+  await operator.succeed("ingress", "open", "n1", "--address", "127.0.0.1", ...ports);
   expect(await deploy("first", "--wait")).toMatchObject({ code: exit.done });
   const post = () => get({ port, method: "POST", path: "/order", headers: { host: "shop.test" } }, "one");
   const visits = setInterval(() => void post().catch(() => undefined), 50);

@@ -73,5 +73,5 @@ it("progress says what a shift and a hold wait for", () => {
 
 it("a suspension names the remedy for a visitor who suspends each release", () => {
   const next = nextText({ id: "web.2", state: "waiting", isSuspended: true } as DeploymentShown);
-  expect(next).toMatch(/app cancel web\.2.*app promote web\.2 --force.*trusted.*ignore_single_client/);
+  expect(next).toMatch(/deploy rollback web\.2.*app promote web\.2 --force.*trusted.*ignore_single_client/);
 });

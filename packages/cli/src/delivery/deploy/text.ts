@@ -148,13 +148,13 @@ export const instanceLine = ({ name, text }: InstanceProgress): string => `${nam
 export function nextText({ state, waitsFor, id, isSuspended }: DeploymentSummary): string | undefined {
   if (isSuspended)
     return (
-      `to go back: aether app cancel ${id}; to go on all the same: aether app promote ${id} --force; ` +
+      `to go back: aether deploy rollback ${id}; to go on all the same: aether app promote ${id} --force; ` +
       "if one visitor suspends each release: declare your proxies as trusted, then set ignore_single_client = true in [deployment]"
     );
   if (state === "holding") return `to end the hold: aether app complete ${id}`;
   // A paused deployment is in the state "waiting" too, so this case must come first.
   if (waitsFor === "paused") return `to go on: aether app resume ${id}`;
-  if (state === "waiting") return `to go on: aether app promote ${id}; to go back: aether app cancel ${id}`;
+  if (state === "waiting") return `to go on: aether app promote ${id}; to go back: aether deploy rollback ${id}`;
   if (state === "observing") return `to watch it: aether app status ${id} --watch`;
   return undefined;
 }

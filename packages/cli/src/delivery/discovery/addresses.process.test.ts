@@ -103,7 +103,7 @@ describe("a lasting address on a local cluster", { timeout: 300_000 }, () => {
 
   it("tells the leader of a release that fails its callers' requests, which is rolled back", async () => {
     await deploy(3, 500);
-    const shown = () => aether("deploy show api.3");
+    const shown = () => aether("app deployment show api.3");
     await expect.poll(shown, { ...patiently, interval: 500 }).toMatch(/(?=.*rolled.back)(?=.*requests failed, against)/s);
     await expectAnswersOf("api-r2.0", "api-r2.1");
   });

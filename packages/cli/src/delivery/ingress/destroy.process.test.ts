@@ -15,7 +15,7 @@ it("cluster destroy empties the entrances' load balancer before it deletes a mac
   expect(await there.bootstrap()).toMatchObject({ code: 0 });
   await aether("cluster scale --agents 1 --timeout 90s");
   const listens = `--address 127.0.0.1 --http-port ${await freePort()} --https-port ${await freePort()} --proxy builtin`;
-  await aether(`entrance open a1 ${listens} --load-balancer front`);
+  await aether(`ingress open a1 ${listens} --load-balancer front`);
   await expect.poll(() => front.targets.length, { timeout: 30_000 }).toBe(1);
   expect(await aether("cluster destroy --dry-run")).toContain("places in load balancer front, which stays");
   expect(await aether("cluster destroy --yes --volumes")).toMatch(/taking the nodes out of front.*deleting the instances/s);

@@ -61,9 +61,9 @@ describe("entrances", () => {
   it("open with one command, each on an address of its own", async () => {
     await aether(`cluster bootstrap --config ${operator.file}`);
     await aether("cluster scale --agents 2");
-    expect(await aether("routes list")).toContain("aether ingress open NODE");
-    await aether("entrance open a1 --proxy builtin");
-    entrances = (await operator.json<{ entrances: EntranceShown[] }>("entrance", "open", "--all")).entrances;
+    expect(await aether("ingress route list")).toContain("aether ingress open NODE");
+    await aether("ingress open a1 --proxy builtin");
+    entrances = (await operator.json<{ entrances: EntranceShown[] }>("ingress", "open", "--all")).entrances;
     expect(entrances).toMatchObject([
       { node: "a1", state: "serving", proxy: "builtin", host: "127.0.0.1" },
       { node: "a2", state: "serving", proxy: installed, host: "127.0.0.2" },
@@ -77,7 +77,7 @@ describe("entrances", () => {
       expect(await answers(agent)).toEqual([live.id, live.id]);
     }
     agent.destroy();
-    expect(await aether("routes list")).toMatch(new RegExp(`shop +${entrances[0]?.url}/ +a +100% +1 +-\n +b +0% +1`));
+    expect(await aether("ingress route list")).toMatch(new RegExp(`shop +${entrances[0]?.url}/ +a +100% +1 +-\n +b +0% +1`));
   });
 
   it("wait for one whose agent hangs, which serves on meanwhile", async () => {
@@ -116,12 +116,12 @@ describe("all entrances show one certificate", () => {
 
   it("that the cluster's own authority has signed", async () => {
     await secure("shop.test", "cluster");
-    await oneNewCertificate("shop.test", await aether("tls ca"));
+    await oneNewCertificate("shop.test", await aether("ingress tls ca"));
   });
 
   it("that covers all names of a wildcard", async () => {
     await secure("*.shop.test", "cluster");
-    await oneNewCertificate("eu.shop.test", await aether("tls ca"));
+    await oneNewCertificate("eu.shop.test", await aether("ingress tls ca"));
   });
 
   it("that the operator gave as a secret, and the next when the secret changes", async () => {
@@ -135,26 +135,26 @@ describe("all entrances show one certificate", () => {
       await aether(`secret set tls/own @${file}`);
       serial = await oneNewCertificate("own.test", ca.certificate, serial);
     }
-    await expect.poll(() => aether("tls list")).toMatch(/own\.test +secret +given +\d{4}-/);
+    await expect.poll(() => aether("ingress tls list")).toMatch(/own\.test +secret +given +\d{4}-/);
 
     const { certificate, key } = await ca.issueEdge(["another.test"], 9);
     writeFileSync(file, `${certificate}\n${key}`);
     await aether(`secret set tls/own @${file}`);
-    await expect.poll(() => aether("entrance list -o json")).toContain("so the earlier one is still served");
-    await expect.poll(() => aether("tls list -o json")).toContain("does not name own.test");
+    await expect.poll(() => aether("ingress list -o json")).toContain("so the earlier one is still served");
+    await expect.poll(() => aether("ingress tls list -o json")).toContain("does not name own.test");
     expect(await oneNewCertificate("own.test", ca.certificate)).toBe(serial);
   });
 
   it.skipIf(!hasPebble)("that an ACME server has issued, and renew it", async () => {
     const { directory, caFile, root } = await startPebble(operator.folder, entrances[0]?.settings.httpPort ?? 0);
     await secure("acme.test", "acme");
-    await expect.poll(() => aether("tls list")).toContain("no ACME server is named");
-    await aether(`tls acme ${directory} --agree-terms --email ops@example.com --ca ${caFile}`);
-    const first = await oneNewCertificate("acme.test", root).catch(async () => expect.fail(await aether("tls list")));
-    expect(await aether("tls renew acme.test")).toContain("lasts until");
+    await expect.poll(() => aether("ingress tls list")).toContain("no ACME server is named");
+    await aether(`ingress tls acme ${directory} --agree-terms --email ops@example.com --ca ${caFile}`);
+    const first = await oneNewCertificate("acme.test", root).catch(async () => expect.fail(await aether("ingress tls list")));
+    expect(await aether("ingress tls renew acme.test")).toContain("lasts until");
     const renewed = await oneNewCertificate("acme.test", root, first);
     await secure("shop.test", "cluster");
-    await expect.poll(() => aether("tls list")).not.toContain("acme.test");
+    await expect.poll(() => aether("ingress tls list")).not.toContain("acme.test");
     await secure("acme.test", "acme");
     expect(await oneNewCertificate("acme.test", root)).toBe(renewed);
     expect(await aether("events")).not.toContain("PRIVATE KEY");
@@ -163,7 +163,7 @@ describe("all entrances show one certificate", () => {
 
 describe("an entrance", () => {
   it("believes the balancer that it is told of", async () => {
-    await aether("entrance open a1 a2 --trusted-proxy 127.0.0.0/8 --max-header-size 64KiB --idle-timeout 10m");
+    await aether("ingress open a1 a2 --trusted-proxy 127.0.0.0/8 --max-header-size 64KiB --idle-timeout 10m");
     await route(routingOf([sideOf("b", 10_000, b)], { routes: [{ host: "*", path: "/", redirectHttps: true }] }));
     const statuses = (headers: Record<string, string>) =>
       Promise.all(entrances.map(async ({ host, settings }) => (await get({ host, port: settings.httpPort, headers })).status));
@@ -175,17 +175,17 @@ describe("an entrance", () => {
     const file = join(operator.folder, "rpc.toml");
     writeFileSync(file, 'name = "rpc"\n[[services]]\ncommand = ["true"]\nroutes = [{ host = "rpc.test", protocol = "grpc" }]\n');
     expect(await aether(`deploy ${file}`, exit.rejected)).toContain("a1 runs the built-in proxy, which cannot serve gRPC");
-    expect(await aether("entrance open a1 --proxy-protocol on", exit.rejected)).toContain("cannot serve the PROXY protocol");
+    expect(await aether("ingress open a1 --proxy-protocol on", exit.rejected)).toContain("cannot serve the PROXY protocol");
   });
 
   it("says why it cannot listen, and closes", async () => {
     const port = await freePort();
     const other = createServer().listen(port, "127.0.0.2");
     await once(other, "listening");
-    expect(await aether(`entrance open a2 --http-port ${port}`, exit.failed)).toContain("another program has that port");
+    expect(await aether(`ingress open a2 --http-port ${port}`, exit.failed)).toContain("another program has that port");
     other.close();
-    await aether("entrance close a1");
+    await aether("ingress close a1");
     await expect(get({ port: entrances[0]?.settings.httpPort })).rejects.toThrow("ECONNREFUSED");
-    await aether("entrance close a1", exit.notFound);
+    await aether("ingress close a1", exit.notFound);
   });
 });

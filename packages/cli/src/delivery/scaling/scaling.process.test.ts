@@ -30,10 +30,10 @@ it("follows CPU and open requests up and down, and the log tells why", patiently
   await site.until("web", "a second web is ready", ({ live }) => live?.ready === 2 && live.rule === "ceiling");
   await endLoad();
   for (const name of ["worker", "web"]) await site.until(name, `${name} is at its floor`, ({ total }) => total === 1);
-  expect(await site.aether("history", "app-service/worker", "-o", "json")).toMatch(
+  expect(await site.aether("cluster", "history", "app-service/worker", "-o", "json")).toMatch(
     /"cpu(?: panic)?: \d+% on each of [\d.]+ ready over \ds, target 70%, need [\d.]+"/,
   );
-  expect(await site.aether("history", "app-service/web", "-o", "json")).toMatch(
+  expect(await site.aether("cluster", "history", "app-service/web", "-o", "json")).toMatch(
     /"queue(?: panic)?: [\d.]+ open on each of [\d.]+ ready over \ds, target 2.8 open, need [\d.]+"/,
   );
 });
@@ -58,7 +58,7 @@ it("a forecast acts by the history, which outlasts the leader", patiently, async
     scaled,
     live: { forecast: { record: { instances: expect.closeTo(1.5, 1) as number } } },
   });
-  const text = await site.aether("scaling", "tidal");
+  const text = await site.aether("app", "autoscale", "tidal");
   expect(text).toMatch(
     /up to 1.8 instances in the next 15 minutes; in use.*repeat.onnx\)\nlast day +with the forecast: +1.5 instances[^]*█│░/,
   );

@@ -50,7 +50,7 @@ describe.skipIf(!hasPrograms || !canMakeSite)("etcd on two hosts", { timeout: 20
   it("without it, the template is refused, until its operator opens the ports", async () => {
     await operator.succeed("app", "remove", "etcd", "--yes");
     writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace(/^# mode = .*/m, 'mode = "off"'));
-    const turnOff = async () => (await operator.run("cluster", "apply", "--config", operator.file, "--yes")).code;
+    const turnOff = async () => (await operator.run("cluster", "apply", operator.file, "--yes")).code;
     await expect.poll(turnOff, patience).toBe(0);
     const renamed = template
       .replaceAll('"etcd"\n', '"plain"\n')

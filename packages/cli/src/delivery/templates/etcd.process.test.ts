@@ -34,7 +34,7 @@ describe.skipIf(!canRun)("docs/start/run-etcd.md", { timeout: 400_000 }, () => {
   afterEach(async ({ task }) => {
     if (task.result?.state !== "fail" || hasFailed) return;
     hasFailed = true;
-    console.error((await shell.run("aether workload show etcd; aether logs etcd --lines 25")).printed.join("\n"));
+    console.error((await shell.run("aether workload show etcd; aether logs etcd --limit 25")).printed.join("\n"));
   }, 60_000);
   afterAll(async () => {
     await writer.stop();

@@ -40,20 +40,20 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
       ).node ?? "";
     expect(await aether("workload show db")).toContain("if cut off runs on, and moves only when a fence device");
     expect(await aether("cluster drill quorum")).toContain("nothing would stop\n1 instance and");
-    expect(await aether(`fence ${node} --because test`, exit.rejected)).toContain("--yes");
-    await aether(`fence lock ${node} --because firmware`);
-    expect(await aether(`fence ${node} --because test --yes`, exit.rejected)).toContain("has locked it: firmware");
+    expect(await aether(`fence start ${node} --reason test`, exit.rejected)).toContain("--yes");
+    await aether(`fence lock ${node} --reason firmware`);
+    expect(await aether(`fence start ${node} --reason test --yes`, exit.rejected)).toContain("has locked it: firmware");
     await aether(`fence unlock ${node}`);
   });
 
   it("call for a person when no level proves anything", async () => {
     const levels = file("levels.toml", '[[levels]]\ntype = "lease"\nby = "watchdog"\n');
     expect(await aether(`fence levels ${node} ${levels}`)).toContain("PROVES NOTHING: its agent has reported no watchdog");
-    expect(await aether(`fence ${node} --because test --yes`, exit.failed)).toContain("lease failed");
+    expect(await aether(`fence start ${node} --reason test --yes`, exit.failed)).toContain("lease failed");
     await expect
       .poll(() => aether("cluster status"), patiently)
       .toMatch(/NEEDS A PERSON.*\n {2}waiting: db\.0\n.*aether fence cancel/);
-    await aether(`fence cancel ${node} --because test`);
+    await aether(`fence cancel ${node} --reason test`);
     expect(await aether(`fence levels ${node} --default`)).toMatch(/1\. provider\n +reads on/);
   });
 
@@ -61,7 +61,7 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
     const fences = operator.begin(["fence", "list", "--watch"]);
     const workload = operator.begin(["workload", "show", "db", "--watch"]);
     await expect.poll(() => workload.stdout(), patiently).toContain("db.0");
-    expect(await aether(`fence ${node} --because hangs --yes`)).toMatch(/reads off once[^]*proven by provider[^]*is fenced/);
+    expect(await aether(`fence start ${node} --reason hangs --yes`)).toMatch(/reads off once[^]*proven by provider[^]*is fenced/);
     await expect.poll(() => fences.stdout(), patiently).toContain(`${node}  proven`);
     await expect.poll(() => workload.stdout(), patiently).toMatch(new RegExp(`db\\.0 +(?!${node})n\\d +running`));
     for (const { process } of [fences, workload]) process.kill();

@@ -76,9 +76,9 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
     const { validToDate } = new X509Certificate(readFileSync(join(home("laptop"), "contexts/sso/certificate.pem")));
     expect(Math.ceil((validToDate.getTime() - Date.now()) / 3_600_000)).toBe(12);
     expect(statSync(join(home("laptop"), "contexts/sso/key.pem")).mode & 0o777).toBe(0o600);
-    expect(await at("laptop", "settings", "set", "greeting", "1")).toMatchObject(done);
+    expect(await at("laptop", "setting", "set", "greeting", "1")).toMatchObject(done);
     const [history, list, status, revoked] = await Promise.all([
-      at("server", "history", "setting/greeting"),
+      at("server", "cluster", "history", "setting/greeting"),
       at("server", "operator", "list"),
       at("laptop", "cluster", "status"),
       at("laptop", "operator", "revoke", "admin"),
@@ -101,25 +101,25 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
     );
     expect(bob?.stdout).toMatch(/as viewer bob\+[0-9a-f]{10}@shop /);
     expect(await at("bob", "workload", "list")).toMatchObject(done);
-    expect(await at("bob", "settings", "list")).toMatchObject({ stderr: saying("tenant shop may not") });
+    expect(await at("bob", "setting", "list")).toMatchObject({ stderr: saying("tenant shop may not") });
     expect(eve).toMatchObject({ code: exit.rejected, stderr: saying('groups seen: "guests"'), page: saying("failed") });
     expect(nobody).toMatchObject({ code: exit.failed, stderr: saying("access_denied") });
   });
 
   it("log out of one computer, which ends copies of its key too, and log in again without the line", async () => {
     cpSync(home("laptop"), home("copy"), { recursive: true });
-    expect(await at("laptop", "logout")).toMatchObject({ ...done, stderr: "" });
-    expect(await at("laptop", "settings", "list")).toMatchObject(again);
+    expect(await at("laptop", "operator", "logout")).toMatchObject({ ...done, stderr: "" });
+    expect(await at("laptop", "setting", "list")).toMatchObject(again);
     cpSync(home("copy"), home("laptop"), { recursive: true });
-    expect(await at("laptop", "settings", "list")).toMatchObject({ ...again, stderr: saying("has ended") });
-    expect(await at("server", "settings", "list")).toMatchObject(done);
+    expect(await at("laptop", "setting", "list")).toMatchObject({ ...again, stderr: saying("has ended") });
+    expect(await at("server", "setting", "list")).toMatchObject(done);
     expect(await logIn("laptop", "ann", "--browser")).toMatchObject(done);
   });
 
   it("are revoked on all computers by their account's name", async () => {
     expect(await admin.run("operator", "revoke", "eve@example.org")).toMatchObject({ code: exit.notFound });
     expect(await admin.run("operator", "revoke", "ann.müller@example.org")).toMatchObject(done);
-    expect(await Promise.all(["laptop", "server"].map((one) => at(one, "settings", "list")))).toMatchObject([again, again]);
+    expect(await Promise.all(["laptop", "server"].map((one) => at(one, "setting", "list")))).toMatchObject([again, again]);
   });
 
   it("keep a login from the overlap of a rotation, and replace an earlier one without the new line", async () => {
@@ -136,14 +136,14 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
     expect([refused.stderr.includes("is kept"), globSync(join(home("laptop"), "secrets/sso/*"))]).toEqual([false, []]);
     const rotation = admin.begin(rotate);
     await rotation.sees("step 2 of 4");
-    const during = await Promise.all([at("laptop", "settings", "list"), logIn("server", "ann", ...line, "--browser")]);
+    const during = await Promise.all([at("laptop", "setting", "list"), logIn("server", "ann", ...line, "--browser")]);
     expect(during).toMatchObject([done, done]);
     await admin.json("operator", "revoke", "absent");
     expect(await rotation.ended).toMatchObject(done);
-    const after = await Promise.all(["server", "laptop"].map((one) => at(one, "settings", "list")));
+    const after = await Promise.all(["server", "laptop"].map((one) => at(one, "setting", "list")));
     expect(after).toMatchObject([done, { stderr: saying("run aether login") }]);
     expect(await logIn("laptop", "ann", "--browser")).toMatchObject(done);
-    expect(await at("laptop", "settings", "list")).toMatchObject(done);
+    expect(await at("laptop", "setting", "list")).toMatchObject(done);
     line = (await admin.json<{ command: string }>("operator", "oidc", "show")).command.split(" ").slice(2);
   });
 
@@ -157,11 +157,11 @@ describe("people who log in at oidc-provider", { timeout: 120_000 }, () => {
       const set = await admin.json(...settings(...ca, "--lifetime", `${seconds}s`));
       if (stream === undefined) expect(set).toMatchObject({ ended: 1 });
       expect(await logIn("laptop", "ann", follower?.address ?? "", ...line, "--browser")).toMatchObject(done);
-      stream = await at("laptop", "events", "--follow", "--from", "1");
+      stream = await at("laptop", "events", "--follow", "--from-index", "1");
     }
     line = line.filter((word) => word !== follower?.address);
     expect(stream).toMatchObject({ ...again, stdout: saying("LoggedIn") });
-    expect(await at("laptop", "settings", "list")).toMatchObject({ ...again, stderr: saying("expired") });
+    expect(await at("laptop", "setting", "list")).toMatchObject({ ...again, stderr: saying("expired") });
   });
 
   it("are refused when a request is malformed, too large or one of too many", async () => {

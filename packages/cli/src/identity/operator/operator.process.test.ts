@@ -49,8 +49,8 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
     expect(statSync(file("oncall")).mode & 0o777).toBe(0o600);
     writeFileSync(file("windows"), `\uFEFF${readFileSync(file("oncall"), "utf8").replaceAll("\n", "\r\n")}`, "utf16le");
     expect(await at("laptop", "context", "import", file("windows"))).toMatchObject({ code: exit.done });
-    expect(await at("laptop", "settings", "set", "greeting", "1")).toMatchObject({ code: exit.done });
-    expect((await cluster.run("history", "setting/greeting")).stdout).toContain("operator:oncall");
+    expect(await at("laptop", "setting", "set", "greeting", "1")).toMatchObject({ code: exit.done });
+    expect((await cluster.run("cluster", "history", "setting/greeting")).stdout).toContain("operator:oncall");
     const { operators } = JSON.parse((await at("laptop", "operator", "list", "-o", "json")).stdout) as OperatorsAnswer;
     expect(operators.map(({ name }) => name)).toEqual(["oncall", "operator", "viewer"]);
   });
@@ -72,13 +72,13 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
     const set = (value: number) =>
       new Promise((done) => stream.submit({ type: "SetSetting", id: "greeting", value }, null, done));
     expect(await set(2)).toMatchObject({ ok: true });
-    const feeds = endpoints.map((one) => beginAt("laptop", "events", "--follow", "--from", "1000", "--endpoint", one));
+    const feeds = endpoints.map((one) => beginAt("laptop", "events", "--follow", "--from-index", "1000", "--endpoint", one));
     for (const feed of feeds) await expect.poll(() => feed.stdout(), patiently).toContain("OperatorAdded oncall");
     const logs = beginAt("laptop", "node", "logs", "--follow");
     await expect.poll(() => logs.stdout(), patiently).not.toBe("");
     expect(await at("laptop", "agent", "token", "create")).toMatchObject({ code: exit.done });
     expect(await cluster.json("operator", "revoke", "oncall")).toMatchObject({ agentTokens: [expect.any(String)] });
-    await cluster.json("settings", "set", "afterwards", "1");
+    await cluster.json("setting", "set", "afterwards", "1");
     const refused = { code: exit.failed, stderr: saying("the certificate of oncall was revoked by operator") };
     for (const feed of [...feeds, logs]) {
       expect(await feed.ended).toMatchObject(refused);
@@ -95,7 +95,7 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
     for (const one of endpoints) expect(curl("oncall", one, "/v1/member")).toMatchObject({ message: saying("was replaced") });
     await at("laptop", "context", "import", file("again"));
     expect(await at("laptop", "context", "import", file("oncall"))).toMatchObject({ stderr: saying("has a newer certificate") });
-    expect(await at("laptop", "settings", "get", "greeting")).toMatchObject({ code: exit.done });
+    expect(await at("laptop", "setting", "show", "greeting")).toMatchObject({ code: exit.done });
     expect(await at("laptop", "operator", "revoke", "viewer")).toMatchObject({
       code: exit.rejected,
       stderr: saying("role viewer"),
@@ -117,7 +117,7 @@ describe("people on a cluster that commit 6fca4e5 made", { timeout: 120_000 }, (
     expect(await cluster.json("context", "import", file("admin"))).toMatchObject({ current: "admin@released" });
     expect(await cluster.json("context", "import", file("admin"), "--replace")).toMatchObject({ current: "released" });
     await cluster.json("operator", "revoke", "operator");
-    expect((await cluster.run("history", "operator/operator")).stdout).toMatch(/operator:admin +OperatorRevoked/);
+    expect((await cluster.run("cluster", "history", "operator/operator")).stdout).toMatch(/operator:admin +OperatorRevoked/);
     await cluster.json("cluster", "destroy", "--yes", "--volumes");
     expect(await cluster.json("context", "list")).toMatchObject({ contexts: [] });
   });

@@ -120,7 +120,7 @@ describe("aether cluster rotate-secret", { timeout: 200_000 }, () => {
   it("has failed no write, restarted no singleton, and written the new secret nowhere in the cluster", async () => {
     const writes = await (stream ?? expect.unreachable()).stop();
     expect(writes.refused.map(({ message }) => message)).toEqual([]);
-    expect(lostWrites(writes, await operator.json<SettingsAnswer>("settings", "list"))).toEqual([]);
+    expect(lostWrites(writes, await operator.json<SettingsAnswer>("setting", "list"))).toEqual([]);
     expect(readFileSync(at("starts"), "utf8")).toBe("started\n");
     const secret = read("secret");
     expect(secret).not.toBe(old.secret);
@@ -131,7 +131,7 @@ describe("aether cluster rotate-secret", { timeout: 200_000 }, () => {
       statSync(file, { throwIfNoEntry: false })?.isFile(),
     );
     expect(files.filter((file) => readFileSync(file).includes(secret.trim()))).toEqual([]);
-    expect(await aether("events", "--from", "1", "-o", "json")).not.toContain(secret.trim());
+    expect(await aether("events", "--from-index", "1", "-o", "json")).not.toContain(secret.trim());
   });
 
   it("leaves a cluster whose agents forget the old CA, and that proves its past, restarts and grows", async () => {
@@ -142,7 +142,7 @@ describe("aether cluster rotate-secret", { timeout: 200_000 }, () => {
     await aether("cluster", "start");
     await aether("cluster", "scale", "--nodes", "4");
     await expect.poll(() => ["n1", "n2", "n3", "a1", "old"].flatMap(trusted), patiently).toEqual(Array(5).fill(next.pin));
-    expect(await operator.json("audit", "verify")).toMatchObject({ verified: true, from: 1, signedUpTo: expect.any(Number) });
+    expect(await operator.json("cluster", "audit", "verify")).toMatchObject({ verified: true, from: 1, signedUpTo: expect.any(Number) });
     writeFileSync(
       at("reader.toml"),
       `name = "reader"\ntype = "job"\ncommand = ["sh", "-c", "echo $WORD > ${at("seen")}"]\nenvironment = { WORD = "\${secrets:word}" }\n`,

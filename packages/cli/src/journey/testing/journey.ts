@@ -80,7 +80,7 @@ export class Journey {
   nodeOf = async (workload: string): Promise<string> => (await this.aether(`exec ${workload} -- printenv AETHER_NODE`)).trim();
 
   async entranceOf(node: string): Promise<string> {
-    const { entrances } = await this.operator.json<{ entrances: EntranceShown[] }>("entrance", "list");
+    const { entrances } = await this.operator.json<{ entrances: EntranceShown[] }>("ingress", "list");
     return entrances.find((one) => one.node === node)?.url ?? "";
   }
 

@@ -59,7 +59,7 @@ describe("aether node reboot", { timeout: 120_000 }, () => {
   });
 
   it("is an operation, which can be paused, resumed and cancelled", async () => {
-    const { id } = await json<{ id: string }>("reboot start a b --healthy-for 0s --yes --detach");
+    const { id } = await json<{ id: string }>("node reboot a b --healthy-for 0s --yes --detach");
     await expect.poll(() => a.orders, patiently).toHaveLength(2);
     expect(await says("operation pause --reason lunch")).toContain(`reboot ${id} is paused`);
     a.boot();
@@ -77,10 +77,10 @@ describe("aether node reboot", { timeout: 120_000 }, () => {
   });
 
   it("has its nodes in the inventory", async () => {
-    expect(await json("inventory --list")).toMatchObject({
+    expect(await json("node inventory --list")).toMatchObject({
       pool_batch: { hosts: ["a", "b", "c"] },
       role_member: { hosts: ["n1"] },
     });
-    expect(await json("inventory --host a")).toMatchObject({ ansible_host: "127.0.0.1", aether_pool: "batch" });
+    expect(await json("node inventory --host a")).toMatchObject({ ansible_host: "127.0.0.1", aether_pool: "batch" });
   });
 });

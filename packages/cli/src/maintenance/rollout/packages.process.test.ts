@@ -82,7 +82,7 @@ describe.skipIf(!hasApt)("a rollout of packages", { timeout: 300_000 }, () => {
     await says("rollout status batch --watch");
     expect([versions(), await duties(), a.orders, b.orders]).toEqual([["1", "1"], ["on-duty", "on-duty"], [], []]);
     expect(await says("node show a")).toContain("app=1");
-    const history = await says("history agent/a");
+    const history = await says("cluster history agent/a");
     expect([history.includes("AgentJoined"), history.includes("AgentDrainStarted")]).toEqual([true, false]);
   });
 

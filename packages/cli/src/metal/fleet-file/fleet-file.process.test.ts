@@ -31,32 +31,32 @@ afterAll(async () => {
 describe("fleet files", { timeout: 180_000 }, () => {
   it("are refused with file and line, by the command and by the cluster", async () => {
     const typo = write("typo.toml", '[classes.a]\n\nprofil = "x"\n');
-    expect(await aether(`apply -f ${typo}`, 2)).toContain(`${typo}:3:1: profil is not known here\n    did you mean profile?`);
+    expect(await aether(`apply ${typo}`, 2)).toContain(`${typo}:3:1: profil is not known here\n    did you mean profile?`);
     const file = write("fleet/lab.toml", example);
-    expect(await aether(`apply -f ${folder}`, 4)).toContain(`${file}:14:30: there is no artifact debian:12`);
+    expect(await aether(`apply ${folder}`, 4)).toContain(`${file}:14:30: there is no artifact debian:12`);
   });
 
   it("are applied as they were reviewed, and a consent to wipe is asked for", async () => {
     await aether(`artifact upload ${write("debian-12.img", "a system")}`);
-    const plan = await aether(`apply -f ${folder} --dry-run`);
+    const plan = await aether(`apply ${folder} --dry-run`);
     expect(plan).toContain('+ class worker\n    profile = "debian"\n');
-    expect(await aether(`apply -f ${folder}`, 4)).toMatch(/you consent .* enrollment-rule lab\n.*no terminal/);
+    expect(await aether(`apply ${folder}`, 4)).toMatch(/you consent .* enrollment-rule lab\n.*no terminal/);
     const revision = /--revision (\w+)/.exec(plan)?.[1];
     write("fleet/more.json", Buffer.from('\uFEFF{"classes":\r\n{"spare":{}}}', "utf16le"));
-    expect(await aether(`apply -f ${folder} --revision ${revision}`, 4)).toContain("the cluster or the files have changed");
-    expect(await aether(`apply -f ${folder}/lab.toml --revision ${revision}`)).toContain("applied 11 changes");
-    expect(await aether("profile list")).toMatch(/debian +0 +image +debian:12 \(\w{12}\) +ssd +lab/);
-    expect(await aether("disk-policy show ssd")).toMatch(/used by +profile debian\n[^]*wipe.others = "keep"/);
+    expect(await aether(`apply ${folder} --revision ${revision}`, 4)).toContain("the cluster or the files have changed");
+    expect(await aether(`apply ${folder}/lab.toml --revision ${revision}`)).toContain("applied 11 changes");
+    expect(await aether("fleet profile list")).toMatch(/debian +0 +image +debian:12 \(\w{12}\) +ssd +lab/);
+    expect(await aether("fleet disk-policy show ssd")).toMatch(/used by +profile debian\n[^]*wipe.others = "keep"/);
     expect(await aether("pool show batch")).toContain("cpu 2,");
   });
 
   it("come back from export and from a backup", async () => {
     const exported = write("exported.toml", await aether("export"));
     const { commit } = await operator.json<{ commit: string }>("backup", "trigger");
-    expect(await aether(`apply -f ${write("none.toml", "[classes]")} --prune --yes`)).toContain("- network lab\n");
+    expect(await aether(`apply ${write("none.toml", "[classes]")} --prune --yes`)).toContain("- network lab\n");
     await aether(`backup restore ${commit} --yes`);
-    expect(await aether("enrollment list")).toMatch(/^lab .* paused /m);
-    expect(await aether(`apply -f ${exported} --prune --yes`)).toMatch(
+    expect(await aether("fleet enrollment list")).toMatch(/^lab .* paused /m);
+    expect(await aether(`apply ${exported} --prune --yes`)).toMatch(
       /^~ enrollment-rule lab: its automatic .*\napplied 1 change /,
     );
   });
@@ -79,14 +79,14 @@ describe("fleet files", { timeout: 180_000 }, () => {
 
   it("may stand beside the cluster's own file", async () => {
     write("fleet/cluster.toml", `${readFileSync(operator.file, "utf8")}\n[backup]\ninterval = "7m"\n`);
-    expect(await aether(`apply -f ${folder}`, 4)).toContain("this changes 1 key of fleet");
-    expect(await operator.json("apply", "-f", folder, "--yes")).toMatchObject({
+    expect(await aether(`apply ${folder}`, 4)).toContain("this changes 1 key of fleet");
+    expect(await operator.json("apply", folder, "--yes")).toMatchObject({
       changed: true,
       changes: [{ noun: "class", name: "spare", action: "add" }],
       cluster: { name: "fleet", changes: [{ key: "backup.interval" }] },
     });
-    expect(await aether(`apply -f ${folder}`)).toMatch(/^fleet has all that .* says\nno changes in 12 objects/);
+    expect(await aether(`apply ${folder}`)).toMatch(/^fleet has all that .* says\nno changes in 12 objects/);
     expect(readFileSync(write("fleet/cluster.toml", await aether("export --cluster")), "utf8")).toContain('interval = "7m"');
-    expect(await aether(`apply -f ${folder}`)).toMatch(/^fleet has all that .* says\nno changes in 12 objects/);
+    expect(await aether(`apply ${folder}`)).toMatch(/^fleet has all that .* says\nno changes in 12 objects/);
   });
 });

@@ -67,7 +67,7 @@ describe("aether machine", { timeout: 120_000 }, () => {
   beforeAll(async () => {
     await says(`cluster bootstrap --config ${operator.file}`);
     await says(`artifact upload ${file("system.tar", "no system")} --name debian --version 12`);
-    await says(`apply -f ${file("fleet.toml", fleet)} --yes`);
+    await says(`apply ${file("fleet.toml", fleet)} --yes`);
     const context = chooseContext(await readContexts(operator.home), "metal", undefined);
     connection = await connectContext(context);
     const token = makeToken(context.cluster.id, (await readCredentials(context)).ca);
@@ -91,10 +91,10 @@ describe("aether machine", { timeout: 120_000 }, () => {
     expect(await says("machine list")).toMatch(
       /m-000001 +worker-1 +commissioned[^]*next: aether machine approve m-000001\nnext: aether machine install m-000002/,
     );
-    expect(await says("enrollment explain worker-1")).toMatch(
+    expect(await says("fleet enrollment explain worker-1")).toMatch(
       /rule large .* does not match\n +NO +memory[^]*rule lab .* wins[^]*NO +\/dev\/sdb/,
     );
-    expect(await says("enrollment list")).toMatch(/^large +10 .* 0 .*\nlab +0 .* 2 .*LAB-\*/m);
+    expect(await says("fleet enrollment list")).toMatch(/^large +10 .* 0 .*\nlab +0 .* 2 .*LAB-\*/m);
   });
 
   it("boots a machine that has no node by its BMC, and ejects the image when it is active", async () => {
@@ -102,7 +102,7 @@ describe("aether machine", { timeout: 120_000 }, () => {
     await says(`secret set bmc/password @${file("password", bmc.password)}`);
     const levels = Object.entries({ type: "redfish", ...bmc.access }).map(([key, value]) => `${key} = "${value}"\n`);
     expect(await says(`machine bmc worker-1 ${file("bmc.toml", `[[levels]]\n${levels.join("")}`)}`)).toContain("reads on");
-    await says("machine power worker-1 boot --from http://images.example/aether.iso --yes");
+    await says("machine power worker-1 boot --boot-source http://images.example/aether.iso --yes");
     expect(await says("machine approve worker-1")).toMatch(/step write-system[^]*active/);
     await expect.poll(() => bmc.orders.slice(2), patiently).toEqual(["Once Cd", "On", "eject CD1"]);
     expect(await json("fence levels worker-1")).toMatchObject({ levels: [{ type: "redfish" }] });

@@ -52,23 +52,23 @@ it("a new cluster is healthy", async () => {
 });
 
 it("refuses a credential in the clear, without repeating it", async () => {
-  const { stderr } = await typed("alerts receiver set ops --type slack --url https://hooks.example.org/T0/plain-key", exit.usage);
+  const { stderr } = await typed("alert receiver set ops --type slack --url https://hooks.example.org/T0/plain-key", exit.usage);
   expect(stderr).toContain("${secrets:alerts/");
   expect(stderr).not.toContain("plain-key");
 });
 
 it("keeps a token from following a changed address", async () => {
-  await typed(`alerts receiver set moved --type webhook --url ${hook.url}/a --token \${secrets:alerts/key} --only nothing`);
-  expect((await typed("alerts receiver set moved --url http://127.0.0.1:9/a", exit.usage)).stderr).toContain("the old --token");
-  await typed("alerts receiver remove moved");
+  await typed(`alert receiver set moved --type webhook --url ${hook.url}/a --token \${secrets:alerts/key} --only nothing`);
+  expect((await typed("alert receiver set moved --url http://127.0.0.1:9/a", exit.usage)).stderr).toContain("the old --token");
+  await typed("alert receiver remove moved");
 });
 
 it("a test reaches a webhook, signed, and a program on an agent once it is there", async () => {
   await typed(
-    "alerts receiver set ops --type webhook --url ${secrets:alerts/url} --secret ${secrets:alerts/key} --group 0 --only disk",
+    "alert receiver set ops --type webhook --url ${secrets:alerts/url} --secret ${secrets:alerts/key} --group 0 --only disk",
   );
-  await typed(`alerts receiver set sms --type command --program note --node ${agent} --group 0 --only disk`);
-  const { stdout } = await typed("alerts test", exit.failed);
+  await typed(`alert receiver set sms --type command --program note --node ${agent} --group 0 --only disk`);
+  const { stdout } = await typed("alert receiver test", exit.failed);
   expect(stdout).toContain("ops: the test has arrived");
   const { headers, body } = hook.received[0]!;
   const signed = `${String(headers["webhook-id"])}.${String(headers["webhook-timestamp"])}.${body}`;
@@ -81,17 +81,17 @@ it("a test reaches a webhook, signed, and a program on an agent once it is there
 
 it("a drill restores rules, thresholds and receivers, and tells these nothing", async () => {
   // The round of telemetry that the next test waits for comes meanwhile.
-  await typed("alerts rule set disk --for 0 --clear 0 --band 0");
+  await typed("alert rule set disk --for 0 --clear 0 --band 0");
   await typed("thresholds set disk_critical 1");
   await typed(`thresholds set disk_warning 0 --node ${agent}`);
-  await typed(`alerts receiver set alive --type heartbeat --url ${hook.url}/alive --every 1s`);
+  await typed(`alert receiver set alive --type heartbeat --url ${hook.url}/alive --every 1s`);
   await expect.poll(beats, patiently).toBeGreaterThan(0);
-  await typed("alerts receiver pause alive");
+  await typed("alert receiver pause alive");
   await typed("backup trigger");
   const before = beats();
   await typed("backup drill");
   expect(beats()).toBe(before);
-  await typed("alerts receiver resume alive");
+  await typed("alert receiver resume alive");
 });
 
 it("a node's threshold raises an alert from real telemetry, which is told and acknowledged", async () => {
@@ -100,14 +100,14 @@ it("a node's threshold raises an alert from real telemetry, which is told and ac
   await expect.poll(() => existsSync(join(operator.folder, "notes")), patiently).toBe(true);
   expect(readFileSync(join(operator.folder, "notes"), "utf8")).toBe(`${titles()[1]}\n`);
 
-  await typed("alerts ack disk --because mine");
+  await typed("alert ack disk --reason mine");
   expect((await typed("alerts")).stdout).toMatch(new RegExp(`disk:${agent} +warning +acknowledged`));
   expect((await typed("health", exit.failed)).stdout).toContain(`aether node top ${agent}`);
-  expect((await typed("thresholds list")).stdout).toMatch(new RegExp(`disk_warning +0 +node:${agent}`));
+  expect((await typed("alert threshold list")).stdout).toMatch(new RegExp(`disk_warning +0 +node:${agent}`));
 });
 
 it("keeps the secrets out of the log and of the members' logs", async () => {
-  const all = (await typed("events --from 1 -o json")).stdout + (await typed("node logs")).stdout;
+  const all = (await typed("events --from-index 1 -o json")).stdout + (await typed("node logs")).stdout;
   expect(all).toContain("NotificationOrdered");
   for (const secret of [signingKey, hiddenPath]) expect(all).not.toContain(secret);
 });
@@ -119,7 +119,7 @@ it("names a killed leader at once, and its successor tells only of the alert's e
   expect(stdout).toContain(
     `warning: member ${leader} does not answer [waits for a person]\n  to bring it back: aether cluster start\n`,
   );
-  await typed("alerts rule set disk --off");
+  await typed("alert rule set disk --off");
   await expect.poll(titles, patiently).toHaveLength(3);
   expect(messages()[2]).toMatchObject({ status: "resolved", groups: [{ rule: "disk", open: 0 }] });
 });
@@ -131,7 +131,7 @@ it("without a quorum the heartbeat stops, and health says what to do", async () 
     /^cluster told is DOWN: no quorum: 1 of 3 voters answer[^]*aether cluster start/,
   );
   const before = beats();
-  expect((await typed("alerts receiver list --stale")).stdout).toContain("alive");
+  expect((await typed("alert receiver list --stale")).stdout).toContain("alive");
   await sleep(1_500);
   expect(beats()).toBe(before);
 });

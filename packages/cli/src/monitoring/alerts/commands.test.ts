@@ -68,13 +68,13 @@ async function typed(line: string): Promise<string> {
 }
 
 it("a rule refuses a bare share of a percent measure", async () => {
-  expect(await typed("alerts rule set full --above swap --warning 0.8")).toMatch(/^exit 2: .*write 80% or 0.8%/);
-  expect(await typed("alerts rule set full --above swap --warning 0.8% --critical 80% --band 0")).toContain("0.8% or 80%");
-  expect(await typed("alerts rule set full --critical 0.57")).toContain("write 57% or 0.57%");
-  expect(await typed("alerts rule set disk --band 0.02")).toContain("write 2% or 0.02%");
-  expect(await typed("alerts rule set disk --warning 0.8")).toContain("aether alert threshold set");
-  expect(await typed("alerts rule set busy --above loadPerCpu --warning 0.8")).toContain("reaches 0.8");
-  expect(await typed("alerts rule set busy --warning 80%")).toMatch(/^exit 2: .*not in percent/);
+  expect(await typed("alert rule set full --above swap --warning 0.8")).toMatch(/^exit 2: .*write 80% or 0.8%/);
+  expect(await typed("alert rule set full --above swap --warning 0.8% --critical 80% --band 0")).toContain("0.8% or 80%");
+  expect(await typed("alert rule set full --critical 0.57")).toContain("write 57% or 0.57%");
+  expect(await typed("alert rule set disk --band 0.02")).toContain("write 2% or 0.02%");
+  expect(await typed("alert rule set disk --warning 0.8")).toContain("aether thresholds set");
+  expect(await typed("alert rule set busy --above loadPerCpu --warning 0.8")).toContain("reaches 0.8");
+  expect(await typed("alert rule set busy --warning 80%")).toMatch(/^exit 2: .*not in percent/);
 });
 
 it("a threshold takes percent", () => {
@@ -83,15 +83,15 @@ it("a threshold takes percent", () => {
 
 it("a receiver is ready only after something has arrived, and fails from a failed test until then", async () => {
   const tested = (fault: string) => bench.apply(ReceiverTestRequested.of("ops", {}), ReceiverTested.of("ops", { fault }));
-  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +untested/);
+  expect(await typed("alert receiver list")).toMatch(/ops +\w+ +untested/);
   tested("it answers with status 404");
-  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +failing[^]*last test failed: it answers with status 404/);
+  expect(await typed("alert receiver list")).toMatch(/ops +\w+ +failing[^]*last test failed: it answers with status 404/);
   tested("");
-  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +ready/);
+  expect(await typed("alert receiver list")).toMatch(/ops +\w+ +ready/);
   tested("it answers with status 404");
   const message = { cluster: { name: "home", id: "c" }, at: bench.now, groups: [] };
   bench.apply(NotificationOrdered.of("ops", { message }), NotificationDelivered.of("ops", { fault: "" }));
-  expect(await typed("alerts receiver list")).toMatch(/ops +\w+ +ready/);
+  expect(await typed("alert receiver list")).toMatch(/ops +\w+ +ready/);
 });
 
 it.each(["show", "ack"])("%s of an unknown subject gives the ids of the rule's alerts", async (verb) => {
@@ -101,26 +101,26 @@ it.each(["show", "ack"])("%s of an unknown subject gives the ids of the rule's a
 });
 
 it("show takes a rule", async () => {
-  expect(await typed("alerts show node-lost")).toMatch(/^exit 3: no alert matches node-lost:\*/);
+  expect(await typed("alert show node-lost")).toMatch(/^exit 3: no alert matches node-lost:\*/);
   bench.lose("box1", "box2");
   bench.wait(minutes(1));
-  expect(await typed("alerts show node-lost")).toMatch(/^exit 2: .*node-lost:box1, node-lost:box2/);
+  expect(await typed("alert show node-lost")).toMatch(/^exit 2: .*node-lost:box1, node-lost:box2/);
   bench.bringBack("box1");
   bench.wait(minutes(1));
-  expect(await typed("alerts show node-lost")).toMatch(/^node-lost:box2 +warning +firing/);
-  expect(await typed("alerts show *:box1")).toMatch(/^node-lost:box1 +warning +resolved/);
+  expect(await typed("alert show node-lost")).toMatch(/^node-lost:box2 +warning +firing/);
+  expect(await typed("alert show *:box1")).toMatch(/^node-lost:box1 +warning +resolved/);
 });
 
 it.each([
-  ["alerts show node-lots", "node-lost"],
-  ["alerts show node-lots:box1", "node-lost"],
-  ["alerts ack node-lots", "node-lost"],
-  ["alerts silence node-lots", "node-lost"],
-  ["alerts history node-lots", "node-lost"],
-  ["alerts rule remove node-lots", "node-lost"],
-  ["alerts test osp", "ops"],
-  ["alerts receiver pause osp", "ops"],
-  ["alerts receiver set osp --group 1m", "ops"],
+  ["alert show node-lots", "node-lost"],
+  ["alert show node-lots:box1", "node-lost"],
+  ["alert ack node-lots", "node-lost"],
+  ["alert silence add node-lots", "node-lost"],
+  ["alert history node-lots", "node-lost"],
+  ["alert rule remove node-lots", "node-lost"],
+  ["alert receiver test osp", "ops"],
+  ["alert receiver pause osp", "ops"],
+  ["alert receiver set osp --group 1m", "ops"],
 ])("%s suggests %s", async (line, name) => {
   expect(await typed(line)).toContain(`did you mean ${name}?`);
 });

@@ -188,14 +188,14 @@ describe("the dashboard of three members", { timeout: 120_000 }, () => {
     const closed = once(socket, "close");
     await withApi(admin.home, (api) => api.call("POST", "/v1/operators/ann/revoke", { body: {} }));
     await ask(`${origin}/session`, { method: "DELETE", token: leaving });
-    await admin.json("dashboard", "revoke", revoked.slice(0, 12));
+    await admin.json("dashboard", "session", "revoke", revoked.slice(0, 12));
     await until(() => expect(streams.map(({ ended }) => ended)).toEqual([true, true, true, false]));
     // It was cut, and did not end for want of its request.
     expect((await closed)[0]).toBe(1_006);
     streams[3]?.stop();
     for (const one of [...tokens, await sessionOf(admin.home, { ttlMs: 1_000 })])
       await until(async () => expect(await ask(`${origins[2]}/session`, { token: one })).toMatchObject({ status: 401 }));
-    expect((await admin.run("dashboard", "sessions")).stdout.match(/signed in/g)).toHaveLength(2);
+    expect((await admin.run("dashboard", "session", "list")).stdout.match(/signed in/g)).toHaveLength(2);
   });
 
   it("has every node's series at every member", async () => {

@@ -185,10 +185,10 @@ describe("a collector", () => {
   it("gets metrics again and again, with its credentials", async () => {
     await once(collector.listen(0, "127.0.0.1"), "listening");
     const url = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
-    const typed = await operator.run("otlp", "set", url, "--header", "authorization=Bearer swordfish");
+    const typed = await operator.run("cluster", "otlp", "set", url, "--header", "authorization=Bearer swordfish");
     expect(typed).toMatchObject({ code: exit.usage, stderr: expect.not.stringContaining("swordfish") });
     await aether("secret", "set", "alerts/otlp", `@${written("token", "Bearer swordfish\r\n")}`);
-    await aether("otlp", "set", url, "--every", "1s", "--header", "Authorization=${secrets:alerts/otlp}");
+    await aether("cluster", "otlp", "set", url, "--every", "1s", "--header", "Authorization=${secrets:alerts/otlp}");
     await expect.poll(() => got.length).toBeGreaterThan(2);
     expect(got[0]).toMatchObject({ path: "/v1/metrics", authorization: "Bearer swordfish" });
   });
@@ -212,13 +212,13 @@ print(json.dumps([{p.attributes[-1].value.string_value: p.as_double for p in all
     [200, '{"partialSuccess":{"rejectedDataPoints":"3"}}', "it has rejected 3 data points"],
   ])("that answers %d %s is reported", async (status, text, told) => {
     answer = { status, text };
-    expect(await operator.run("otlp", "check")).toMatchObject({ code: exit.failed, stderr: expect.stringContaining(told) });
+    expect(await operator.run("cluster", "otlp", "check")).toMatchObject({ code: exit.failed, stderr: expect.stringContaining(told) });
   });
 
   it("keeps its secret until it is forgotten", async () => {
     expectExit(await operator.run("secret", "remove", "alerts/otlp"), exit.rejected);
-    await aether("otlp", "remove");
+    await aether("cluster", "otlp", "remove");
     await aether("secret", "remove", "alerts/otlp");
-    expectExit(await operator.run("otlp", "check"), exit.notFound);
+    expectExit(await operator.run("cluster", "otlp", "check"), exit.notFound);
   });
 });

@@ -83,5 +83,5 @@ export async function restoreElsewhere(site: EmulatedSite): Promise<void> {
 }
 
 export async function rollBack(site: EmulatedSite): Promise<void> {
-  await returnTo(site, await capture(site, "volume", "snapshot", id, "--name", "then"), "--snapshot", "then");
+  await returnTo(site, await capture(site, "volume", "snapshot", "create", id, "--name", "then"), "--snapshot", "then");
 }

@@ -106,7 +106,7 @@ disk=/dev/$(echo $found | cut -d/ -f4); echo 3 >/proc/sys/vm/drop_caches; ${scri
   });
 
   it("a snapshot is taken under the guest, and the disk is there after a stop, as it was rolled back", async () => {
-    await aether("volume", "snapshot", "scratch", "--name", "before");
+    await aether("volume", "snapshot", "create", "scratch", "--name", "before");
     await onDisk("two", "scratch", "mount -t ext4 $disk /mnt; rm /mnt/note; umount /mnt");
     await aether("volume", "detach", "scratch");
     await aether("workload", "stop", "two");

@@ -67,18 +67,18 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
   });
 
   it("has a snapshot beside its reader, and is rolled back after its name is asked for", async () => {
-    expect(await aether("volume snapshot old.0.data --name before")).toContain("is on a1 (one moment, frozen)");
+    expect(await aether("volume snapshot create old.0.data --name before")).toContain("is on a1 (one moment, frozen)");
     await aether("workload remove report --purge --yes");
     writeFileSync(join(data, "starts"), "damaged\n");
     const restore = "volume restore old.0.data --snapshot before";
     expect(await aether(restore, exit.rejected)).toMatch(/restarts its instance.*no terminal/);
     await aether(`${restore} --yes`);
     await expect.poll(starts, patiently).toBe("old\npg\npg\n");
-    expect(await aether("volume backups old.0.data")).toContain(" snapshot ");
+    expect(await aether("volume backup list old.0.data")).toContain(" snapshot ");
   });
 
   it("keeps what the rollback has replaced, and gets it back by one command", async () => {
-    expect(await aether("volume backups old.0.data")).toMatch(/before-restore-\w{8} snapshot .* replaced data, until /);
+    expect(await aether("volume backup list old.0.data")).toMatch(/before-restore-\w{8} snapshot .* replaced data, until /);
     expect(await aether("volume restore old.0.data --undo --snapshot before", exit.usage)).toContain("do not go together");
     const said = await aether("volume restore old.0.data --undo --yes");
     expect(said).toMatch(/the present data of old.0.data \(.*2(\.0)? MiB on a1, no backup\) is kept for a day/);
@@ -120,7 +120,7 @@ ${more}`;
     // Only the hook that the next agent makes up for lets a backup end.
     writeFileSync(fileOf("a1", "endless"), "");
     truncateSync(fileOf("a1", "endless"), 2 ** 36);
-    const backup = operator.begin(["volume", "backup", "db.0.data"]);
+    const backup = operator.begin(["volume", "backup", "create", "db.0.data"]);
     await expect.poll(() => readdirSync(at("repository/locks")).join(), patiently).toMatch(/^\w{64}$/);
     await operator.killMember("n1");
     process.kill(operator.instances("agent-instances")[0]!.process!.pid, "SIGKILL");
@@ -170,7 +170,7 @@ ${more}`;
 
   it("is restored on another node when its own is fenced", async () => {
     await aether("cluster scale --agents 2");
-    await aether("fence a1 --because test --yes");
+    await aether("fence start a1 --reason test --yes");
     expect(await aether("volume restore db.0.data --yes")).toContain("db.0.data on a2 is restored from backup");
     await expect.poll(() => read("a2", "seen"), patiently).toBe("three");
     expect(read("a2", "dump")).toBe("three");
@@ -180,7 +180,7 @@ ${more}`;
     await aether("workload remove db --purge --volumes --yes");
     await declare("copy");
     expect(await aether("volume restore copy.0.data --yes", exit.notFound)).toContain("it has some of db.0.data");
-    expect(await aether("volume restore copy.0.data --from db.0.data --yes")).toContain(
+    expect(await aether("volume restore copy.0.data --from-volume db.0.data --yes")).toContain(
       "aether volume restore copy.0.data --undo",
     );
     await expect.poll(() => read("a2", "seen", "copy.0.data"), patiently).toBe("three");
@@ -191,8 +191,8 @@ ${more}`;
     writeFileSync(at("slow"), "");
     await declare("copy", 'schedule = "* * * * * *"\nkeep_all = true');
     await expect.poll(() => read("a2", "dump", "copy.0.data"), patiently).toBe("four");
-    const { jobs } = await operator.json<{ jobs: JobShown[] }>("volume", "jobs", "copy");
-    expect(await aether(`volume cancel ${jobs.find(({ dueAt }) => dueAt !== null)?.id}`)).toContain("is cancelled");
+    const { jobs } = await operator.json<{ jobs: JobShown[] }>("volume", "job", "list", "copy");
+    expect(await aether(`volume job cancel ${jobs.find(({ dueAt }) => dueAt !== null)?.id}`)).toContain("is cancelled");
     expect(read("a2", "seen", "copy.0.data")).toBe("three");
   });
 

@@ -57,7 +57,7 @@ describe("volumes of a fenced node", { timeout: 300_000 }, () => {
   });
 
   it("follow their instances, which keep their names and get higher epochs", async () => {
-    await aether("fence a1 --because test --yes");
+    await aether("fence start a1 --reason test --yes");
     await expectMoved("shared");
     await expectMoved("auto");
   });

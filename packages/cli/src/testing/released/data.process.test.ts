@@ -55,8 +55,11 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
   afterAll(() => cluster?.dispose());
   const now = (command: string): Promise<Fields> => cluster.json<Fields>(...command.split(" "));
 
-  it.each(["settings list", "thresholds list"])("answers `aether %s` as it did", async (command) => {
-    expect(settled(await now(command))).toMatchObject(settled(recordedOf(command)));
+  it.each([
+    ["setting list", "settings list"],
+    ["alert threshold list", "thresholds list"],
+  ])("answers `aether %s` as it did", async (command, recordedAs) => {
+    expect(settled(await now(command))).toMatchObject(settled(recordedOf(recordedAs)));
   });
 
   it("has its nodes, one of them drained", async () => {
@@ -72,15 +75,19 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     });
   });
 
-  it.each(["events", "history setting/app/count", "history node/n2"])("answers `aether %s` with every entry", async (command) => {
-    const past = recorded.get(command) as unknown as Fields[];
+  it.each([
+    ["events", "events"],
+    ["cluster history setting/app/count", "history setting/app/count"],
+    ["cluster history node/n2", "history node/n2"],
+  ])("answers `aether %s` with every entry", async (command, recordedAs) => {
+    const past = recorded.get(recordedAs) as unknown as Fields[];
     const answered = await cluster.run(...command.split(" "), "-o", "json");
     expect(lines(answered.stdout).slice(0, past.length)).toEqual(past);
   });
 
   it("proves its log to the last entry of then, to the same digest", async () => {
     const { chain, to, verified } = recordedOf("audit verify");
-    const proof = await now(`audit verify --to ${String(to)}`);
+    const proof = await now(`cluster audit verify --to-index ${String(to)}`);
     expect(proof).toMatchObject({ verified, to, chain });
   });
 
@@ -110,9 +117,9 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
 
   it("goes on: it is written to, backed up, pushed, restored and undone", async () => {
     // Its log names the remote where it was then.
-    if (release.featureLevel >= 2) await cluster.json("cluster", "apply", "--yes", "--config", cluster.file);
+    if (release.featureLevel >= 2) await cluster.json("cluster", "apply", "--yes", cluster.file);
     expectExit(await cluster.run("node", "undrain", "n2"), exit.done);
-    expectExit(await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0"), exit.done);
+    expectExit(await cluster.run("setting", "set", "app/new", "[1]", "--if-version", "0"), exit.done);
     const taken = await cluster.json<BackupTaken>("backup", "trigger");
     // From 0.6.0 on a member has an agent, whose duty has changed too.
     const changes = await cluster.run("backup", "show", taken.commit);
@@ -128,20 +135,20 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     const consent = release.featureLevel >= 3 ? ["--confirm-volume", "keeper.0.data"] : [];
     const restored = await cluster.json<RestoreAnswer>("backup", "restore", first, "--yes", ...consent);
     expect(restored.things).toBeGreaterThan(5);
-    expect((await cluster.run("settings", "get", "app/ratio")).stdout).toBe("-0.125\n");
+    expect((await cluster.run("setting", "show", "app/ratio")).stdout).toBe("-0.125\n");
     const undone = await cluster.run("backup", "restore", taken.commit, "--yes");
     expect(undone.code, undone.stderr).toBe(exit.done);
-    expect((await cluster.run("settings", "get", "app/new", "-o", "json")).stdout).toContain("[");
+    expect((await cluster.run("setting", "show", "app/new", "-o", "json")).stdout).toContain("[");
   });
 
   it("looks back to moments before and after the raises of its level", { timeout: 120_000 }, async () => {
     const { index: before } = recordedOf("settings list") as { index: number };
-    await cluster.succeed("settings", "set", "app/between", "1");
-    const { index: between } = await now("settings list");
+    await cluster.succeed("setting", "set", "app/between", "1");
+    const { index: between } = await now("setting list");
     expect(await now("cluster upgrade --finalize --yes")).toMatchObject({ from: floorLevel, featureLevel });
-    await cluster.succeed("settings", "set", "app/raised", "1");
-    const { index: after } = await now("settings list");
-    await cluster.succeed("settings", "set", "app/last", "1");
+    await cluster.succeed("setting", "set", "app/raised", "1");
+    const { index: after } = await now("setting list");
+    await cluster.succeed("setting", "set", "app/last", "1");
 
     const restoreAt = async (index: unknown): Promise<readonly string[]> => {
       const { stdout } = await cluster.succeed("backup", "restore", "--at-index", String(index), "--dry-run");
@@ -165,7 +172,7 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
   });
 
   it("has a repository that a new cluster can begin with", async () => {
-    const drill = await cluster.run("backup", "drill", "--from", `${cluster.remote}@${first}`);
+    const drill = await cluster.run("backup", "drill", "--from-backup", `${cluster.remote}@${first}`);
     expect(drill.code, drill.stderr).toBe(exit.done);
     expect(drill.stdout).toContain(`drill of commit ${first.slice(0, 10)} ok`);
   });
@@ -179,9 +186,9 @@ it("a cluster from below the floor is paused while a member is missing, until an
   await expect
     .poll(async () => (await cluster.run("cluster", "status")).stdout, { timeout: 30_000 })
     .toContain("paused until n3");
-  expect((await cluster.run("settings", "set", "app/new", "1")).stderr).toContain("the cluster is paused");
+  expect((await cluster.run("setting", "set", "app/new", "1")).stderr).toContain("the cluster is paused");
   expect(await cluster.json("cluster", "upgrade", "--finalize", "--yes")).toMatchObject({ featureLevel: floorLevel });
-  await cluster.succeed("settings", "set", "app/new", "1");
+  await cluster.succeed("setting", "set", "app/new", "1");
 }, 180_000);
 
 it("a cluster from below the floor is recovered from one of its disks", async () => {
@@ -189,6 +196,6 @@ it("a cluster from below the floor is recovered from one of its disks", async ()
   onTestFinished(() => cluster.dispose());
   await cluster.succeed("cluster", "recover", "--from-member", "n1", "--lost", "n2", "--lost", "n3", "--yes");
   expect(await cluster.json("cluster", "status")).toMatchObject({ featureLevel: floorLevel });
-  await cluster.succeed("settings", "set", "app/new", "1");
-  await cluster.succeed("audit", "verify");
+  await cluster.succeed("setting", "set", "app/new", "1");
+  await cluster.succeed("cluster", "audit", "verify");
 }, 180_000);

@@ -142,7 +142,7 @@ it("a killed upload leaves no artifact and resumes, unless a bit of it flipped",
   expect(await aether(`artifact upload ${image.path}`)).toContain("resuming image.raw");
   expect(image.isAt(image.on("n1"))).toBe(true);
   for (const node of ["n2", "n3"]) await expect.poll(() => existsSync(image.on(node)), patiently).toBe(true);
-  beforeDelete = (await operator.json<{ index: number }>("artifact", "delete", "image")).index - 1;
+  beforeDelete = (await operator.json<{ index: number }>("artifact", "remove", "image")).index - 1;
 });
 
 it.skipIf(whyNoSmallDisk() !== null)(
@@ -165,7 +165,7 @@ it.skipIf(whyNoSmallDisk() !== null)(
     for (const disk of disks) disk.fill(0);
     for (const node of ["n1", "n2"]) rmSync(file.on(node));
     expect(await aether("node shutdown n3", exit.rejected)).toContain("only n3 holds artifact");
-    await aether("artifact delete large:1.0");
+    await aether("artifact remove large:1.0");
   },
 );
 
@@ -177,7 +177,7 @@ it("an agent runs an artifact of which only one member has a sound copy, and it 
   const spec = specOf({}, { command: [], artifact: { digest: script.digest, name: "web.sh" } });
   await api.call("PUT", apiPaths.workloads.declare("web"), { body: { spec } }).finally(() => api.close());
   await expect.poll(() => existsSync(started), patiently).toBe(true);
-  expect(await aether("artifact delete web", exit.rejected)).toContain("web:1.0 is used by workload web");
+  expect(await aether("artifact remove web", exit.rejected)).toContain("web:1.0 is used by workload web");
   expect(await aether("artifact show web")).toMatch(/used by +web\n[^]*\nn3 +held\n/);
 });
 
@@ -218,8 +218,8 @@ it("a remote that refuses artifacts still gets backups, and the artifacts when i
   await aether("backup push");
   const atRemote = async () => (await operator.json<{ remote: unknown }>("artifact", "show", "my-service")).remote;
   await expect.poll(atRemote, patiently).toEqual({ state: "missing", why: expect.stringContaining("branches-only") });
-  await aether("alerts rule set artifact-not-at-remote --for 0s");
-  const alerts = async () => (await operator.run("alerts", "list", "-o", "json")).stdout;
+  await aether("alert rule set artifact-not-at-remote --for 0s");
+  const alerts = async () => (await operator.run("alert", "list", "-o", "json")).stdout;
   await expect.poll(alerts, patiently).toMatch(/would lack artifacts: .*branches-only/);
   rmSync(hook);
   await expect.poll(atRemote, { ...patiently, interval: 1_000 }).toEqual({ state: "held" });

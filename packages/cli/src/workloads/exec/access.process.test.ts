@@ -125,7 +125,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
   it("cp copies a folder there and back, and names what is missing", async () => {
     await sh("mkdir -p 'a b/c'; cp bytes 'a b/c/é'; aether workload cp 'a b' web:");
     expect(await sh("aether workload cp 'web:a b' back; diff -r 'a b' back")).toContain("copied 1 file, 2.9 MiB from web.0");
-    expect(await operator.run("cp", "web:none", cwd)).toMatchObject({
+    expect(await operator.run("workload", "cp", "web:none", cwd)).toMatchObject({
       code: exit.notFound,
       stderr: expect.stringContaining("none is no file"),
     });
@@ -139,7 +139,7 @@ describe("access to workloads", { timeout: 120_000 }, () => {
       [large, `web:${into}`],
       [`web:${large}`, into],
     ]) {
-      const copy = begin(["cp", ...paths]);
+      const copy = begin(["workload", "cp", ...paths]);
       await expect.poll(() => readdirSync(into, { recursive: true }), patiently).toHaveLength(2);
       copy.process.kill("SIGINT");
       await expect.poll(() => readdirSync(into), patiently).toEqual([]);

@@ -152,7 +152,7 @@ it("a tenant's person sets and sees only the tenant's secrets", long, async () =
   await Promise.all([
     aether(3, "secret", "history", "store.p12", "--context", "ann"),
     // With the sealed values, a guess at an earlier one could be tested.
-    aether(3, "history", "secret/tenants/shop/db/password", "--context", "ann"),
+    aether(3, "cluster", "history", "secret/tenants/shop/db/password", "--context", "ann"),
   ]);
   await aether(0, "context", "use", "local");
   // A confined process could not write its notes.
@@ -185,7 +185,7 @@ it("a workload gets a field from Vault, restarts for a new version, and runs on 
 it("no value, encoded or hashed, is in an output, a command line, a backup or any file of the cluster", long, async () => {
   await aether(0, "backup", "trigger");
   for (const words of [
-    ["events", "--from", "1"],
+    ["events", "--from-index", "1"],
     ["workload", "show", "proxy"],
   ])
     await aether(0, ...words, "-o", "json");

@@ -47,8 +47,8 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
     expect(await admin("pool set batch --host-reserve 95", 2)).toContain('--host-reserve "95"');
     await admin("pool set batch --preemption on");
     await admin("node label n2 --pool batch");
-    expect(await admin("rebalance --plan")).toMatch(/vault\.\d +n1 +n2 .* spread/);
-    expect(await admin("rebalance --yes")).toMatch(/has moved from n1 to n2/);
+    expect(await admin("workload rebalance --dry-run")).toMatch(/vault\.\d +n1 +n2 .* spread/);
+    expect(await admin("workload rebalance --yes")).toMatch(/has moved from n1 to n2/);
     expect(await admin("pool show batch")).toMatch(/overcommit cpu 5[^]*preemption on[^]*\nn1 .* 1\nn2 .* 1\n/);
     expect(await admin("pool list")).toMatch(/\nbatch +2 .*rack=r7\ndefault +1 /);
     await admin("pool set batch --rebalance-every 10s", 2);
@@ -84,7 +84,7 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
     );
     expect(await admin("tenant set shop --ports none --stay off")).toMatch(/shop\.test\nports +none\nstay +off/);
     expect(await shop("logs till")).toContain("open");
-    await shop(`cp ${script} till:data/copy`);
+    await shop(`workload cp ${script} till:data/copy`);
     expect(await shop("exec till -- ls data")).toBe("copy\n");
     if (process.getuid?.() === 0) expect(await shop("exec till -- id -un")).toBe("aether-shop\n");
     expect(await shop("workload history till")).toContain("deploy@shop");

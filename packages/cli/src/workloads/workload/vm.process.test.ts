@@ -33,14 +33,14 @@ it.skipIf(!canRunGuests)(
     const address = (await aether("run", join(fixtures, "workloads/vm.toml"))).split("\n").at(-1) ?? "";
     expect(await (await fetch(address)).text()).toBe("Hello from a virtual machine\n");
     expect(await aether("exec", "hello-vm", "--", "sh", "-c", "echo $PORT $(uname -r)")).toMatch(/^80 .*-cloud-amd64$/);
-    expect(await aether("top", "hello-vm")).toMatch(/running +\d\.\d\d +\d{3}[\d.]* MiB /);
+    expect(await aether("workload", "top", "hello-vm")).toMatch(/running +\d\.\d\d +\d{3}[\d.]* MiB /);
 
     const bytes = randomBytes(100_000);
     const sent = join(operator.folder, "sent");
     const received = join(operator.folder, "received");
     writeFileSync(sent, bytes);
-    await aether("cp", sent, "hello-vm:/tmp");
-    await aether("cp", "hello-vm:/tmp/sent", received);
+    await aether("workload", "cp", sent, "hello-vm:/tmp");
+    await aether("workload", "cp", "hello-vm:/tmp/sent", received);
     expect(readFileSync(received).equals(bytes)).toBe(true);
 
     await aether("workload", "stop", "hello-vm");

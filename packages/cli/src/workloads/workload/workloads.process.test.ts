@@ -87,11 +87,11 @@ describe("workloads", { timeout: 180_000 }, () => {
       diskBytes: within(8 << 20, 9 << 20),
     };
     await expect
-      .poll(() => operator.json("top", "hog"), soon)
+      .poll(() => operator.json("workload", "top", "hog"), soon)
       .toMatchObject({ instances: [{ name: "hog.0", restarts: 0, usage }] });
     const { node } = await show("hog");
     const figures = String.raw`\d\.\d\d +1\d\d(\.\d)? MiB +8(\.\d)? MiB`;
-    expect((await aether(`top --node ${node} --sort memory`)).stdout).toMatch(
+    expect((await aether(`workload top --node ${node} --sort memory`)).stdout).toMatch(
       new RegExp(`^INSTANCE.*\nhog.0 +${node} +running +${figures} +0 `),
     );
     expect((await aether("workload show hog")).stdout).toMatch(new RegExp(`^hog.0 +${figures}$`, "m"));
@@ -102,7 +102,7 @@ describe("workloads", { timeout: 180_000 }, () => {
     const first = await run("hello", hello);
     const [, winner] = /hello\.0: (n\d) won auction \d+-\d+ with \d+/.exec(first.stderr) ?? [];
     expect(await get(lastLine(first))).toBe(`Hello from hello.0 on ${winner}\n`);
-    expect(await operator.json("auction", "show", "hello")).toMatchObject({ winner, formula: 2 });
+    expect(await operator.json("workload", "auction", "show", "hello")).toMatchObject({ winner, formula: 2 });
     const changed = write("hello.toml", hello.replace('"Hello"', '"Moin"'));
     expect(await operator.json("run", changed, "--dry-run")).toMatchObject({ changes: ["environment"] });
     expect(await get(lastLine(first))).toMatch(/^Hello/);

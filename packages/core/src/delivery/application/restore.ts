@@ -253,7 +253,7 @@ function restoreDesired(id: string, current: ServiceRow | undefined, desired: De
   const isAsInBackup = current !== undefined && isSameJson(unnumbered(toDesiredState(current)), unnumbered(desired));
   if (isAsInBackup && !interrupts) {
     if (deployment === undefined) return [];
-    return `${deployment} goes on below feature level 6; to end it: aether app cancel ${deployment}`;
+    return `${deployment} goes on below feature level 6; to end it: aether deploy rollback ${deployment}`;
   }
 
   const faultOfSteps = stepsFault(desired.settings.rollout.steps);

@@ -57,7 +57,7 @@ export const serviceRules = [
       const { id, row } = service;
       const open = deploymentsOf(world, id, "open").find((each) => each.row.state !== "draining");
       if (open !== undefined)
-        return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether app cancel ${open.id}`);
+        return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether deploy rollback ${open.id}`);
       const earlier = earlierRelease(world, { id, row }, to);
       if (earlier === null) {
         const message = to === undefined ? `${id} has no earlier release` : `${id} has no completed release ${to}`;

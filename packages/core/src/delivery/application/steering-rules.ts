@@ -88,7 +88,7 @@ export function abort(deployment: Deployment, reason: string): readonly DomainEv
 function pauseRefusal({ id, row }: Deployment): Rejection | undefined {
   const { waiting, rollout } = row;
   if (isSuspended(row))
-    return reject("illegal_transition", `${id} is suspended, and cannot be paused`, `to go back: aether app cancel ${id}`);
+    return reject("illegal_transition", `${id} is suspended, and cannot be paused`, `to go back: aether deploy rollback ${id}`);
   if (waiting?.for === "proxy-behind")
     return reject(
       "illegal_transition",
@@ -96,7 +96,7 @@ function pauseRefusal({ id, row }: Deployment): Rejection | undefined {
       "pause it then; see: aether ingress route list",
     );
   if (waiting?.for !== "gate" || rollout.gateMs === null) return undefined;
-  const hint = `to go on: aether app promote ${id}; to go back: aether app cancel ${id}`;
+  const hint = `to go on: aether app promote ${id}; to go back: aether deploy rollback ${id}`;
   return reject(
     "illegal_transition",
     `${id} waits at a gate, and a pause cannot stop its gate_timeout of ${rollout.gateMs / 1_000} s`,

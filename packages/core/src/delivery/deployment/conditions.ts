@@ -20,7 +20,7 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
       if (isSuspended(row) || stage?.judged?.unconfirmed !== undefined)
         return {
           summary,
-          next: { when: "if the release is at fault", command: `aether app cancel ${id}` },
+          next: { when: "if the release is at fault", command: `aether deploy rollback ${id}` },
           alternatives: [{ when: "if one client has provoked it", command: `aether app promote ${id} --force` }],
           needsPerson: true,
           action: post("Roll back", `/v1/deployments/${id}/rollback`, {}),
@@ -33,7 +33,7 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
       return {
         summary,
         next: { when: "to go on", command },
-        alternatives: [{ when: "to go back", command: `aether app cancel ${id}` }],
+        alternatives: [{ when: "to go back", command: `aether deploy rollback ${id}` }],
         needsPerson: true,
         action,
       };

@@ -64,7 +64,7 @@ function validateRuleChange(
     return reject(
       "conflict",
       `the levels of rule ${name} are thresholds`,
-      `for example: aether alert threshold set ${name}_warning 0.8`,
+      `for example: aether thresholds set ${name}_warning 0.8`,
     );
   const fault = findRuleFault(conditions, ruleFrom(conditions, name, settings), settings);
   return fault === null ? null : reject("invalid", `rule ${name}: ${fault}`, help);

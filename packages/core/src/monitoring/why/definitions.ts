@@ -127,14 +127,14 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
   };
 }
 
-/** With only a service's name, `aether app rollback` and `aether app cancel` mean its newest deployment. */
+/** With only a service's name, `aether app rollback` and `aether deploy rollback` mean its newest deployment. */
 function chooseRollback({ world }: Inquiry, { id, row }: Pick<Deployment, "id" | "row">, before: number): Remedy {
   const name = fullNameOf(world, serviceOf(id));
   const newer = deploymentsOf(world, serviceOf(id)).filter((each) => each.row.release.number > row.release.number);
   const successor = newer.find((each) => !isTakenBack(each.row.state))?.row.release.number;
   if (successor !== undefined) return { next: `release ${successor} was deployed since; see: aether app status ${name}` };
   const isReleased = row.state === "completed" || row.state === "draining";
-  if (!isReleased) return { undo: `aether app cancel ${newer.length === 0 ? name : id}` };
+  if (!isReleased) return { undo: `aether deploy rollback ${newer.length === 0 ? name : id}` };
   return { undo: newer.length === 0 ? `aether app rollback ${name}` : `aether app rollback ${name} --to ${before}` };
 }
 

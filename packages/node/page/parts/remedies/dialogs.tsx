@@ -24,7 +24,7 @@ import { ChooseCopy, ResyncCopy } from "./choose-copy.tsx";
 import { OpenEntrance } from "./open-entrance.tsx";
 
 export const dialogs: Readonly<Record<keyof typeof plannedCommands, FunctionComponent<Call>>> = {
-  "app cancel": (named) => <Steer {...named} verb="rollback" />,
+  "deploy rollback": (named) => <Steer {...named} verb="rollback" />,
   "app promote": (named) => <Steer {...named} verb="promote" />,
   "app resume": (named) => <Steer {...named} verb="resume" />,
   "app restore": RestoreAllVolumes,

@@ -55,7 +55,7 @@ describe("a service", () => {
     site.failing.set("web-r2", unready("status 404"));
     await site.deploy(serviceText(1, 'readiness = { path = "/helth" }'));
     expect(await site.chain("shop")).toMatch(
-      /^release 2 of shop\/web does not get ready\n.*404\n.*changed .*\nby ops\nundo: aether app cancel shop\/web$/,
+      /^release 2 of shop\/web does not get ready\n.*404\n.*changed .*\nby ops\nundo: aether deploy rollback shop\/web$/,
     );
     await site.pass(310_000);
     expect(await site.chain("shop")).toMatch(

@@ -68,7 +68,7 @@ export class Site {
       const proxy = hasHaproxy && node !== "n2" ? "haproxy" : "builtin";
       const port = await freePort();
       const ports = ["--http-port", String(port), "--https-port", String(await freePort())];
-      await this.#aether("entrance", "open", node, "--proxy", proxy, "--address", "127.0.0.1", ...ports);
+      await this.#aether("ingress", "open", node, "--proxy", proxy, "--address", "127.0.0.1", ...ports);
       this.entrances.push({ node, proxy, port });
     }
   }

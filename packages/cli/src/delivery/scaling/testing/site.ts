@@ -28,8 +28,7 @@ export class ScalingSite {
     const [http = 0, https = 0] = await freePorts(2);
     this.#port = http;
     await this.aether(
-      "entrance",
-      "open",
+      "ingress", "open",
       "n1",
       "--address",
       "127.0.0.1",
@@ -63,7 +62,7 @@ cpu = 0.25\nmemory = "128MiB"\nconcurrency = 4\nroutes = [{ path = "/" }]\nhealt
 
   async until(service: string, what: string, holds: (shown: ScalingShown) => boolean): Promise<ScalingShown> {
     return eventually(what, 120_000, async () => {
-      const shown = await this.operator.json<ScalingShown>("scaling", service);
+      const shown = await this.operator.json<ScalingShown>("app", "autoscale", service);
       if (holds(shown)) return shown;
       await sleep(500);
       throw new Error(JSON.stringify({ ...shown, policy: undefined, live: { ...shown.live, history: undefined } }));

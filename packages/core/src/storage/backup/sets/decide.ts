@@ -234,7 +234,7 @@ export function restoreRefusal(world: World, scope: Scope, members: readonly Mem
     return reject(
       "conflict",
       `deployment ${deployment.id} is ${deployment.row.state}`,
-      `wait for it, or: aether app cancel ${name}`,
+      `wait for it, or: aether deploy rollback ${name}`,
     );
   return leftoverRefusal(world, members) ?? narrowerRefusal(world, scope, members);
 }

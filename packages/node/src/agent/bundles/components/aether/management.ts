@@ -78,7 +78,7 @@ const formCluster = (management: ManagementHost, release: BundleFile, host: Laun
     // The line holds the member's join token, so it goes by standard input.
     const line = await runChecked(
       host,
-      [commandPath, "host", "command", managementHostName, "--config", paths.clusterFile],
+      [commandPath, "cluster", "host", "command", managementHostName, "--config", paths.clusterFile],
       asConsole,
     );
     await runChecked(host, ["sh"], { input: line });
