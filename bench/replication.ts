@@ -52,7 +52,7 @@ async function longestGapMs(work: () => Promise<unknown>): Promise<number> {
   return Math.max(...times.slice(1).map((time, at) => time - (times[at] ?? 0)));
 }
 
-/** The replicator takes a task without `vm` for a process, and freezes it while it reads the disk. So did release 0.5.0. */
+/** The replicator takes a task without `vm` for a process, and freezes it while it reads the disk. */
 const { vm: _vm, ...asProcess } = task.template;
 let seen = task;
 const pair = await startPair({ driver: "folder" }, (node) => ({
@@ -88,7 +88,7 @@ try {
     await measure("by a dirty bitmap", rounds, pair.copy),
   ];
   seen = { ...task, template: asProcess };
-  rows.push(await measure("in a pause, as before 0.6.0", rounds, pair.copy));
+  rows.push(await measure("in a pause", rounds, pair.copy));
   console.log(
     `${machineLine()}\n\nA guest with a full disk of ${diskMiB} MiB syncs a write, and rests 50 ms:\n\n${markdown(rows)}`,
   );

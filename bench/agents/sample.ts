@@ -8,7 +8,7 @@ export const sample: Telemetry = {
   boot: "3f1c9a52-7b0e-4d68-9c41-5e2a8d7f6b03",
   uptimeSeconds: 1_234_567,
   versions: {
-    aether: "0.3.0",
+    aether: "0.9.0",
     node: "24.21.0",
     kernel: "6.12.43+deb13-amd64",
     os: "Debian GNU/Linux 13 (trixie)",

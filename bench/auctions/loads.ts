@@ -27,7 +27,7 @@ export async function burst(market: Market, probe: Probe, what: Burst["what"], w
   const logged = await market.loggedAfter(applied);
   const entriesWith = (type: string) => logged.filter(({ events }) => events.some((event) => event.type === type));
   const sizes = (type: string): number[] => entriesWith(type).map(({ bytes }) => bytes);
-  // A node's report of itself follows from its placements. At feature level 7 it shares an entry with their receipts.
+  // A node's report of itself follows from its placements. It shares an entry with their receipts.
   const receipts = new Set([...entriesWith("PlacementReported"), ...entriesWith("AgentReported")]);
   const reported = sum([...receipts].map(({ events }) => events.filter(({ type }) => type === "PlacementReported").length));
   return {

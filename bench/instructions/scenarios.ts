@@ -80,7 +80,7 @@ function formCluster(member: Member): void {
   member.commit({ type: "MarkClusterReady", id: "bench" }, operator);
   member.commit({ type: "BeginGeneration", id: "current" }, leader);
   member.commit({ type: "CreateAgentToken", id: hash.slice(0, 12), hash, uses: nodes.length }, operator);
-  const state = { version: "0.7.0", level: 7, running: 0, strays: [], refused: [], obeys: null };
+  const state = { version: "0.9.0", level: 9, running: 0, strays: [], refused: [], obeys: null };
   for (const [number, id] of nodes.entries()) {
     member.commit({ type: "JoinAgent", id, hash, key: String(number).padStart(64, "0"), address: "192.0.2.7" }, leader);
     member.report(id, { type: "ReportAgent", id, state });

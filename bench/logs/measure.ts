@@ -1,9 +1,7 @@
 /** `npm run bench -- logs [--rounds N] [--quick]`: the CPU that the capture of a busy log takes, and the memory of an idle one. */
-import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { Launcher, readLaunch } from "@aether/node/internal/agent/workloads/runtime/launcher";
 import { captureIdleMs } from "@aether/node/internal/agent/workloads/runtime/log-capture";
 import type { Task } from "@aether/node/internal/agent/workloads/runtime/runtime";
@@ -13,10 +11,6 @@ import { machineLine } from "../machine.ts";
 import { fixed, markdown, whole } from "../markdown.ts";
 import { parseBench } from "../options.ts";
 import { median } from "../statistics.ts";
-import { earlierShim } from "./earlier-shim.ts";
-
-/** Resolves with the shim's pid. */
-type Start = (task: Task, command: readonly string[]) => Promise<number>;
 
 const linesPerSecond = 50_000;
 const coresMax = 0.2;
@@ -31,18 +25,11 @@ for (let written = 0; written < ${seconds * linesPerSecond}; )
 writeFileSync("took", String(performance.now() - began));
 setTimeout(() => undefined, 60_000);`;
 
-const shims: Readonly<Record<string, Start>> = {
-  async "0.6.0"({ folder }, command) {
-    const env = { PATH: process.env["PATH"] };
-    const shim = spawn("/bin/sh", ["-c", earlierShim], { cwd: folder, env, detached: true, stdio: ["pipe", "ignore", "ignore"] });
-    shim.stdin.end(`echo $$ >pid; exec ${command.map(quoted).join(" ")} </dev/null 2>&1 3>&-\n`);
-    return shim.pid ?? 0;
-  },
-  async now(task, command) {
-    await new Launcher(dataDirOf(task)).start(task, { command, environment: {}, cwd: task.folder, limits: null });
-    return readLaunch(task).shim?.pid ?? 0;
-  },
-};
+/** Resolves with the shim's pid. */
+async function start(task: Task, command: readonly string[]): Promise<number> {
+  await new Launcher(dataDirOf(task)).start(task, { command, environment: {}, cwd: task.folder, limits: null });
+  return readLaunch(task).shim?.pid ?? 0;
+}
 
 /** The fields of /proc/PID/stat from the third on. */
 const statOf = (pid: number): readonly number[] =>
@@ -66,7 +53,7 @@ async function end(task: Task): Promise<void> {
   await disposeTask(task);
 }
 
-async function measureBusy(start: Start, seconds: number): Promise<{ readonly cores: number; readonly rate: number }> {
+async function measureBusy(seconds: number): Promise<{ readonly cores: number; readonly rate: number }> {
   const task = taskOf();
   try {
     const shim = await start(task, [process.execPath, "-e", writer(seconds)]);
@@ -83,7 +70,7 @@ async function measureBusy(start: Start, seconds: number): Promise<{ readonly co
 }
 
 /** KiB for each task: its share of the resident pages, and its page tables. */
-async function measureMemory(start: Start): Promise<{ readonly awake: number; readonly idle: number }> {
+async function measureMemory(): Promise<{ readonly awake: number; readonly idle: number }> {
   const tasks = Array.from({ length: idleTasks }, () => taskOf());
   try {
     const pids = await Promise.all(tasks.map((task) => start(task, ["/bin/sh", "-c", "echo up; exec tail -f /dev/null"])));
@@ -100,19 +87,9 @@ const parsed = parseBench(process.argv.slice(2), { program: "", results: "", scr
 if (!parsed.ok) throw new Error(parsed.why);
 const { rounds, quick } = parsed.request.options;
 console.log(machineLine());
-const rows = [
-  ["shim", "lines a second", `cores for ${whole(linesPerSecond)} (at most ${coresMax})`, "KiB after output", "KiB when idle"],
-];
-for (const [name, start] of Object.entries(shims)) {
-  const busy = [];
-  for (let round = 0; round < rounds; round++) busy.push(await measureBusy(start, quick ? 3 : 10));
-  const { awake, idle } = await measureMemory(start);
-  rows.push([
-    name,
-    whole(median(busy.map(({ rate }) => rate))),
-    fixed(median(busy.map(({ cores }) => cores)), 3),
-    whole(awake),
-    whole(idle),
-  ]);
-}
-console.log(markdown(rows));
+const busy = [];
+for (let round = 0; round < rounds; round++) busy.push(await measureBusy(quick ? 3 : 10));
+const { awake, idle } = await measureMemory();
+const titles = ["lines a second", `cores for ${whole(linesPerSecond)} (at most ${coresMax})`, "KiB after output", "KiB when idle"];
+const values = [whole(median(busy.map(({ rate }) => rate))), fixed(median(busy.map(({ cores }) => cores)), 3), whole(awake), whole(idle)];
+console.log(markdown([titles, values]));

@@ -3,7 +3,6 @@ import { hash } from "node:crypto";
 import { RecordAgentContact, ReportAgent } from "@aether/core/internal/cluster/agent/commands";
 import { AgentJoined } from "@aether/core/internal/cluster/agent/events";
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { ReportTarget } from "@aether/core/internal/maintenance/operation/commands";
@@ -45,7 +44,7 @@ export async function measureRollouts({ options }: Stage): Promise<RolloutsData>
 export async function rollOut(machines: number, budget: number): Promise<RolloutsStep> {
   const leader = new Leader();
   const { world, timers } = leader;
-  for (const events of [...readyCluster(3).entries, [FeatureLevelRaised.of("home", { from: 1, level: 6 })]])
+  for (const events of readyCluster(3).entries)
     leader.append(events, operator);
   const fleet = new Machines(leader);
   for (let n = 0; n < machines; n++) fleet.join(`box-${n}`);
@@ -144,7 +143,7 @@ class Machines {
   #report(node: string): void {
     const row = this.#leader.world.get(agents, node)?.row;
     const obeys = row?.duty === "draining" || row?.duty === "decommissioned" ? row.since.index : null;
-    const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys };
+    const state = { version: "0.9.0", level: 9, running: 0, strays: [], refused: [], obeys };
     this.#leader.submit(ReportAgent.of(node, { stamp: this.#stamp(node), state }), this.#agent(node));
   }
 

@@ -73,7 +73,7 @@ async function ensureNetwork(parts: ObjectParts, owner: Labels, signal: AbortSig
   return describeResource(parts, "network", owner);
 }
 
-/** Up to 0.7.0 a file without a network meant "aether/default". It keeps that meaning where that subnet exists. */
+/** A file without a network means the subnet "aether/default" where that exists. */
 async function refuseBesideDefaultNetwork({ api, options }: ObjectParts, signal: AbortSignal): Promise<void> {
   const network = await api.network(resourceId(options, objectTypes.network.type, "aether"), signal).catch(absentAsNull);
   if (network?.properties.subnets.some(({ name }) => name.toLowerCase() === "default") !== true) return;

@@ -25,7 +25,7 @@ export interface InstanceRecord {
   readonly power: "starting" | "on" | "off" | "deleting";
   /** The newest process; null until the first spawn was recorded. */
   readonly process: ProcessId | null;
-  /** What it was last started with. Releases up to 0.2.0 do not write it. */
+  /** What it was last started with. A stored record may lack it. */
   readonly program?: { readonly node: string; readonly entry: string };
 }
 

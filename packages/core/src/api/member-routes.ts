@@ -34,14 +34,14 @@ export const MemberAnswer = named(
     digest: Schema.NullOr(Schema.Struct({ index: Count, digest: Schema.String })),
     audit: Schema.NullOr(Schema.Struct({ index: Count, chain: Schema.String })),
     version: Schema.String,
-    /** Members of the first release do not say so. */
+    /** A member below the floor may leave it out, like the other optional fields. */
     release: Schema.optional(MemberRelease),
-    /** The cluster's feature level; members of the first release do not say so. */
+    /** The cluster's feature level. */
     featureLevel: Schema.optional(Count),
     /** The IP address from which this request came. Since 0.9.0. */
     callerAddress: Schema.optional(Schema.String),
     pid: Count,
-    /** When this program began, Unix milliseconds; members of the first release do not say so. */
+    /** When this program began, Unix milliseconds. */
     started: Schema.optional(Count),
     /** `index`: the entry that its settings are from, 0 for its own file. `restart`: it runs with an older Raft timing until it starts again. */
     configuration: Schema.optional(Schema.Struct({ index: Count, restart: Schema.Boolean })),
@@ -51,7 +51,7 @@ export const MemberAnswer = named(
     learners: Members,
     /** How far the time of the newest entry is ahead of the clock, in milliseconds; 0 as a rule. */
     logAheadMs: Schema.optional(Count),
-    /** The time of the oldest entry that this member holds, the size of its log, and the limits that are set. Since 0.8.0. */
+    /** The time of the oldest entry that this member holds, the size of its log, and the limits that are set. */
     history: Schema.optional(
       Schema.Struct({ since: Count, bytes: Count, ageMs: Schema.optional(Count), bytesMax: Schema.optional(Count) }),
     ),

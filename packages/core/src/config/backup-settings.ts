@@ -63,9 +63,3 @@ export const remoteCaGrammar = {
   pattern: /^-----BEGIN CERTIFICATE-----\n[^\0]{1,32768}$/,
   expected: "certificates in PEM, at most 32768 characters",
 } as const;
-
-/** For a `node.json` that the first release may have to read: it refuses keys that it does not know, so those that say nothing are left out. */
-export function withoutUnsetKeys<B extends { readonly remoteCa?: string | null | undefined }>(backup: B): Omit<B, "remoteCa"> {
-  const { remoteCa, ...known } = backup;
-  return remoteCa === null ? known : backup;
-}

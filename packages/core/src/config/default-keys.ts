@@ -24,7 +24,7 @@ const protections: readonly KeptKey[] = [
   { section: "volumes", name: "protect_disk", initial: true },
 ];
 
-/** Members of 0.8.0 take `false` for a change of a key that they have not stored, and refuse some of these changes. */
+/** Members of the previous release take `false` for a change of a key that they have not stored, and refuse some of these changes. */
 const cloudSwitches: readonly KeptKey[] = [
   { section: "cloud", name: "agent_login", initial: true, providers: cloudNames },
   { section: "cloud", name: "create_identity", initial: true, providers: ["aws", "gcp", "azure"] },

@@ -18,7 +18,7 @@ export const history = is.struct({
   age: key(
     age,
     '"365d"',
-    `${retentionDefaults.history.age}; none if \`keep\` is changed, or in a cluster that was made before 0.8.0`,
+    `${retentionDefaults.history.age}; none if \`keep\` is changed, or in a cluster that began without this default`,
     "Entries are kept for at least this long, also beyond `keep`.",
   ),
   max_size: key(
@@ -33,13 +33,13 @@ export const builds = is.struct({
   age: key(
     age,
     '"90d"',
-    `${retentionDefaults.builds.age}; no limit in a cluster that was made before 0.8.0`,
+    `${retentionDefaults.builds.age}; no limit in a cluster that began without this default`,
     "How long an old build stays after it has expired or was removed.",
   ),
   max_size: key(
     is.optionalAmount("a size", parseBytes, "0B", "1024TiB"),
     '"20GiB"',
-    `${retentionDefaults.builds.max_size}; no limit in a cluster that was made before 0.8.0`,
+    `${retentionDefaults.builds.max_size}; no limit in a cluster that began without this default`,
     "The most that each member keeps of old builds. The newest that fit stay.",
   ),
 });

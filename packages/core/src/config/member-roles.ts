@@ -13,7 +13,7 @@ type Stored = {
 
 const hasOlderKey = (stored: Stored): boolean => stored?.cloud?.provider === "local" && stored.local?.member_agents === true;
 
-/** What is not stored is off: clusters of before 0.6.0 have no such section. */
+/** What is not stored is off. */
 export function memberRolesIn(configuration: unknown): MemberRoles {
   const stored = configuration as Stored;
   const agents = stored?.members?.agents ?? hasOlderKey(stored);

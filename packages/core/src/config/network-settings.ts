@@ -48,14 +48,3 @@ export function networkToolsIn(configuration: unknown): NetworkTools {
   if (networkSettingsIn(configuration) !== undefined) return "wireguard";
   return networkSectionIn(configuration).private_ports === true ? "nftables" : "none";
 }
-
-/**
- * A bootstrap with the bundle of an older release stores `mode`, and the upgrade brings it into force. Workloads may be running by then, so
- * the network must not begin by enforcing.
- */
-export function countingFirst(configuration: unknown): unknown {
-  const section = networkSectionIn(configuration);
-  return section.mode === "enforcing"
-    ? { ...(configuration as object), network: { ...section, mode: "counting" } }
-    : configuration;
-}

@@ -63,9 +63,6 @@ export interface Template {
   readonly hosts?: readonly Entry[];
 }
 
-/** The path of the cluster secret in the clouds' starter files up to 0.7.0. */
-export const secretPathOf = (name: string): string => `${name}/secret`;
-
 /** The text of the starter file. `parseClusterFile` accepts it unchanged. */
 export function clusterFileTemplate({ provider, name, hosts = [] }: Template): string {
   const entries = hosts.length === 0 ? exampleHosts : hosts;

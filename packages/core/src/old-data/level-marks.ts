@@ -1,5 +1,5 @@
 /** What the cluster's row notes when it passes the levels 6 to 8. This is a part of `evolve`, so its results must never change. */
-import { countingFirst } from "../config/network-settings.ts";
+import { networkSectionIn } from "../config/network-settings.ts";
 
 export interface LevelMarks {
   /** The level that the cluster began with, which chooses some defaults. Absent if that was below 8. */
@@ -28,4 +28,15 @@ export function marksOfRaise(
     ...(dataProtectionIndex !== undefined && { dataProtectionIndex }),
     ...(reaches(7) && { configuration: countingFirst(configuration) }),
   };
+}
+
+/**
+ * A bootstrap with the bundle of an older release stores `mode`, and the upgrade brings it into force. Workloads may be running by then, so
+ * the network must not begin by enforcing.
+ */
+function countingFirst(configuration: unknown): unknown {
+  const section = networkSectionIn(configuration);
+  return section.mode === "enforcing"
+    ? { ...(configuration as object), network: { ...section, mode: "counting" } }
+    : configuration;
 }

@@ -1,6 +1,5 @@
 /** Signing in by a link's code, a login or a kept token, and signing out. */
 import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
-import { withRoutes } from "../text/session.ts";
 import { sentenceCase } from "../text/words.ts";
 import { callAny, endSession, hasToken, isAtHome, keepOrigins, keepToken, problemOf, request } from "./api.ts";
 import { installWorker } from "./install-worker.ts";
@@ -32,10 +31,10 @@ export async function signIn(entrance: Entrance | null): Promise<void> {
   if (answer !== null) keepToken(answer.token);
   // A kept token asks for both at once.
   const stream = hasToken() && isAtHome() ? openStream() : null;
-  let session: protocol.SessionAnswer | null = answer && withRoutes(answer);
+  let session: protocol.SessionAnswer | null = answer;
   // A refusal drops the token. Any other failure says nothing about the session.
   while (session === null && hasToken() && attempt === attempts) {
-    session = await callAny<protocol.SessionAnswer>(sessionPath).then(withRoutes, refused);
+    session = await callAny<protocol.SessionAnswer>(sessionPath).catch(refused);
     if (session !== null || !hasToken()) break;
     update({ isOffline: true });
     await new Promise((resolve) => setTimeout(resolve, againMs));

@@ -80,7 +80,6 @@ const othersMax = 5;
 
 type Remedy = OfferedRemedy & Partial<Pick<Finding, "action">>;
 
-/** A member of 0.7.0 gives only the first. */
 const remediesOf = ({ remedies, next, action }: Finding): readonly Remedy[] => remedies ?? [{ ...next, action }];
 
 function Summary({ of }: { readonly of: Finding }) {

@@ -93,7 +93,6 @@ function Applications() {
 
 function OneApplication({ id }: { readonly id: string }) {
   const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { application: id }), serviceNouns);
-  // A member of 0.5.0 ignores the filter.
   const application = groupApplications(read.value?.services ?? []).find(({ name }) => name === id);
   return (
     <>

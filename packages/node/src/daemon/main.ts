@@ -58,8 +58,6 @@ export async function main(args: readonly string[], env: NodeJS.ProcessEnv): Pro
   keepMallocVariablesFromChildren(env);
   const joined = await afterJoin(args, env);
   if ("errors" in joined) return refuse(joined.errors, joined.code);
-  // Other releases are started with the arguments of this process, and those up to 0.2.0 do not know --join.
-  if (args[0] === "--join") process.argv.splice(2, Infinity, ...joined.args);
   const text = await findText(joined.args, env);
   const notLaunched = await launch(text, env);
   if (notLaunched !== null) return refuse(notLaunched.errors, notLaunched.code);

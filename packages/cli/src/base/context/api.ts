@@ -53,7 +53,7 @@ function bindCall(api: Pick<Api, "call">, line: string) {
 /** Binding all routes takes longer than a request on loopback, and a plan makes thousands. */
 const clients = new WeakMap<Pick<Api, "call">, Calls>();
 
-/** An answer has the type that this release gives it, and is not checked: members of older releases leave newer fields out. */
+/** An answer has the type that this release gives it, and is not checked: members of the previous release leave newer fields out. */
 export function clientOf(api: Pick<Api, "call">): Calls {
   const client = clients.get(api) ?? bindCalls(api);
   clients.set(api, client);

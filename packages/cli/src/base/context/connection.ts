@@ -32,6 +32,16 @@ export async function connect(call: Invocation, shell: Shell): Promise<Connectio
   return { ...connection, close: () => undefined };
 }
 
+/** Connects, and closes the connection when `use` has ended. */
+export async function withConnection<A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> {
+  const connection = await connect(call, shell);
+  try {
+    return await use(connection);
+  } finally {
+    connection.close();
+  }
+}
+
 /** What {@link connect} opens for this shell is added to `kept`, and stays open until `use` has ended. */
 export async function withKeptConnections<A>(shell: Shell, use: (kept: readonly Connection[]) => Promise<A>): Promise<A> {
   const kept: Connection[] = [];

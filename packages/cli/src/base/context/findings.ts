@@ -9,7 +9,7 @@ import { withKeptConnections } from "./connection.ts";
 
 const shownMax = 5;
 
-/** Prints nothing for a member of 0.7.0, which lacks the route. */
+/** A failed read is ignored, because the command itself has succeeded. */
 export async function warnOfFindings(api: Api, shell: Shell, isMeant: (finding: FindingShown) => boolean): Promise<void> {
   try {
     const { findings } = await clientOf(api).findings.list({ query: { consistency: "stale" } });

@@ -47,8 +47,6 @@ export async function* listItems<T>(
 ): AsyncGenerator<ListBatch<T>> {
   const { prefix = "" } = query;
   let { after = "", limit: left = Number.MAX_SAFE_INTEGER } = query;
-  // Members of the first release ignore the parameters.
-  const isWanted = (item: T): boolean => idOf(item) > after && idOf(item).startsWith(prefix);
   for (let breaks = 0; left > 0;) {
     const parameters = new URLSearchParams({
       prefix,
@@ -59,7 +57,7 @@ export async function* listItems<T>(
     for (const [key, value] of Object.entries(query.where ?? {})) if (value !== undefined) parameters.set(key, value);
     try {
       for await (const batch of readList<T>(await api.bytes(`${path}?${parameters.toString()}`, query), name)) {
-        const items = batch.items.filter(isWanted).slice(0, left);
+        const { items } = batch;
         const last = items.at(-1);
         if (last !== undefined) {
           after = idOf(last);

@@ -2,7 +2,7 @@ import { describeUnsupported, levelSupports, type Feature, type FeatureUse } fro
 import { exit, Failure } from "../terminal/failure.ts";
 import { clientOf, type Api } from "./api.ts";
 
-/** For fields of a request that an older member would ignore without a word. Only for features of level 6 or later. */
+/** For fields of a request that an older member would ignore without a word. */
 export async function requireFeatures(api: Api, uses: readonly FeatureUse[]): Promise<void> {
   if (uses.length === 0) return;
   const message = describeUnsupported(await readFeatureLevel(api), uses);
@@ -15,18 +15,7 @@ export function requireFeature(api: Api, feature: Feature, ...used: readonly str
   return requireFeatures(api, uses);
 }
 
-/** Only for features of level 6 or later. */
 export const clusterSupports = async (api: Api, feature: Feature): Promise<boolean> =>
   levelSupports(await readFeatureLevel(api), feature);
 
-/** A member before 0.6.0 counts as level 5. */
-export async function readFeatureLevel(api: Api): Promise<number> {
-  const { featureLevel } = await clientOf(api)
-    .cluster.level()
-    .catch((error: unknown) => {
-      // The route came with level 6.
-      if (error instanceof Failure && error.reason === "not_found") return { featureLevel: 5 };
-      throw error;
-    });
-  return featureLevel;
-}
+export const readFeatureLevel = async (api: Api): Promise<number> => (await clientOf(api).cluster.level()).featureLevel;

@@ -3,9 +3,8 @@ import { silenceShowsMs } from "@aether/core/internal/cluster/disruption/quorum-
 import type { DisruptionShown } from "@aether/core/internal/maintenance/disruption/routes";
 import { clientOf, type Api } from "../context/api.ts";
 import { orNull } from "../placement/read.ts";
-import { Failure } from "../terminal/failure.ts";
 
-/** Null also when no member answers, or it is of a release without the budget. */
+/** Null also when no member answers. */
 export const findDisruption = (api: Api, timeoutMs: number): Promise<DisruptionShown | null> =>
   orNull(clientOf(api).disruption.get({ query: { consistency: "stale" }, timeoutMs })).then(
     (answer) => answer?.disruption ?? null,
@@ -19,14 +18,7 @@ export type GiveBack = (outcome: "done" | "failed") => Promise<unknown>;
  */
 export async function takeBudgetToReplace(api: Api, node: string, forMs: number): Promise<GiveBack> {
   const begin = (ms: number) => clientOf(api).disruption.begin({ body: { purpose: "replace", node, forMs: ms } });
-  try {
     const { index } = await begin(forMs);
     const end = () => orNull(clientOf(api).disruption.end({ body: { index } }));
     return (outcome) => (outcome === "done" ? end() : begin(silenceShowsMs).catch(end));
-  } catch (error) {
-    // Members of earlier releases lack the route, and a cluster that is not finalized lacks the budget.
-    if (error instanceof Failure && (error.reason === "not_found" || error.reason === "feature_level"))
-      return () => Promise.resolve();
-    throw error;
-  }
 }

@@ -1,7 +1,6 @@
 /** Asks for a node's drain, and follows it to its end. */
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import type { Api, NodeAnswer } from "../context/api.ts";
-import { requireFeature } from "../context/require-feature-level.ts";
 import { askDuty, followNode } from "./row.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
@@ -23,7 +22,6 @@ export interface DrainOptions {
 /** Resolves with the duty reached: decommissioned, or draining when detached. */
 export async function drain(api: Api, name: string, options: DrainOptions): Promise<string> {
   const { reason, deadlineMs } = options;
-  if (deadlineMs !== undefined) await requireFeature(api, "drainDeadlines", "--deadline");
   if (!options.detached) await options.evacuation?.begin();
   await askDuty(api, name, "drain", { reason, deadlineMs });
   if (options.detached) return "draining";

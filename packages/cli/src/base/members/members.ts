@@ -40,7 +40,7 @@ export interface MemberView {
   readonly unreached?: { readonly address: string; readonly why: string };
   /** The instance's state as its provider sees it; null when the instance is not managed from here. */
   readonly state: string | null;
-  /** Known only for a member that answers. Members of the first release report no `release`. */
+  /** Known only for a member that answers. For one without `release`, see cluster/old-data/old-cluster.ts. */
   readonly version?: string;
   readonly release?: MemberRelease;
   readonly certificate?: NonNullable<MemberAnswer["certificate"]>;

@@ -1,13 +1,12 @@
-/** A connection for a command about agents or artifacts. It explains the refusals of invalid input, and of a cluster that is too old. */
-import type { Connection } from "../context/connection.ts";
-import { withFeature } from "../context/with-feature.ts";
+/** A connection for a command about agents or artifacts. It explains the refusals of invalid input. */
+import { withConnection, type Connection } from "../context/connection.ts";
 import type { Invocation } from "../terminal/command.ts";
 import { Failure, usage } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 
 export async function withAgents<A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> {
   try {
-    return await withFeature(call.command.path[0] === "artifact" ? "artifacts" : "agents", call, shell, use);
+    return await withConnection(call, shell, use);
   } catch (error) {
     if (!(error instanceof Failure) || error.reason !== "invalid") throw error;
     const help = ["aether", ...call.command.path, "--help"].join(" ");

@@ -6,8 +6,8 @@ import { clientOf, type Api } from "../context/api.ts";
 import { Failure } from "../terminal/failure.ts";
 
 /**
- * `uploads`: the digests that the command names, and that may not be uploaded yet. A refusal gives no stakes: either the member is of 0.6.0
- * and lacks the route, or the command itself will be refused, with its own reason. The member checks the consent in any case.
+ * `uploads`: the digests that the command names, and that may not be uploaded yet. A refusal gives no stakes: the command itself will be
+ * refused, with its own reason. The member checks the consent in any case.
  */
 export async function readStakes(api: Api, command: Command, uploads: readonly string[] = []): Promise<Stakes> {
   try {

@@ -96,7 +96,7 @@ export function requireLogin({ host, instance }: CloudHost): string {
       "aether cluster start",
     );
   const isMember = byRole([instance]).members.length > 0;
-  const cause = isMember ? "a release before 0.8.0 made it" : "it was made without [cloud] agent_login = true";
+  const cause = isMember ? "an older release made it" : "it was made without [cloud] agent_login = true";
   throw new Failure(
     exit.rejected,
     `the machine of ${host.name} has no login for Aether, because ${cause}`,

@@ -7,7 +7,6 @@ import { agentFoldersOf } from "@aether/cloud/internal/local/layout";
 import { nodeLabels } from "@aether/cloud/internal/contract/labels";
 import { makeLocalProvider } from "@aether/cloud/internal/local";
 import type { CloudProvider, InstanceSpec } from "@aether/cloud/internal/contract/provider";
-import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { readJournal, type Journal, type JournalNode } from "../home/journal.ts";
@@ -105,7 +104,7 @@ function nodeFile(journal: Journal, clusterId: string, node: JournalNode, folder
     tls: { ca: `file:${caFile(folder.pki)}`, certificate: `file:${pair.certificate}`, key: `file:${pair.key}` },
     raft,
     history,
-    backup: backup && { ...withoutUnsetKeys(backup), remoteToken: backup.remoteToken ? `file:${folder.backupToken}` : null },
+    backup: backup && { ...backup, remoteToken: backup.remoteToken ? `file:${folder.backupToken}` : null },
     drill: journal.fromBackup?.drill,
   };
 }

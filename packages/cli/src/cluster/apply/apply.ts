@@ -1,7 +1,6 @@
 /** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
 import { readFile } from "node:fs/promises";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { value as reveal } from "effect/Redacted";
 import { changeOf, type Difference } from "@aether/core/internal/config/changes";
 import { packageKeyNames } from "@aether/core/internal/config/package-settings";
@@ -34,7 +33,6 @@ import { tryChangedRemote } from "./first-push.ts";
 import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 import { parseProcessor } from "../../base/bundle/bundle-files.ts";
 import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 const waitMs = 120_000;
@@ -122,7 +120,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
     await (await import("../hosts/inventory-change.ts")).refuseDropped(plan.hosts, connection, shell.home);
   if (plan.hosts !== undefined && !call.switched("skip-route-check"))
     await (await import("../hosts/route-change.ts")).refuseBrokenRoutes(plan.hosts, cluster.configuration, connection.api, shell);
-  if (changes.some(({ change }) => change === "machines")) await warnOfCloudChecks(a, cluster.featureLevel);
+  if (changes.some(({ change }) => change === "machines")) await warnOfCloudChecks(a);
   if (plan.cloud !== null) await (await import("./load-balancer.ts")).checkNewLoadBalancer(a);
   const stakes = await readBackupStakes(a, changes, configurationIndex);
   shell.err(stakesText(stakes));
@@ -130,19 +128,8 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
     return { changes, stakes, index: configurationIndex, restarted: [], away: [], renewed: [], waiting };
   // Another size is only shown. Changing it is for `aether cluster scale`.
   const wanted = changes.filter(({ change }) => change !== "scale");
-  // An older member would ignore the section.
-  if (wanted.some(({ key }) => key.startsWith("volume_backup.")))
-    await requireFeature(connection.api, "defaultBackups", "[volume_backup]");
-  await refuseRoleChanges(a, cluster, wanted);
-  // Both refusals come before the token goes out: members would send it to the old remote.
-  if (wanted.length > 0 && !levelSupports(cluster.featureLevel, "configurationChanges")) {
-    const hint = "aether cluster upgrade, then: aether cluster upgrade --finalize";
-    throw new Failure(
-      exit.rejected,
-      `${plan.name} is at feature level ${cluster.featureLevel} and cannot take a changed file yet`,
-      hint,
-    );
-  }
+  // The refusal comes before the token goes out: members would send it to the old remote.
+  await refuseRoleChanges(a, cluster);
   const consent = await askForConsent(shell, stakes, confirmedVolumes(call));
   if (wanted.length + waiting.length > 0) await confirmChanges(a, call, wanted, waiting);
   if (restartsMembers(wanted, waiting)) await refuseWithoutSpare({ connection, home: shell.home });
@@ -201,13 +188,9 @@ async function withSecretCompared(a: Applying, changes: readonly Difference[]): 
 const secretKey = "security.cluster_secret";
 
 /** Warns of failing cloud checks now. Otherwise a size that the vendor has withdrawn would be noticed only when a node must be replaced. */
-async function warnOfCloudChecks(a: Applying, featureLevel: number): Promise<void> {
+async function warnOfCloudChecks(a: Applying): Promise<void> {
   const { plan, shell } = a;
   if (plan.cloud === null) return;
-  if (plan.cloud.bundleUrl === null && plan.cloud.image === null && !levelSupports(featureLevel, "servedProgram"))
-    shell.err(
-      "warning: without bundle_url, no new machine gets Aether until the cluster is upgraded and finalized: aether cluster upgrade\n",
-    );
   const { doubtsAbout } = await import("../cloud/cloud-preflight.ts");
   const [member] = await askMembers(a);
   const processor = parseProcessor(member?.release?.running.platform.replace("linux-", "") ?? "");
@@ -262,7 +245,7 @@ async function configure(
 ): Promise<Omit<Applied, "changes" | "renewed">> {
   const restarted: string[] = [];
   const restart = async (): Promise<readonly string[]> => {
-    const rolled = await restartForConfiguration(a, cluster.featureLevel);
+    const rolled = await restartForConfiguration(a);
     restarted.push(...rolled.restarted);
     return rolled.away;
   };

@@ -2,7 +2,6 @@
 import { networkSectionIn } from "@aether/core/internal/config/network-settings";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext, resolveContext } from "../../base/context/connection.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -25,7 +24,6 @@ export const run: Run = async (call, shell) => {
 };
 
 async function closePorts(api: Api, shell: Shell, isConfirmed: boolean) {
-  await requireFeature(api, "privatePorts", "closing ports");
   const cluster = await clientOf(api).cluster.get();
   const { name, configuration, configurationIndex = 0 } = cluster;
   if (networkSectionIn(configuration).private_ports === true) return { name, changed: false, index: configurationIndex };

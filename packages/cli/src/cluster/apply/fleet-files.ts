@@ -1,11 +1,10 @@
-/** `aether apply` of nothing but the objects for machines, and the cluster's own file. It uses the routes of 0.5.0, so it needs only level 5. */
+/** `aether apply` of nothing but the objects for machines, and the cluster's own file. */
 import { allKinds, specsIn, type FleetSpec } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { FleetPlan } from "@aether/core/internal/metal/fleet-file/plan";
 import { placeFault, readFleet, type Document } from "@aether/core/internal/metal/fleet-file/read";
 import { fromFleetSpec } from "@aether/core/internal/sources/object/kinds";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -35,13 +34,7 @@ export async function applyFleetFiles(
 ): Promise<number> {
   const { fleet: objects, faults } = readFleet(documents);
   if (faults.length > 0) throw faultsFailure(faults);
-  return await withFeature(
-    "fleet files",
-    call,
-    shell,
-    (connection) => apply({ documents, objects, cluster }, connection, call, shell),
-    "fleetFiles",
-  );
+  return await withConnection(call, shell, (connection) => apply({ documents, objects, cluster }, connection, call, shell));
 }
 
 async function apply(files: Files, connection: Connection, call: Invocation, shell: Shell): Promise<number> {

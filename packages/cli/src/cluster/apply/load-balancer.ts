@@ -10,7 +10,6 @@ import {
   withCreatedResources,
 } from "@aether/core/internal/config/created-resources";
 import type { ClusterAnswer } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { ensureResource, withResource } from "../cloud/create-resources.ts";
@@ -59,7 +58,6 @@ export async function prepareLoadBalancer(
   if (plan.cloud?.createLoadBalancer === false)
     return { ...plan, configuration: withCreatedResources(plan.configuration, others) };
   if (!wantsLoadBalancer(plan.configuration) || present !== undefined) return plan;
-  await requireFeature(connection.api, "createdResources", "create_load_balancer");
   report("creating the load balancer");
   const owner = { name: plan.name, id: created.cluster_id, configuration: plan.configuration };
   const balancer = await provider(ensureResource("load-balancer", owner, shell));

@@ -10,7 +10,6 @@ import { networkSectionIn } from "@aether/core/internal/config/network-settings"
 import type { HostCheck } from "@aether/core/internal/maintenance/host-check/protocol";
 import type { HostReportAnswer } from "@aether/core/internal/maintenance/host-check/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { followCheck, forEachNode, isProblem } from "../../base/nodes/host-reports.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -22,6 +21,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { changeKeys } from "../../base/members/change-keys.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const effects: Readonly<Record<string, string>> = {
   mode: "the nodes install nftables and WireGuard, and encrypt the connections that the files declare",
@@ -36,7 +36,7 @@ const checkMs = 120_000;
 const fixMs = 1_800_000;
 
 export const run: Run = (call, shell) =>
-  withFeature("the protections of a new cluster", call, shell, ({ api }) => protect(api, call, shell), "diskProtection");
+  withConnection(call, shell, ({ api }) => protect(api, call, shell));
 
 async function protect(api: Api, call: Invocation, shell: Shell): Promise<number> {
   const readCluster = () => clientOf(api).cluster.get();

@@ -1,21 +1,24 @@
-/** The restarts of `aether cluster apply`: an operation of the cluster, or below feature level 6 the command's own work. */
+/** The restarts of `aether cluster apply`, as an operation of the cluster. */
 import { randomBytes } from "node:crypto";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { RestartMembers, restartMs } from "@aether/core/internal/maintenance/restart/commands";
 import { clientOf, once, type MemberAnswer } from "../../base/context/api.ts";
-import { restartMembers, type Rolled } from "../../base/members/restart-members.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { watchOperation } from "../../maintenance/operation/follow.ts";
 import { summaryText } from "../../maintenance/operation/picture.ts";
 import { askMembers, type Applying } from "./applying.ts";
 
+interface Rolled {
+  /** In the order in which they restarted. */
+  readonly restarted: readonly string[];
+  /** Members that did not answer, so it is unknown whether they need a restart. They find the change in the log when they are back. */
+  readonly away: readonly string[];
+}
+
 export const wantsRestart = ({ configuration }: MemberAnswer): boolean => configuration?.restart === true;
 
 /** Resolves when no member that answers runs with an older timing. Only then is the next timing safe. */
-export async function restartForConfiguration(a: Applying, featureLevel: number): Promise<Rolled> {
-  const { connection, shell, withinMs, say } = a;
-  if (!levelSupports(featureLevel, "operations"))
-    return restartMembers({ connection, home: shell.home, withinMs, say, wants: wantsRestart });
+export async function restartForConfiguration(a: Applying): Promise<Rolled> {
+  const { connection, withinMs } = a;
   const restarted: string[] = [];
   // An interrupted command may have left a restart operation running.
   const { operations } = await clientOf(connection.api).operations.list({ query: { kind: "restart" } });

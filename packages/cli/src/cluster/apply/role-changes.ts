@@ -1,22 +1,13 @@
 /** A change of `[members]` in a running cluster. On machines the members act on it by themselves. */
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
-import type { Difference } from "@aether/core/internal/config/changes";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { ClusterAnswer } from "../../base/context/api.ts";
-import { readAgents, refuseLoss, refuseWithoutAgents } from "../provision/agents.ts";
+import { readAgents, refuseLoss } from "../provision/agents.ts";
 import { closeMemberEntrances, openLocalEntrances } from "../provision/member-entrances.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Applying } from "./applying.ts";
 
 /** Before anything is changed. */
-export async function refuseRoleChanges(a: Applying, cluster: ClusterAnswer, wanted: readonly Difference[]): Promise<void> {
-  if (wanted.some(({ key }) => key === "local.member_agents")) refuseWithoutAgents(cluster);
-  const newer = wanted.find(({ key }) => key.startsWith("members."));
-  if (newer !== undefined && !levelSupports(cluster.featureLevel, "memberRoles")) {
-    const message = `${newer.key} needs feature level ${levelFor("memberRoles")}, and ${cluster.name} is at ${cluster.featureLevel}`;
-    throw new Failure(exit.rejected, message, "aether cluster upgrade, then: aether cluster upgrade --finalize");
-  }
+export async function refuseRoleChanges(a: Applying, cluster: ClusterAnswer): Promise<void> {
   if (!memberRolesIn(cluster.configuration).agents || memberRolesIn(a.plan.configuration).agents) return;
   for (const agent of (await readAgents(a)).values()) if (isMemberName(agent.name)) refuseLoss(agent);
 }

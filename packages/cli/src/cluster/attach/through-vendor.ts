@@ -39,7 +39,6 @@ async function readSecretOf({ api, cluster }: AnsweringMember, shell: Shell): Pr
       `${cluster.provider} shows no machine of ${node}`,
       "set the credentials of the cluster's account",
     );
-  // A machine of an earlier release has no login, and its member lacks the route.
   const host = toHost(instance, 1);
   requireLogin({ host, instance });
 

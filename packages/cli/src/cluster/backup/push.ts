@@ -1,6 +1,5 @@
 import { clientOf } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -17,7 +16,6 @@ export const run: Run = async (call, shell) => {
   try {
     progress.say("pushing");
     const append = call.switched("append");
-    if (append) await requireFeature(connection.api, "appendedBackups", "--append");
     const body = { force: call.switched("force"), ...(append && { append }) };
     const timeoutMs = call.duration("timeout") ?? waitMs;
     const done = await clientOf(connection.api).backups.push({ body, timeoutMs });

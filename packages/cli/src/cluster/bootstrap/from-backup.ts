@@ -10,7 +10,6 @@ import { isHarmlessToRepeat } from "@aether/core/internal/cluster/restoration/co
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import type { DrillStage } from "@aether/core/internal/config/node-file";
 import { reject } from "@aether/core/internal/kernel/command";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { registry } from "@aether/core/internal/registry";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { RestoreRunner, type Submit } from "@aether/node/internal/cluster/backup/restore-runner";
@@ -205,12 +204,7 @@ async function appliedBefore(api: Api, { restoration }: FromBackup): Promise<Fro
 async function restoreNow(b: Bootstrap, api: Api, { things, commit, manifest }: NonNullable<SourceBackup>, begun: FromBackup) {
   const restoration = `from-backup-${randomBytes(8).toString("hex")}`;
   // The members of the new cluster write too. With `overrides` the leader restores each thing from the row that it has by then.
-  const { featureLevel } = await clientOf(api).cluster.get();
-  const runner = new RestoreRunner({
-    registry,
-    drawId: () => restoration,
-    overrides: levelSupports(featureLevel, "restoreOverrides"),
-  });
+  const runner = new RestoreRunner({ registry, drawId: () => restoration, overrides: true });
   const desired = { things: await listDesiredThings(api, things) };
   // The restore's id goes into the journal before the restore begins, so that `appliedBefore` finds it if this run is killed.
   await b.steps.write({ fromBackup: { ...begun, restoration } });

@@ -5,7 +5,7 @@ import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
-import { levelSupports } from "@aether/core/internal/kernel/features";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { checkWhenInstalled, forEachNode, formatSummary } from "../../base/nodes/host-reports.ts";
 import { Failure } from "../../base/terminal/failure.ts";
@@ -35,8 +35,8 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   try {
     const w = { connection, withinMs: b.waitMs, say: (text: string) => b.steps.say(text) };
     const { featureLevel } = await clientOf(connection.api).cluster.get();
-    if (!levelSupports(featureLevel, "memberRoles")) {
-      b.steps.warn("the members run no workloads: for that, bundle_url or the image must be of 0.6.0 or later");
+    if (isBelowFloor(featureLevel)) {
+      b.steps.warn("bundle_url or the image has a release that is too old for this command; next: aether cluster upgrade");
       return { runsWorkloads: false };
     }
     const names = nodes.map(({ name }) => name);
@@ -44,7 +44,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
     if (b.plan.cloud !== null) w.say("the machines install their packages, and then start their agents");
     await untilNone(w, "the members' agents are on duty", hint, () => absentAgents(w, names));
     warnOfIdentity(b);
-    if (!isLocalPlan(b.plan)) await verifyNetwork(b, connection.api, featureLevel);
+    if (!isLocalPlan(b.plan)) await verifyNetwork(b, connection.api);
     await checkHosts(b, connection.api, names);
     if (!entrances) return { runsWorkloads: true };
     if (isLocalPlan(b.plan)) await openLocalEntrances(w, names);
@@ -56,7 +56,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   }
 }
 
-/** The nodes of a local cluster share one host. Members of a release before 0.7.0 have no checks, and the cluster is made all the same. */
+/** The nodes of a local cluster share one host. If a check cannot run, the cluster is made all the same. */
 async function checkHosts({ plan, steps, waitMs }: Bootstrap, api: Api, names: readonly string[]): Promise<void> {
   steps.say("checking the hosts");
   const check = (name: string) => checkWhenInstalled(api, name, waitMs, (text) => steps.say(text));

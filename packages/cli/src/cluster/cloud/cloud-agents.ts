@@ -41,7 +41,7 @@ export async function prepareAgents(
     );
   if (count > 0) s.shell.err(`note: ${await estimate(s, ofPool, count)}\n`);
   await recordCount(s, Math.max(total, s.journal?.agents ?? 0));
-  const needs = `agents must reach the members' port ${agentPortOf(settings.nodePort)}, and run Aether 0.3.0 or later`;
+  const needs = `agents must reach the members' port ${agentPortOf(settings.nodePort)}`;
   return {
     removeLeft: async () => {
       await untilNone(s, "the agents' machines are gone", continuesHint, async () => {

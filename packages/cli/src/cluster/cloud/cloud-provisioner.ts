@@ -188,5 +188,5 @@ async function adopt(b: Bootstrap, identity: Identity, api: Api): Promise<void> 
     await submit(b, api, command, `bootstrap/${identity.clusterId}/adopt/${node.name}`);
   }
   await recordPublicAddresses(api, b.provider, b.steps.journal);
-  await warnOfUnkeptResources(b, api);
+  warnOfUnkeptResources(b);
 }

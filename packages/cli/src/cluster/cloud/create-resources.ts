@@ -1,5 +1,4 @@
 /** Creates what the machines of a new cluster need and its file does not name: network, firewall, identity and load balancer. */
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { fail, type Effect } from "effect/Effect";
 import type { CloudResource, ResourceKind } from "@aether/cloud/internal/contract/infrastructure";
 import type { CloudError } from "@aether/cloud/internal/contract/provider";
@@ -20,7 +19,6 @@ import type { Bootstrap } from "../provision/steps.ts";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import { kindText } from "./resource-text.ts";
 import { deleteResources, findResources } from "./delete-resources.ts";
-import { clientOf, type Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 
 export interface ResourceOwner {
@@ -42,7 +40,7 @@ export async function createResources(
 ): Promise<readonly CloudResource[]> {
   const kinds = resourcesStillToCreate(settings, b.steps.journal.configuration);
   if (kinds.length === 0) return [];
-  // An earlier release has ordered these machines without the resources, and only the same order finds them again.
+  // Machines that were ordered without the resources keep that order, because only it finds them again.
   const ordered = await provider(b.provider.compute.list(ownLabels(b.steps.journal)));
   if (ordered.length > 0) return [];
   const resources: CloudResource[] = [];
@@ -72,15 +70,11 @@ const namesNetwork = ({ aws, gcp }: CloudSettings): boolean =>
   aws.subnets.length > 0 || (gcp.network ?? gcp.subnet) !== undefined;
 
 /** Says so if no leader will open the ports that workloads publish. */
-export async function warnOfUnkeptResources({ steps }: Bootstrap, api: Api): Promise<void> {
+export function warnOfUnkeptResources({ steps }: Bootstrap): void {
   const { configuration } = steps.journal;
   const { firewall, load_balancer: balancer } = createdResourcesIn(configuration) ?? {};
-  const { featureLevel } = await clientOf(api).cluster.get();
-  const isOlder = !levelSupports(featureLevel, "createdResources");
-  if (!isOlder && hasLeaderCredentials(settingsIn(configuration))) return;
-  const cause = isOlder
-    ? "the machines run a release before 0.8.0 (see: aether cluster upgrade)"
-    : "the nodes have no identity at the vendor";
+  if (hasLeaderCredentials(settingsIn(configuration))) return;
+  const cause = "the nodes have no identity at the vendor";
   if (firewall !== undefined) steps.warn(`${cause}, so open ports other than 80 and 443 yourself, in the firewall ${firewall}`);
   if (balancer !== undefined) steps.warn(`${cause}, so the load balancer has no targets yet`);
 }

@@ -2,7 +2,7 @@
 import { labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { RecordPublicAddress } from "@aether/core/internal/cluster/public-address/commands";
-import { levelSupports } from "@aether/core/internal/kernel/features";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Journal } from "../../base/home/journal.ts";
 import { ownLabels, provider } from "../../base/provider/provider-call.ts";
@@ -10,7 +10,7 @@ import { ownLabels, provider } from "../../base/provider/provider-call.ts";
 export async function recordPublicAddresses(api: Api, cloud: CloudProvider, journal: Journal): Promise<void> {
   const client = clientOf(api);
   const { featureLevel } = await client.cluster.get();
-  if (!levelSupports(featureLevel, "publicAddresses")) return;
+  if (isBelowFloor(featureLevel)) return;
   const { instances } = await client.instances.list();
   const known = new Set(instances.map(({ id }) => id));
   const machines = await provider(cloud.compute.list(ownLabels(journal)));

@@ -1,12 +1,12 @@
 /** `aether cluster drill quorum`. */
 import type { QuorumDrill } from "@aether/core/internal/fencing/fence/drill";
 import { clientOf } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const columns: readonly Column<QuorumDrill["stops"][number]>[] = [
   { title: "WOULD STOP", cell: ({ kind, name }) => `${kind} ${name}` },
@@ -17,17 +17,11 @@ const columns: readonly Column<QuorumDrill["stops"][number]>[] = [
 
 export const run: Run = (call, shell) => {
   if (call.arg("what") !== "quorum") throw usage("the only drill of a cluster is quorum", "try: aether cluster drill quorum");
-  return withFeature(
-    "drills",
-    call,
-    shell,
-    async ({ api }) => {
+  return withConnection(call, shell, async ({ api }) => {
       const drill = await clientOf(api).fences.drill();
       printResult(call, shell, drill, renderDrill(drill));
       return exit.done;
-    },
-    "quorumDrills",
-  );
+    });
 };
 
 const some = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");

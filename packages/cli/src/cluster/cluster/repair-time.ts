@@ -1,21 +1,15 @@
 /** `aether cluster repair-time`. */
 import { clientOf } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export const run: Run = (call, shell) =>
-  withFeature(
-    "repairs of the log's time",
-    call,
-    shell,
-    async ({ api }) => {
-      await requireFeature(api, "timeRepair", "aether cluster repair-time");
+  withConnection(call, shell, async ({ api }) => {
       const { logAheadMs = 0 } = await clientOf(api).health.member();
       const what = `the log is ${humanDuration(logAheadMs)} ahead of the cluster's clock. This sets it back to ${momentText(Date.now())} UTC`;
       await confirm(
@@ -30,6 +24,4 @@ export const run: Run = (call, shell) =>
         : "log time is not ahead of the clock: nothing was changed";
       printResult(call, shell, { index, changed, from, to }, text);
       return exit.done;
-    },
-    "timeRepair",
-  );
+    });

@@ -6,14 +6,7 @@ import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { isDrained } from "@aether/core/internal/cluster/agent/transitions";
 import { clientOf } from "../../base/context/api.ts";
 import { byNodeName } from "../../base/members/members.ts";
-import {
-  readAgents,
-  refuseWithoutAgents,
-  retireAgents,
-  someNames,
-  submitCommand,
-  type AgentProvisioner,
-} from "../provision/agents.ts";
+import { readAgents, retireAgents, someNames, submitCommand, type AgentProvisioner } from "../provision/agents.ts";
 import { LocalAgents } from "../provision/local-agents.ts";
 import type { Scaling } from "../provision/scaling.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -44,8 +37,6 @@ export async function checkAgentCount(s: Scaling, count: number, pool = defaultP
       "more hosts can join by hand: aether agent token create",
     );
   const cluster = await clientOf(s.connection.api).cluster.get();
-  refuseWithoutAgents(cluster);
-  // A leader of an earlier release knows no pools, and would scale all agents.
   if (pool !== defaultProfile.pool && !hasMachinePool(cluster.configuration, pool)) throw refused(unknownPoolRefusal(pool));
   return (await providersAgents(s, pool)).length;
 }

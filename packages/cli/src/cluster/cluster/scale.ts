@@ -4,7 +4,6 @@
  */
 import { ForgetNode } from "@aether/core/internal/cluster/member/commands";
 import { randomUUID } from "node:crypto";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { value as reveal } from "effect/Redacted";
 import { isCloud, sizeMax, type Provider } from "@aether/core/internal/kernel/grammar";
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
@@ -149,8 +148,6 @@ async function scaleMembers(s: Scaling, call: Invocation, size: number): Promise
 
 /** Refuses if a removal would delete a volume, or could let a singleton run twice. It runs before the size is committed and any drain. */
 async function refuseLosses(s: Scaling, size: number): Promise<void> {
-  const { featureLevel } = await clientOf(s.connection.api).cluster.get({ timeoutMs: s.withinMs });
-  if (!levelSupports(featureLevel, "agents")) return;
   const agents = await readAgents(s);
   for (const name of namesBeyondSize(await presentNodes(s), size)) refuseLoss(agents.get(name));
 }

@@ -1,16 +1,16 @@
 import { clientOf } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { readNodes } from "../../base/nodes/roster.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { ansibleInventory } from "./ansible.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 /** `aether node inventory [--list | --host NODE]`. */
 export const run: Run = async (call, shell) => {
   const host = call.text("host");
   if (host !== undefined && call.switched("list"))
     throw usage("give either --list or --host", "see: aether node inventory --help");
-  const inventory = await withFeature("inventories", call, shell, async ({ api }) => {
+  const inventory = await withConnection(call, shell, async ({ api }) => {
     const [{ nodes }, { pools }] = await Promise.all([readNodes(api, { role: "all", labels: [] }), clientOf(api).pools.list()]);
     const selecting = pools.flatMap(({ name, rules }) =>
       Object.keys(rules.selector).length > 0 ? { id: name, row: rules } : [],

@@ -2,11 +2,12 @@
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import { emptyHostRecord, type HostRecordRow } from "@aether/core/internal/cluster/host-record/state";
-import { levelSupports } from "@aether/core/internal/kernel/features";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf, type Api, type CloudInstanceAnswer, type ClusterAnswer, type NodeAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { NoAccess } from "../../base/context/https-api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { hasAgentsAndWorkloads } from "../old-data/old-cluster.ts";
 
 export interface AnsweringMember {
   readonly endpoint: string;
@@ -60,7 +61,7 @@ export async function readLogFacts(member: AnsweringMember): Promise<LogFacts> {
   const client = clientOf(member.api);
   const { nodes } = await client.nodes.list(fromItsRows);
   const { instances } = await client.instances.list(fromItsRows);
-  const agents = levelSupports(cluster.featureLevel, "agents") ? (await client.managedAgents.list(fromItsRows)).agents : [];
+  const agents = hasAgentsAndWorkloads(cluster.featureLevel) ? (await client.managedAgents.list(fromItsRows)).agents : [];
   return {
     cluster,
     members: nodes.filter(({ left }) => !left),
@@ -70,6 +71,7 @@ export async function readLogFacts(member: AnsweringMember): Promise<LogFacts> {
   };
 }
 
+/** A cluster below the floor has none. Its journal is renewed too, so that it can be started and upgraded. */
 export async function readHostRecord({ api, cluster }: Pick<AnsweringMember, "api" | "cluster">): Promise<HostRecordRow> {
-  return levelSupports(cluster.featureLevel, "hostRecords") ? clientOf(api).hostRecord.get(fromItsRows) : emptyHostRecord;
+  return isBelowFloor(cluster.featureLevel) ? emptyHostRecord : clientOf(api).hostRecord.get(fromItsRows);
 }

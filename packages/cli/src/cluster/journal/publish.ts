@@ -5,7 +5,7 @@ import { RecordHosts } from "@aether/core/internal/cluster/host-record/commands"
 import { hostsChangedMeanwhile } from "@aether/core/internal/cluster/host-record/host-record";
 import { operatorAddressIn, withStoredHost, type Host } from "@aether/core/internal/config/hosts-settings";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
-import { levelSupports } from "@aether/core/internal/kernel/features";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { readJournal } from "../../base/home/journal.ts";
@@ -51,7 +51,7 @@ async function publishJournal(shell: Shell, folder: ClusterFolder): Promise<void
 
 export async function publishLayout(member: AnsweringMember, folder: ClusterFolder, layout: Layout): Promise<void> {
   const { api, cluster } = member;
-  if (!levelSupports(cluster.featureLevel, "hostRecords")) return;
+  if (isBelowFloor(cluster.featureLevel)) return;
   const { revision, nodes, installations } = await readHostRecord(member);
   const record = toRecord(layout);
   const isRecorded = isSameJson(record, { nodes, installations });

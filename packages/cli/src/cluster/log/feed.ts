@@ -120,9 +120,6 @@ export async function followFrom(api: Api, start: number, { thing, onEntry }: Re
     });
   } catch (error) {
     if (!(error instanceof Failure) || error.reason !== "not_ready") throw error;
-    // Members of the first release end a feed of compacted entries without saying why; a plain read says it.
-    const cause: unknown = await api.call("GET", buildFeedPath({ from: next, limit: 1 })).catch((refusal: unknown) => refusal);
-    if (cause instanceof Failure && cause.reason === "compacted") throw cause;
     throw new Failure(error.code, `no member continues the events from index ${next}`, words.resume(next), error.reason);
   }
 }

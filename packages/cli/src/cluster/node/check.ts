@@ -2,7 +2,6 @@
 import { stepText, type FixStep, type HostCheck } from "@aether/core/internal/maintenance/host-check/protocol";
 import type { HostReportAnswer } from "@aether/core/internal/maintenance/host-check/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { readNode } from "../../base/members/row.ts";
 import {
@@ -25,6 +24,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { findChangingEntrances, fixInTurn } from "./fix-entrances.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 /** The steps of each node that has some. */
 type Plan = ReadonlyMap<string, readonly FixStep[]>;
@@ -52,7 +52,7 @@ export const run: Run = (call, shell) => {
     } else shell.out(render(reports, call, shell, !call.switched("fix") && plan.size > 0));
     return exitCodeOf(reports);
   };
-  return withFeature("checks of hosts", call, shell, use, "hostChecks");
+  return withConnection(call, shell, use);
 };
 
 async function chooseNodes(api: Api, call: Invocation): Promise<readonly string[]> {
@@ -164,8 +164,6 @@ const formatDetail = ({ found, remedy }: HostCheck): string =>
   printable(found) + (remedy === undefined ? "" : `\nremedy: ${printable(remedy)}`);
 
 function describeFault({ name, fault, fix: outcome, isComplete }: NodeReport): string | undefined {
-  if (fault?.includes("does not know the question") === true)
-    return `${name} was not checked: its agent is older than 0.7.0; see: aether cluster upgrade --help`;
   if (fault !== undefined) return `${name} was not checked: ${printable(fault)}`;
   if (outcome?.state === "failed") return `the fix of ${name} has failed: ${printable(outcome.why ?? "")}`;
   return isComplete ? undefined : `${name} has not finished in time, and goes on; ask again: aether node check ${name}`;

@@ -1,6 +1,5 @@
 /** `aether node disk [NODE]`. */
 import { clientOf, type Api, type NodeAnswer } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { parseNodeFilter, readNodes } from "../../base/nodes/roster.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -10,12 +9,13 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderOverview, renderParts, type NodeDisks } from "./disk-text.ts";
 import { sameNode } from "../../base/members/node-name.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const nodesAtOnce = 8;
 const timeoutMsDefault = 360_000;
 
 export const run: Run = (call, shell) =>
-  withFeature("measurements of disks", call, shell, ({ api }) => showDisks(api, call, shell), "diskContents");
+  withConnection(call, shell, ({ api }) => showDisks(api, call, shell));
 
 async function showDisks(api: Api, call: Invocation, shell: Shell): Promise<number> {
   const given = call.args["node"];

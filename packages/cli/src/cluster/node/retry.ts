@@ -1,4 +1,3 @@
-import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { clientOf, once } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -9,9 +8,7 @@ import { nodeNamed } from "../../base/members/node-name.ts";
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
-  // A member of 0.7.0 lacks the route `nodes.retry`.
-  const body = RetryInstance.of(name, {});
-  const { index, changed } = await clientOf(connection.api).cluster.command(once({ body }));
+  const { index, changed } = await clientOf(connection.api).nodes.retry(name, once());
   connection.close();
   const text = changed
     ? `the leader tries again to make a machine for ${name}`

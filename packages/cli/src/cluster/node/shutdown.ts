@@ -98,10 +98,7 @@ async function beginShutdown(
   return sendWithConsent(consentTo(confirmed), (consent) => askDuty(api, name, "shutdown", { force, reason, ...consent }));
 }
 
-/**
- * Refuses if the node has the only copy of an artifact. The log does not say who holds an artifact's bytes, so no rule can check this.
- * Earlier releases lack the route, and then nothing is refused.
- */
+/** Refuses if the node has the only copy of an artifact. The log does not say who holds an artifact's bytes, so no rule can check this. */
 export async function refuseLastCopies(api: Api, name: string): Promise<void> {
   const last = await clientOf(api)
     .artifacts.onlyOn(name)

@@ -2,8 +2,7 @@
 import { keptMeasureNames, keptMeasures, type KeptMeasure } from "@aether/core/internal/monitoring/telemetry/measures";
 import type { Series } from "@aether/core/internal/monitoring/telemetry/routes";
 import { clientOf } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -21,7 +20,7 @@ export const showHistory: Run = async (call, shell) => {
   if (call.switched("watch")) throw usage("--watch does not go with the history", "for charts that move: aether dashboard");
   const lastMs = parseSpanFlag("since", call.text("since") ?? "1h", twoWeeksMs);
   const read = async ({ api }: Connection) => clientOf(api).telemetry.series(await nodeNamed(api, given), { query: { lastMs } });
-  const series = await withFeature("histories of telemetry", call, shell, read, "telemetryHistory");
+  const series = await withConnection(call, shell, read);
   shell.out(call.output === "json" ? `${JSON.stringify(series)}\n` : historyText(series, shell.columns ?? 100));
   return exit.done;
 };

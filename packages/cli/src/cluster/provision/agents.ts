@@ -9,9 +9,8 @@ import { DrainAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/c
 import type { ManagedAgent } from "@aether/core/internal/cluster/cloud-instance/managed-agent-routes";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/member/removal-risks";
-import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
-import { clientOf, once, type ClusterAnswer, type Written } from "../../base/context/api.ts";
+import { clientOf, once, type Written } from "../../base/context/api.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { exit, Failure, refused } from "../../base/terminal/failure.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -25,12 +24,6 @@ export interface AgentProvisioner {
   removeLeft(): Promise<void>;
   /** Resolves when these expected agents are on duty. */
   add(names: readonly string[]): Promise<void>;
-}
-
-export function refuseWithoutAgents({ name, featureLevel }: ClusterAnswer): void {
-  if (levelSupports(featureLevel, "agents")) return;
-  const message = `agents need feature level ${levelFor("agents")}, and ${name} is at ${featureLevel}`;
-  throw new Failure(exit.rejected, message, "aether cluster upgrade, then: aether cluster upgrade --finalize");
 }
 
 /** The provider's agents and those of members, by name; without those that have left. */

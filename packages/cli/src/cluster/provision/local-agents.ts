@@ -65,7 +65,6 @@ export class LocalAgents implements AgentProvisioner {
   /** Starts and removes agent processes to match the journal and the cluster's state. Returns the names of those started, once in contact. */
   async reconcile(startedBefore: readonly string[] = []): Promise<readonly string[]> {
     const before = await this.#list();
-    // Returning early also avoids calling the API's agent routes, which clusters of earlier releases lack.
     if (before.length + this.#members.length === 0) return [];
     const restarted = [...new Set([...startedBefore, ...(await this.startStopped())])];
     const unwanted = before.map(({ name }) => name).filter((name) => isMemberName(name) && !this.#members.includes(name));

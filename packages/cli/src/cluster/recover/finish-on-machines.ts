@@ -186,7 +186,7 @@ function printOutcome(
     lines.push(`to get a lost volume back from its backup: aether volume restore ${volumeNameIn(report, volume)}`);
   if (kept.length > 0) lines.push(`to erase ${kept.join(", ")} afterwards: ${removal}`);
   if (next.cloud !== undefined)
-    lines.push("use no release before 0.8.0 in this account: it takes this cluster's machines for orphans");
+    lines.push("use no older release in this account: it may take this cluster's machines for orphans");
   lines.push("other operators need new access files: aether operator add NAME");
   const result = { ...summariseRecovery(report), ...outcome, retired, kept: [], retiredVolumes: null, lost, lostVolumes };
   printResult(call, shell, result, lines.join("\n"));

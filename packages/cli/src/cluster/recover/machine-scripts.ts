@@ -14,7 +14,7 @@ const dataFolder = "/var/lib/aether/data";
 
 const tooOld: MemberRecoveryAnswer = {
   unusable: "foreign",
-  why: "it runs a release before 0.8.0, which cannot recover on its machine",
+  why: "it runs a release that is too old to recover on its machine",
   hint:
     "save its state with aether backup download FOLDER, and its volumes' files with `aether workload cp`; then\n" +
     "      aether cluster destroy, and aether cluster bootstrap FILE --from-backup FOLDER",

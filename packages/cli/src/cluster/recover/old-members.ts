@@ -70,10 +70,6 @@ export async function observeOldMembers(old: OldMembers, context: Context | null
   }
 }
 
-/** Only those that answer, as version 0.1.0 exported it. It does not tell who is dead. */
-export const seeOldMembers = async (old: OldMembers, context: Context | null): Promise<readonly Seen[]> =>
-  (await observeOldMembers(old, context, () => Promise.resolve(null))).answers;
-
 /** With an expired certificate nobody can be asked; who is there can still be seen. */
 function withoutAccess(error: unknown): null {
   if (error instanceof NoAccess) return null;

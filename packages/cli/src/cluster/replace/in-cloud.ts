@@ -9,7 +9,6 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { consentTo } from "@aether/core/internal/storage/consent/commands";
 import { clientOf, once, type Api, type CloudInstanceAnswer, type NodeAnswer } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { readJournal } from "../../base/home/journal.ts";
 import { viewCluster } from "../../base/members/members.ts";
@@ -51,7 +50,6 @@ export async function replaceInCloud(call: Invocation, shell: Shell, all: Connec
   const connection = await connectPast(all, shell, name);
   const { api } = connection;
   try {
-    await requireFeature(api, "cloudReplacement", "node replace in a cloud");
     await orderOrResume(r, connection, await readNode(api, name));
     const { node, machine } = await awaitReplacement(r, api, name);
     if (node.member !== 0) await followAddresses(r, connection);

@@ -6,7 +6,7 @@ import { clientOf, type Api, type SettingAnswer } from "../../base/context/api.t
 import { connect } from "../../base/context/connection.ts";
 import { listItems } from "../../base/context/list-items.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readQuery } from "../../base/terminal/stale.ts";
@@ -51,11 +51,6 @@ async function read(api: Api, call: Invocation) {
       settings.push(...page.items.filter(({ key }) => thresholdOf(key) !== undefined));
     }
   }
-  // Members before 0.5.0 have no such route.
-  const scoped = await clientOf(api)
-    .thresholds.list({ query: readQuery(call) })
-    .catch((error: unknown) => {
-      if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
-    });
-  return { index: index ?? 0, settings, scoped: scoped?.thresholds ?? [] };
+  const scoped = await clientOf(api).thresholds.list({ query: readQuery(call) });
+  return { index: index ?? 0, settings, scoped: scoped.thresholds };
 }

@@ -6,7 +6,7 @@ import { parseSignature } from "@aether/core/internal/identity/signature/sshsig"
 import { statementOf, subjectId, subjectText, type Subject } from "@aether/core/internal/identity/signature/subject";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Answer } from "../../base/context/client-types.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -16,7 +16,6 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readLines } from "../../base/terminal/text-file.ts";
-import { withSigners } from "./signers.ts";
 import { signWithKey } from "../../identity/signing/ssh-keygen.ts";
 import { clusterSubject, localSubject } from "./subjects.ts";
 
@@ -45,16 +44,15 @@ export const statement: Run = async (call, shell) => {
   const what = call.args["what"];
   const subject =
     (await localSubject(what)) ??
-    (await withSigners("signatures", call, shell, (connection) =>
-      clusterSubject(connection, what ?? "", (text) => shell.err(text)),
-    ));
+    (await withConnection(call, shell, (connection) =>
+      clusterSubject(connection, what ?? "", (text) => shell.err(text))));
   printResult(call, shell, { id: subjectId(subject), subject, statement: statementOf(subject) }, statementOf(subject).trimEnd());
   shell.err(`next, with this text in a file: ssh-keygen -Y sign -n ${subject.namespace} -f KEY FILE\n`);
   return exit.done;
 };
 
 export const list: Run = (call, shell) =>
-  withSigners("signatures", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const listed = await clientOf(api).signatures.list();
     const table = renderTable(columns(listed.policy?.threshold), listed.subjects, call.output === "wide", shell.columns);
     printResult(call, shell, listed, listed.subjects.length === 0 ? "nothing is signed" : table.trimEnd());
@@ -62,7 +60,7 @@ export const list: Run = (call, shell) =>
   });
 
 export const remove: Run = (call, shell) =>
-  withSigners("signatures", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const given = call.arg("id").toLowerCase();
     const { subjects } = await clientOf(api).signatures.list();
     // Messages call a system by its digest, so that is what people type.
@@ -84,7 +82,7 @@ async function changeSubject(
 ) {
   const what = call.args["what"];
   const local = await localSubject(what);
-  return withSigners("signatures", call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     const subject = local ?? (await clusterSubject(connection, what ?? "", (text) => shell.err(text)));
     await make(connection, subject);
     const { index, subjects } = await clientOf(connection.api).signatures.list();

@@ -5,7 +5,6 @@ import { countKeys, signatureLimits } from "@aether/core/internal/identity/signa
 import type { Signer } from "@aether/core/internal/identity/signature/signer-policy";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Answer } from "../../base/context/client-types.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -18,17 +17,16 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { changeOperators } from "../../identity/operator/record.ts";
 import { formatSigner } from "@aether/node/internal/host/allowed-signers";
 import { readSigners } from "../../identity/signing/read-signers.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 type Shown = Answer<"signers", "get">;
-
-export const withSigners: typeof withFeature = (things, call, shell, use) => withFeature(things, call, shell, use, "signers");
 
 export const set: Run = async (call, shell) => {
   const signers = await readSigners(call.arg("file"), "to do without signers: aether cluster signer remove");
   const asked = call.integer("threshold");
   if (asked !== undefined && (asked < 1 || asked > signatureLimits.threshold))
     throw usage(`--threshold is not from 1 to ${signatureLimits.threshold}`, "it counts the keys that must sign");
-  return withSigners("signers", call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     const client = clientOf(connection.api);
     const before = (await client.signers.get()).policy;
     const body = { signers, threshold: asked ?? before?.threshold ?? 1 };
@@ -44,7 +42,7 @@ export const set: Run = async (call, shell) => {
 };
 
 export const show: Run = (call, shell) =>
-  withSigners("signers", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const shown = await clientOf(api).signers.get();
     if (call.switched("raw")) shell.out((shown.policy?.signers ?? []).map((signer) => `${formatSigner(signer)}\n`).join(""));
     else printResult(call, shell, shown, render(shown, shell));
@@ -53,7 +51,7 @@ export const show: Run = (call, shell) =>
   });
 
 export const remove: Run = (call, shell) =>
-  withSigners("signers", call, shell, async ({ api, context: { cluster } }) => {
+  withConnection(call, shell, async ({ api, context: { cluster } }) => {
     await confirmByName(shell, `this lets every operator run anything on ${cluster.name}`, cluster.name, call.switched("yes"));
     const { index, changed } = await clientOf(api).signers.remove(once());
     printResult(call, shell, { index, changed }, changed ? "removed the signers" : "there were no signers");

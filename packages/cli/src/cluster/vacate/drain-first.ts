@@ -27,7 +27,7 @@ export async function drainFirst(api: Api, name: string, progress: ReturnType<ty
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // A drain counts only voters that are on duty. A replacement may also rely on drained ones, and has checked its quorum itself.
-    const isUnavailable = error.reason === "quorum_at_risk" || error.reason === "feature_level";
+    const isUnavailable = error.reason === "quorum_at_risk";
     // A machine that has just died still counts as reachable for a moment, and must be replaced all the same.
     if (!isUnavailable && canConfirmDrain(await readNode(api, name))) throw error;
     progress.tell(`warning: ${name} stops without a drain: ${error.message}`);

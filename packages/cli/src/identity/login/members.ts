@@ -67,12 +67,6 @@ async function post(socket: TLSSocket, path: string, body: object): Promise<unkn
     const response = await new Promise<IncomingMessage>((resolve, fail) => {
       requestHttp(options, resolve).on("error", fail).end(JSON.stringify(body));
     });
-    if (response.statusCode === 426)
-      throw new Failure(
-        exit.rejected,
-        "logins need release 0.4.0, and the member is older",
-        "see: aether cluster upgrade --help",
-      );
     const answer: unknown = JSON.parse(Buffer.concat((await response.toArray()) as Buffer[]).toString());
     if (response.statusCode === 200) return answer;
     const { reason, message, hint } = answer as Rejection;

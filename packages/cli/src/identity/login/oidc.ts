@@ -4,12 +4,10 @@ import { roleText } from "@aether/core/internal/identity/login/group-roles";
 import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/login/protocol";
 import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import type { Finding } from "@aether/core/internal/identity/login/routes";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { changeOperators } from "../operator/record.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -17,22 +15,15 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { homePath, readLines } from "../../base/terminal/text-file.ts";
 import { certificatesOf, pinsOf } from "./pins.ts";
 import { parseRights } from "../operator/rights-flags.ts";
-import { hasRights } from "@aether/core/internal/identity/scope/patterns";
 import { warnOfReach } from "../operator/reach.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 
 export const set: Run = async (call, shell) => {
   let provider = await parseProvider(call);
-  return withOidc(call, shell, async (connection) => {
-    // This comes before the first check, because an older member would not know these keys.
-    if (provider.clientSecret !== undefined) await requireLoginOptions(connection, "--client-secret");
-    if (provider.dashboard === true) await requireLoginOptions(connection, "--dashboard");
-    if (provider.grants.some(hasRights)) await requireFeature(connection.api, "accessScopes", "a grant with app: or propose");
+  return withConnection(call, shell, async (connection) => {
     for (const grant of provider.grants) await warnOfReach(connection.api, shell, `the group ${grant.group}`, grant);
     let { findings } = await checkProvider(connection, provider);
     // Entra ID refuses a login that asks for this scope, and sends the claim without it.
@@ -57,7 +48,7 @@ export const set: Run = async (call, shell) => {
 };
 
 export const show: Run = (call, shell) =>
-  withOidc(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const provider = await savedProvider(connection);
     const command = await loginLine(connection);
     const facts = [
@@ -77,14 +68,14 @@ export const show: Run = (call, shell) =>
   });
 
 export const check: Run = (call, shell) =>
-  withOidc(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const checked = await checkProvider(connection, await savedProvider(connection));
     printResult(call, shell, checked, `checked from ${checked.node}\n${findingsText(checked.findings)}`);
     return hasFailed(checked.findings) ? exit.failed : exit.done;
   });
 
 export const remove: Run = (call, shell) =>
-  withOidc(call, shell, async ({ api, context }) => {
+  withConnection(call, shell, async ({ api, context }) => {
     await confirmByName(shell, `this ends all logins to ${context.cluster.name}`, context.cluster.name, call.switched("yes"));
     const { index, answer } = await clientOf(api).oidc.remove(once());
     printResult(call, shell, { index, ...answer }, `removed the provider; ended ${counted(answer.ended, "login")}`);
@@ -144,12 +135,6 @@ export async function readAuthorities(path: string): Promise<string> {
   throw usage(`${path} is no certificate in PEM`, "to convert one: openssl x509 -inform der -in FILE");
 }
 
-async function requireLoginOptions({ api }: Connection, flag: string): Promise<void> {
-  const { featureLevel = 1 } = await clientOf(api).health.member();
-  if (!levelSupports(featureLevel, "loginOptions"))
-    throw new Failure(exit.rejected, `${flag} needs feature level 6`, "see: aether cluster upgrade --help");
-}
-
 const savedProvider = async ({ api }: Connection): Promise<OidcProvider> => (await clientOf(api).oidc.get()).provider;
 
 /** Has a member contact the provider and test these settings. Nothing is saved. */
@@ -181,6 +166,3 @@ function handOut(command: string, addresses: readonly string[]): string {
   const list = addresses.map((address) => `  ${address}\n`).join("");
   return `${line}\nor in a browser; the provider needs each address with ${callbackPath} as a redirect URI:\n\n${list}`;
 }
-
-const withOidc = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
-  withFeature("logins", call, shell, use, "logins");

@@ -6,7 +6,6 @@ import { makeKeyPair } from "@aether/node/internal/agent/link/keys";
 import { clientOf, once } from "../../base/context/api.ts";
 import { importHint, writeAccess } from "../../base/context/access-file.ts";
 import { connect } from "../../base/context/connection.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { checkedQualifiedName } from "../../base/pki/person.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -15,7 +14,6 @@ import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { changeOperators } from "./record.ts";
 import { readRights } from "./rights-flags.ts";
-import { hasRights } from "@aether/core/internal/identity/scope/patterns";
 import { warnOfReach } from "./reach.ts";
 
 /** `aether operator add NAME`. The private key is made here, and goes into the file only. */
@@ -32,9 +30,6 @@ export const run: Run = async (call, shell) => {
   const { context, api } = connection;
   const file = homePath(call.text("file") ?? `${name}-${context.cluster.name}.pem`);
   const { index, certificate, warnings } = await writeAccess(file, shell, async () => {
-    if (isProgram) await requireFeature(api, "programIdentities", "--program");
-    // An older member might skip the fields that it does not know, and issue a certificate for the whole cluster.
-    if (hasRights(rights)) await requireFeature(api, "accessScopes", rights.scope === undefined ? "--propose" : "--app");
     const ofReach = await warnOfReach(api, shell, name, { role, ...rights });
     const { publicKey, privateKey: key } = makeKeyPair();
     const ca = await readCaCertificate(context.ca);

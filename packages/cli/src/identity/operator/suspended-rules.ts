@@ -1,7 +1,7 @@
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
-/** A failed read is ignored: the command that has suspended the rules has succeeded, and an older cluster has none. */
+/** A failed read is ignored: the command that has suspended the rules has succeeded. */
 export async function warnOfSuspendedRules(api: Api, shell: Shell): Promise<void> {
   const { rules } = await clientOf(api)
     .trustRules.list()

@@ -5,14 +5,12 @@ import type { TrustRule, TrustRuleRow } from "@aether/core/internal/identity/pip
 import { isPersonRole } from "@aether/core/internal/kernel/person";
 import { counted } from "../../base/terminal/counted.ts";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { loginLine, readAuthorities } from "../login/oidc.ts";
@@ -27,7 +25,7 @@ const branchClaims = new Set(["ref", "ref_path", "ref_protected", "environment",
 export const set: Run = async (call, shell) => {
   const name = call.arg("name");
   const rule = await parseRule(call);
-  return withTrustRules(call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     const { index, answer } = await clientOf(connection.api).trustRules.set(name, once({ body: rule }));
     const warnings = await warnOfReach(connection.api, shell, `each job of the rule ${name}`, rule);
     const { text, ...login } = await describeLogin(connection, name);
@@ -40,7 +38,7 @@ export const set: Run = async (call, shell) => {
 };
 
 export const list: Run = (call, shell) =>
-  withTrustRules(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const { index, rules } = await clientOf(connection.api).trustRules.list();
     const { text, ...login } = await describeLogin(connection, "NAME");
     const none = "there is no trust rule; see: aether operator trust set --help";
@@ -54,7 +52,7 @@ export const list: Run = (call, shell) =>
   });
 
 export const resume: Run = (call, shell) =>
-  withTrustRules(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const { api } = connection;
     const { rules } = await clientOf(api).trustRules.list();
     const found = rules.find((each) => each.name === call.arg("name"));
@@ -74,7 +72,7 @@ export const resume: Run = (call, shell) =>
   });
 
 export const remove: Run = (call, shell) =>
-  withTrustRules(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const name = call.arg("name");
     await confirm(shell, `the jobs of the trust rule ${printable(name)} will lose their access`, call.switched("yes"));
     const { index, answer } = await clientOf(api).trustRules.remove(name, once());
@@ -132,6 +130,3 @@ async function describeLogin(connection: Connection, rule: string) {
     `at GitLab, the job needs the ID token AETHER_ID_TOKEN with the audience ${audience}`;
   return { command, audience, text };
 }
-
-const withTrustRules = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
-  withFeature("trust rules", call, shell, use, "trustRules");

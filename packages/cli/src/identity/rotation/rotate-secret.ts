@@ -24,9 +24,8 @@ import type { RotationShown } from "@aether/core/internal/identity/rotation/rout
 import { isRunning, overlapMsDefault, overlapMsMax } from "@aether/core/internal/identity/rotation/transitions";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { isOutage } from "../../base/context/https-api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { pinOfSecret } from "../../base/pki/rotated-secret.ts";
 import { changeOperators } from "../operator/record.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -65,8 +64,7 @@ const pollMs = 250;
 export const run: Run = async (call, shell) => {
   const options = await readOptions(call);
   const use = (connection: Connection) => carryOut({ call, shell, connection, givenSecret: options.givenSecret }, options);
-  // `withFeature` connects, and explains the refusal of a cluster that is too old for rotations.
-  return withFeature("rotations of the cluster secret", call, shell, use, "secretRotation");
+  return withConnection(call, shell, use);
 };
 
 async function readOptions(call: Invocation): Promise<Options> {

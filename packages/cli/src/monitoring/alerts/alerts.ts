@@ -1,5 +1,4 @@
 /** `aether alert list|show|history|ack` and `aether alert silence …`. */
-import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import { asPattern, matches, someOf } from "@aether/core/internal/monitoring/alert/names";
 import type { AlertShown, EpisodeShown, SilenceShown } from "@aether/core/internal/monitoring/alert/shapes";
 import type { Why } from "@aether/core/internal/monitoring/why/shapes";
@@ -24,7 +23,6 @@ import { orderByEffect } from "@aether/core/internal/monitoring/finding/order";
 export const paintSeverity = (severity: string, paint: Paint): string =>
   paint(severity === "critical" ? "red" : "yellow", severity);
 
-/** A member of 0.7.0 gives only the first. */
 export const remediesOf = ({ next, remedies }: Pick<AlertShown, "next" | "remedies">): readonly Remedy[] => remedies ?? [next];
 
 const ago = (at: number): string => spanText(Math.max(0, Date.now() - at));
@@ -46,13 +44,6 @@ const table = <Row>(
 
 export const list = withAlerts(async (api, call, shell) => {
   const answer = await clientOf(api).alerts.list({ query: readQuery(call) });
-  // Below this feature level no rule is evaluated, so an empty list must not look like good news.
-  if (answer.alerts.length === 0 && !levelSupports((await clientOf(api).health.member()).featureLevel, "alerts"))
-    throw new Failure(
-      exit.rejected,
-      `alerts need feature level ${levelFor("alerts")}, and this cluster is below it`,
-      "see: aether cluster upgrade --help",
-    );
   const columns: readonly Column<AlertShown>[] = [
     { title: "ALERT", cell: ({ id }) => printable(id) },
     { title: "SEVERITY", cell: ({ severity }) => paintSeverity(severity, shell.paint) },

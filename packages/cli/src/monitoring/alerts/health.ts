@@ -1,7 +1,6 @@
 /** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { members as memberTable } from "@aether/core/internal/cluster/member/state";
-import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import { noQuorumReason, buildReason, withStatus } from "@aether/core/internal/monitoring/health/wording";
 import { downFinding } from "@aether/core/internal/cluster/member/conditions";
@@ -49,8 +48,6 @@ export const run: Run = async (call, shell) => {
   const isStale = memberVerdict !== null && !memberVerdict.quorum.holds;
   printResult(call, shell, { ...verdict, ...(isStale && { stale: true }) }, render(verdict, shell.paint));
   if (isStale) shell.err(staleNote);
-  if (view.featureLevel !== undefined && !levelSupports(view.featureLevel, "alerts"))
-    shell.err(`note: only members are checked; alerts need feature level ${levelFor("alerts")}\n`);
   for (const note of memberVerdict?.notes ?? []) shell.err(`note: ${printable(note)}\n`);
   return chooseExit(call, verdict);
 };

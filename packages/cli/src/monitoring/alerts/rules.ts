@@ -6,7 +6,7 @@ import { kinds, settingsOfKind } from "@aether/core/internal/monitoring/alert-ru
 import type { RuleShown } from "@aether/core/internal/monitoring/alert-rule/routes";
 import { isPercent } from "@aether/core/internal/monitoring/alert-rule/wording";
 import { thresholdOf } from "@aether/core/internal/cluster/setting/thresholds";
-import { isTrafficMeasure, ruleMeasureNames } from "@aether/core/internal/monitoring/telemetry/measures";
+import { ruleMeasureNames } from "@aether/core/internal/monitoring/telemetry/measures";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -19,7 +19,6 @@ import { parseName } from "../../workloads/tenancy/change.ts";
 import { didYouMean, hinted, nearRule } from "./near-names.ts";
 import { parseScope } from "./scope.ts";
 import { withAlerts } from "./with-alerts.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 
 const help = "see: aether alert rule set --help";
 const numberFlags = ["warning", "critical", "band"];
@@ -52,7 +51,6 @@ export const list = withAlerts(async (api, call, shell) => {
 export const set = withAlerts(async (api, call, shell) => {
   const name = parseName(call, RuleName);
   const changes = parseChanges(call);
-  if (isTrafficMeasure(changes["measure"])) await requireFeature(api, "trafficRules", `the measure ${changes["measure"]}`);
   const rules = await readRules(api);
   const before = rules.find((rule) => rule.name === name);
   const { kind } = changes;

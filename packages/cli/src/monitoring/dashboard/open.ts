@@ -6,8 +6,7 @@ import { dashboardOriginOf, linkMs, linkOf, ttlMsMax } from "@aether/core/intern
 import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/dashboard-login/routes";
 import { personRoles } from "@aether/core/internal/kernel/person";
 import { clientOf } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { hasBrowser, openBrowser } from "../../identity/login/browser-flow.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -29,7 +28,7 @@ export const run: Run = async (call, shell) => {
     context,
     link: await clientOf(api).dashboard.link({ body, idempotencyKey: randomUUID() }).catch(explainQuorum),
   });
-  const { context, link } = await withFeature("dashboards", call, shell, ask, "dashboard");
+  const { context, link } = await withConnection(call, shell, ask);
   // The member's loopback link works here only if this computer reaches the member at that same address.
   const isHere =
     link.origin?.startsWith("http:") === true && context.endpoints.some((one) => dashboardOriginOf(one) === link.origin);
@@ -52,15 +51,8 @@ export const run: Run = async (call, shell) => {
 
 /** Revokes the session on exit: the open page keeps sending its token to this port, which any local user could bind next. */
 async function endSession(call: Invocation, shell: Shell, id: string): Promise<void> {
-  // Members before 0.6.0 have only the route for operators.
-  const revoke = ({ api }: Connection): Promise<unknown> =>
-    clientOf(api)
-      .dashboard.end(id, { idempotencyKey: randomUUID() })
-      .catch((error: unknown) => {
-        if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
-        return clientOf(api).dashboard.revoke(id, { idempotencyKey: randomUUID() });
-      });
-  const isEnded = withFeature("dashboards", call, shell, revoke, "dashboard").then(
+  const revoke = ({ api }: Connection) => clientOf(api).dashboard.end(id, { idempotencyKey: randomUUID() });
+  const isEnded = withConnection(call, shell, revoke).then(
     () => true,
     (error: unknown) => error instanceof Failure && error.reason === "not_found",
   );

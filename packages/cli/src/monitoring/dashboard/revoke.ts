@@ -1,7 +1,6 @@
 /** `aether dashboard session revoke`. */
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -26,7 +25,7 @@ export const run: Run = async (call, shell) => {
     }
     return ids;
   };
-  const revoked = await withFeature("dashboards", call, shell, revoke, "dashboard");
+  const revoked = await withConnection(call, shell, revoke);
   printResult(call, shell, { revoked }, `revoked ${id === undefined ? counted(revoked.length, "session") : `session ${id}`}`);
   return exit.done;
 };

@@ -3,7 +3,6 @@ import { OtlpTarget, type LogSinkTarget } from "@aether/core/internal/monitoring
 import type { LogSinkAnswer, Nodes } from "@aether/core/internal/monitoring/log-sink/status";
 import { SinkName } from "@aether/core/internal/monitoring/sink/fields";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -14,13 +13,14 @@ import { humanDuration, renderTable, type Column } from "../../base/terminal/tab
 import { checked } from "../../workloads/tenancy/change.ts";
 import { parseHeaderIn } from "../otlp/run.ts";
 import { parseMaxLag, parseSyslogAddress, parseSyslogTarget, parseTrust, refuseCredentials } from "../sink/target.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const help = "see: aether cluster log-sink set --help";
 
 const command =
   (run: (api: Api, call: Invocation, shell: Shell) => Promise<readonly [json: object, text: string]>): Run =>
   async (call, shell) => {
-    const result = await withFeature("log sinks", call, shell, ({ api }) => run(api, call, shell), "logSinks");
+    const result = await withConnection(call, shell, ({ api }) => run(api, call, shell));
     printResult(call, shell, ...result);
     return exit.done;
   };
@@ -81,12 +81,11 @@ function nodesText(lead: string, { count, names }: Nodes): readonly string[] {
   return [`${lead} ${names.join(", ")}${count > names.length ? ` and ${count - names.length} more` : ""}`];
 }
 
-const noteText = ({ behind, fault, gaps, outdated }: LogSinkAnswer): string =>
+const noteText = ({ behind, fault, gaps }: LogSinkAnswer): string =>
   [
     ...nodesText("lines wait on", behind),
     ...(fault === null ? [] : [fault]),
     ...nodesText("missed lines of", gaps),
-    ...nodesText("agents too old to send:", outdated),
   ].join("; ");
 
 const columns: readonly Column<LogSinkAnswer>[] = [

@@ -1,29 +1,23 @@
 /** `aether cluster otlp …`. */
 import { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { readCertificates } from "../../base/pki/device-trust.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { checked } from "../../workloads/tenancy/change.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const help = "see: aether cluster otlp set --help";
 
 const command =
   (run: (api: Api, call: Invocation) => Promise<readonly [json: object, text: string]>): Run =>
   (call, shell) =>
-    withFeature(
-      "exports of metrics",
-      call,
-      shell,
-      async ({ api }) => {
+    withConnection(call, shell, async ({ api }) => {
         printResult(call, shell, ...(await run(api, call)));
         return exit.done;
-      },
-      "telemetryHistory",
-    );
+      });
 
 export const set = command(async (api, call) => {
   const body = parseCollector(call);

@@ -2,13 +2,13 @@
 import type { ChangedThing, Changes } from "@aether/core/internal/monitoring/changes/shapes";
 import { clientOf } from "../../base/context/api.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { momentText, parseMoment } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 /** The member replays the log up to both moments before it answers. */
 const waitMs = 120_000;
@@ -17,11 +17,7 @@ export const showChanges: Run = (call, shell) => {
   const from = parseTime(call, "from", "start");
   if (from === undefined) throw usage("--to needs --from", "such as: aether diff --from 2h --to 1h");
   const to = call.text("to") === "now" ? undefined : parseTime(call, "to", "end");
-  return withFeature(
-    "comparisons of two moments",
-    call,
-    shell,
-    async ({ api }) => {
+  return withConnection(call, shell, async ({ api }) => {
       const answer = await clientOf(withStaleReads(api, shell)).why.changes({ query: { from, to }, timeoutMs: waitMs });
       if (answer.isCompacted)
         shell.err(
@@ -30,9 +26,7 @@ export const showChanges: Run = (call, shell) => {
         );
       printResult(call, shell, answer, formatChanges(answer, from).map(printable).join("\n"));
       return answer.count > 0 ? exit.differs : exit.done;
-    },
-    "explanations",
-  );
+    });
 };
 
 function parseTime(call: Invocation, flag: string, ofSecond: "start" | "end"): number | undefined {

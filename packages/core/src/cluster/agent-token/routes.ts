@@ -54,7 +54,7 @@ export const tokenRoutes = routeGroup("agentTokens", "Tokens that let hosts join
     path: "/v1/join-parameters",
     roles: readers,
     summary: "What a host needs to join, besides a token's secret",
-    description: "A token's text is `aether1.CLUSTER_ID.PIN.SECRET`, where the secret is 32 random hex digits. From 0.6.0 on.",
+    description: "A token's text is `aether1.CLUSTER_ID.PIN.SECRET`, where the secret is 32 random hex digits.",
     success: JoinParameters,
   }),
   create: route({

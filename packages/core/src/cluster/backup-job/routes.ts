@@ -84,7 +84,7 @@ export const backupRoutes = routeGroup("backups", "Backups in git, and restores 
     roles: ["operator"],
     summary: "Push to the remote now",
     description:
-      "`force` replaces what the remote has. `append` keeps it, and adds this cluster's commits after it (from 0.8.0 on).",
+      "`force` replaces what the remote has. `append` keeps it, and adds this cluster's commits after it.",
     payload: shapes.PushRequest,
     success: shapes.PushAnswer,
   }),

@@ -184,7 +184,7 @@ const impact = {
   ),
   /** Work under way that a restore does not end. `command` ends it, or shows it. */
   goesOn: Schema.optionalKey(Schema.Array(Schema.Struct({ what: Text, command: Text }))),
-  /** Secrets in use that would get an earlier value, or be removed. From 0.8.0 on. */
+  /** Secrets in use that would get an earlier value, or be removed. */
   revertedSecrets: Schema.optionalKey(
     Schema.Array(
       Schema.Struct({
@@ -195,7 +195,7 @@ const impact = {
       }),
     ),
   ),
-  /** The nodes whose entrances would close. From 0.8.0 on. */
+  /** The nodes whose entrances would close. */
   closedEntrances: Schema.optionalKey(Schema.Array(Text)),
   /** Their records would come back, without their data. */
   missingVolumes: Schema.optionalKey(Schema.Array(Text)),

@@ -75,7 +75,7 @@ export interface BackupRow {
   /** The newest failure since the last successful push. */
   readonly pushFailed: PushFailure | null;
   readonly drill: DrillResult | null;
-  /** Why the remote lacks an artifact's bytes. Level 6. */
+  /** Why the remote lacks an artifact's bytes. */
   readonly artifactsFault?: string;
 }
 

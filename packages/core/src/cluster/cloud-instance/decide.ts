@@ -20,8 +20,7 @@
  * An agent's machine has a join token, which is made with the intent. A refusal, a removal and the machine's end each remove that token if
  * it is still unused (`tokenWithdrawn`).
  */
-import { levelFor } from "../../kernel/features.ts";
-import { supports, theCluster } from "../cluster/state.ts";
+import { theCluster } from "../cluster/state.ts";
 import { reject, nothing, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isCloud, type Provider } from "../../kernel/grammar.ts";
@@ -61,7 +60,7 @@ export const cloudInstanceRules = [
  * Records the intent to make a machine, before the cloud is called. `attempt` numbers the machines ever wanted for the node.
  * With `agent` the machine is an agent's, and also gets the token with which it joins.
  */
-export function decideWant(world: World, command: typeof commands.WantInstance.Type, context?: DecideContext): Decision {
+export function decideWant(world: World, command: typeof commands.WantInstance.Type, { at }: DecideContext): Decision {
   const { id, attempt, zone, size, spec, why, agent, program } = command;
   const cloud = requireCloud(world, id, agent === undefined ? "member" : "agent");
   if ("rejected" in cloud) return cloud;
@@ -78,16 +77,10 @@ export function decideWant(world: World, command: typeof commands.WantInstance.T
   // A row is held after three failed attempts in a row, or after a refusal that another zone or size would not avoid.
   if (row?.held === true) return reject("conflict", `node ${id} waits for an operator`, `aether node retry ${id}`);
 
-  if (program !== undefined && !supports(world, "servedProgram")) {
-    const message = `members serve the program from feature level ${levelFor("servedProgram")} on`;
-    return reject("feature_level", message, "see: aether cluster upgrade --help");
-  }
 
   const intent = { attempt, zone, size, spec, why, provider: cloud.provider, ...(program && { program }) };
   if (agent === undefined) return { events: [events.InstanceWanted.of(id, intent)] };
-  // The store always gives a context. The released signature leaves it optional.
-  const nowMs = context?.at ?? 0;
-  return { events: [events.InstanceWanted.of(id, { ...intent, agent }), tokenCreated(world, id, agent.hash, nowMs)] };
+  return { events: [events.InstanceWanted.of(id, { ...intent, agent }), tokenCreated(world, id, agent.hash, at)] };
 }
 
 /** Records a member's machine that bootstrap made before there was a log. The row begins as enrolled. */

@@ -29,9 +29,9 @@ export const wanted = {
   /** Digest of all that is asked for, so that a later leader notices when it would ask for something else. */
   spec: text(128),
   why,
-  /** Only of an agent's machine, and so never below feature level 3. */
+  /** Only of an agent's machine. */
   agent: Schema.optionalKey(AgentJoin),
-  /** Only without a `bundle_url`, and only with the feature `servedProgram`. */
+  /** Only without a `bundle_url`. */
   program: Schema.optionalKey(ProgramOffer),
 } as const;
 /** Intent: from this entry on, the machine may exist at the cloud. */

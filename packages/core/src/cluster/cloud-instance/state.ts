@@ -53,7 +53,7 @@ export interface CloudInstanceRow {
   readonly agent?: AgentJoin;
   /** For a machine that fetches the program from the members. */
   readonly program?: ProgramOffer;
-  /** An operator has ordered a new machine for the node, and none is enrolled yet. Level 8. */
+  /** An operator has ordered a new machine for the node, and none is enrolled yet. */
   readonly replacing?: true;
 }
 
@@ -75,12 +75,12 @@ export const abandonedByRecovery = "let go: the cluster was recovered";
 /** The `why` of a machine that has served, and so is no failed attempt. */
 export const removedForHealing = "its node was lost and is fenced";
 
-/** The `why` of a machine whose node is released once the machine is gone. It is stored from level 8 on. */
+/** The `why` of a machine whose node is released once the machine is gone. It is stored in logs. */
 export const removedForReplacement = "an operator replaces it";
 
 /** The `why` of a machine whose deletion the vendor has confirmed to the leader. It is stored in logs. */
 export const deletedByLeader = "deleted";
-/** The `why` of a machine that was missing twice, while the same credentials found another member's. It is stored from level 8 on. */
+/** The `why` of a machine that was missing twice, while the same credentials found another member's. It is stored in logs. */
 export const deletedAtVendor = "deleted at the vendor";
 
 /** Whether the machine is proven to exist no more. A row is also `gone` without a proof, as after a recovery. */

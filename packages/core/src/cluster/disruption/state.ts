@@ -5,8 +5,8 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import { supports } from "../cluster/state.ts";
 import { DisruptionBegun, type DisruptionEvent, type Purpose } from "./events.ts";
+import { hasBudget } from "../../old-data/disruption-budget.ts";
 
 export type Disruption = Omit<typeof DisruptionBegun.Type, "type" | "v" | "id">;
 /** `index`: of the entry that began it. */
@@ -23,10 +23,7 @@ export function evolveDisruption(_row: DisruptionRow | undefined, event: Disrupt
   return { ...disruption, index };
 }
 
-/** A cluster below feature level 6 has no budget, and relies on the quorum rule alone. Its leader may not even know the commands. */
-export const hasBudget = (world: World): boolean => supports(world, "disruptionBudget");
-
-/** The event that takes the budget. */
+/** The event that takes the budget. None in the upgrade of a cluster that has no budget yet. */
 export const takeBudget = (world: World, disruption: Disruption): readonly DomainEvent[] =>
   hasBudget(world) ? [DisruptionBegun.of(budgetId, disruption)] : [];
 

@@ -11,7 +11,7 @@ export const hostRecordRoutes = routeGroup("hostRecord", "What is installed on a
     path: "/v1/host-record",
     roles: readers,
     summary: "The host of each member, and all installations",
-    description: "`revision` is 0 until a command has recorded the hosts. From 0.8.0 on.",
+    description: "`revision` is 0 until a command has recorded the hosts.",
     query: consistency,
     success: named("HostRecord", Schema.Struct({ revision: Count, ...hostRecordFields })),
     read: (world) => world.get(hostRecords, theCluster(world)?.id ?? "")?.row ?? emptyHostRecord,

@@ -1,6 +1,5 @@
 /** What all agents are told of a member. */
 import { withHost } from "../../kernel/address.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { agentAddressOf } from "../agent-protocol/endpoint.ts";
 import { observedPublicHost, publicAddresses } from "../public-address/state.ts";
@@ -11,10 +10,10 @@ export const memberView: NounView<NodeRow, MemberAddresses> = {
   key: membersInView,
   to: "all",
   followsById: publicAddresses.name,
-  render({ name, address, left }, level, world) {
+  render({ name, address, left }, _level, world) {
     if (address === null || left) return undefined;
     const advertised = agentAddressOf(address);
-    const publicHost = levelSupports(level, "publicAddresses") ? observedPublicHost(world, name) : undefined;
+    const publicHost = observedPublicHost(world, name);
     const publicAgentAddress = publicHost === undefined ? advertised : withHost(advertised, publicHost);
     return { address, agentAddresses: [advertised], ...(publicAgentAddress !== advertised && { publicAgentAddress }) };
   },

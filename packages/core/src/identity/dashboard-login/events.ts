@@ -17,7 +17,7 @@ export const linkFields = {
   ttlMs: Ttl,
   direct: Schema.Boolean,
   hash: Hash,
-  /** The login `issue` was made in the browser for this session alone, and ends with it. Level 6. */
+  /** The login `issue` was made in the browser for this session alone, and ends with it. */
   ownLogin: Schema.optionalKey(Schema.Literal(true)),
 };
 

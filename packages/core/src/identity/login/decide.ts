@@ -1,8 +1,7 @@
 /** The rules of the provider and of logins. */
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { loginActorRefusal } from "../operator/decide.ts";
 import { loginName } from "../../kernel/person.ts";
@@ -23,8 +22,6 @@ export const oidcRules = [
   SetOidcProvider.decidedBy((world, { id, provider }, context) => {
     const refused = actorRefusal(world, context) ?? loginActorRefusal(context, "change the provider");
     if (refused !== null) return refused;
-    const newer = provider.dashboard === true ? "a login on the dashboard" : provider.clientSecret && "a client secret";
-    if (newer !== undefined && !supports(world, "loginOptions")) return refuseFeature("loginOptions", newer);
     const [ungrantable] = provider.grants.flatMap((grant) => rightsRefusal(world, grant) ?? []);
     if (ungrantable !== undefined) return ungrantable;
     const missing = provider.grants.find(
@@ -84,7 +81,7 @@ function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
  */
 export function forgottenIssuesMax(world: World): number {
   const cluster = theCluster(world);
-  if (cluster?.row.timesAhead === undefined || !supports(world, "timeRepair")) return 0;
+  if (cluster?.row.timesAhead === undefined) return 0;
   return cluster.index;
 }
 

@@ -13,7 +13,7 @@ export const OidcProviderSet = defineEvent({ type: "OidcProviderSet", fields: { 
 export const OidcProviderRemoved = defineEvent({ type: "OidcProviderRemoved", fields: {} });
 export const oidcEvents = [OidcProviderSet, OidcProviderRemoved];
 
-/** What the token of a CI job has said, and the SHA-256 of the job's public key. Feature level 8. */
+/** What the token of a CI job has said, and the SHA-256 of the job's public key. */
 export const PipelineJob = Schema.Struct({
   repository: text(255),
   ref: text(255),

@@ -28,7 +28,7 @@ export type Proof = { readonly code: string; readonly verifier: string; readonly
 export interface RequestedGrant {
   readonly role?: PersonRole | undefined;
   readonly tenant?: string | undefined;
-  /** One that the grant's scope covers. From 0.8.0 on. */
+  /** One that the grant's scope covers. */
   readonly application?: string | undefined;
 }
 

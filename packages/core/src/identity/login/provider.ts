@@ -29,7 +29,7 @@ export type Grant = typeof Grant.Type;
 export const OidcProvider = Schema.Struct({
   issuer: Issuer,
   clientId: Line,
-  /** For a provider that has no public clients. From feature level 6 on. */
+  /** For a provider that has no public clients. */
   clientSecret: Schema.optionalKey(
     matching(/^\$\{secrets:aether-login\/[\w./#-]{1,256}\}$/, "a reference such as ${secrets:aether-login/client-secret}"),
   ),
@@ -42,7 +42,7 @@ export const OidcProvider = Schema.Struct({
   /** The first one that fits counts. */
   grants: listOf(Grant, 256).check(Schema.isMinLength(1, { expected: "at least one grant" })),
   lifetimeMs: between(lifetimeMsMin, lifetimeMsMax),
-  /** People may log in on the dashboard's page, whose port every member then keeps open. From feature level 6 on. */
+  /** People may log in on the dashboard's page, whose port every member then keeps open. */
   dashboard: Schema.optionalKey(Schema.Literal(true)),
 }).annotate({ identifier: "OidcProvider" });
 export type OidcProvider = typeof OidcProvider.Type;

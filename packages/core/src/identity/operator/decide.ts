@@ -119,10 +119,7 @@ export function loginActorRefusal({ actor }: DecideContext, act: string): Reject
   return reject("forbidden", `${actor.name} came by aether login, and may not ${act}`, "ask an operator who has an access file");
 }
 
-/**
- * Refuses the name of a tenant's person if that tenant does not exist. Tenants need feature level 3, so no earlier release meets such a
- * name.
- */
+/** Refuses the name of a tenant's person if that tenant does not exist. */
 function tenantRefusal(world: World, name: string): Rejection | null {
   const tenant = tenantOf({ name });
   if (tenant === undefined || world.get(tenants, tenant) !== undefined) return null;

@@ -22,7 +22,7 @@ export const CertificateRecorded = defineEvent({ type: "CertificateRecorded", fi
 
 export const OperatorRevoked = defineEvent({ type: "OperatorRevoked", fields: { reason: RevocationReason } });
 
-/** The admin role is a mark on the row and not part of the certificate, so that earlier releases can still read the certificate. */
+/** The admin role is a mark on the row and not part of the certificate. */
 export const OperatorPromoted = defineEvent({ type: "OperatorPromoted", fields: {} });
 export const OperatorDemoted = defineEvent({ type: "OperatorDemoted", fields: {} });
 

@@ -14,11 +14,8 @@ export const OperatorAnswer = Schema.Struct({
   renews: Schema.Boolean,
   addedBy: Schema.NullOr(Schema.String),
   revoked: Schema.NullOr(Schema.Struct({ by: Schema.String, at: Index, reason: Schema.String })),
-  /** From 0.6.0 on. */
   admin: Schema.optionalKey(Schema.Boolean),
-  /** From 0.7.0 on. */
   program: Schema.optionalKey(Schema.Boolean),
-  /** From 0.8.0 on. */
   ...rightsFields,
 }).annotate({ identifier: "Operator" });
 
@@ -79,7 +76,7 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     summary: "What access to some applications would open besides them",
     description:
       "`applications` is a list of names or patterns with commas. Each that runs is answered with its access to nodes, and with the " +
-      "secrets, services, volumes and repositories that are not its own. From 0.8.0 on.",
+      "secrets, services, volumes and repositories that are not its own.",
     query: { applications: text(2048) },
     success: Schema.Struct({ applications: Schema.Array(Reach), warnings: Schema.Array(Schema.String) }),
   }),
@@ -113,7 +110,7 @@ export const operatorRoutes = routeGroup("operators", "Who may use the cluster."
     summary: "Certify an ssh key for the cluster's cloud machines",
     description:
       "Only for admins, and valid for ten minutes. `key` is a public Ed25519 key in hex. The vendor must show its first 60 digits as the label " +
-      "`aether-login-key` of this member's machine. Without a quorum, no other member's machine may run. From 0.8.0 on.",
+      "`aether-login-key` of this member's machine. Without a quorum, no other member's machine may run.",
     payload: Schema.Struct({ key: Schema.String.check(Schema.isPattern(/^[0-9a-f]{64}$/)) }),
     success: Schema.Struct({ certificate: Schema.String }),
   }),

@@ -16,9 +16,9 @@ export interface OperatorRow extends Rights {
   /** Null for a certificate of bootstrap. */
   readonly addedBy: string | null;
   readonly revoked: { readonly by: string; readonly at: number; readonly reason: string } | null;
-  /** Absent until the person is promoted or demoted: see `isAdmin`. Adding the name again clears it. Feature level 6. */
+  /** Absent until the person is promoted or demoted: see `isAdmin`. Adding the name again clears it. */
   readonly admin?: boolean;
-  /** It counts as neither of the two people who approve an operation. Adding the name again clears it. Feature level 7. */
+  /** It counts as neither of the two people who approve an operation. Adding the name again clears it. */
   readonly program?: true;
 }
 

@@ -3,11 +3,9 @@
  * The row outlasts the token, and so also keeps it from being used again.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { loginName } from "../../kernel/person.ts";
 import type { World } from "../../kernel/world.ts";
 import { forgottenIssuesMax } from "../login/decide.ts";
@@ -34,7 +32,6 @@ export const noTrustRule = (name: string): Rejection =>
 
 export const pipelineRules = [
   SetTrustRule.decidedBy((world, { id, rule }, context) => {
-    if (!supports(world, "trustRules")) return refuseFeature("trustRules");
     const refusal =
       actorRefusal(world, context) ??
       loginActorRefusal(context, "set a trust rule, which would outlast the login") ??

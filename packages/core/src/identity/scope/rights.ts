@@ -43,7 +43,6 @@ export function rightsRefusal(
   grant: Rights & { readonly role: PersonRole; readonly tenant?: string | undefined },
 ): Rejection | null {
   if (!hasRights(grant)) return null;
-  if (!supports(world, "accessScopes")) return refuseFeature("accessScopes");
   if (grant.scope?.quota !== undefined && !supports(world, "scopeQuotas")) return refuseFeature("scopeQuotas");
   if (grant.tenant !== undefined)
     return reject("invalid", "a tenant's people cannot be limited to applications or to proposals", "leave the tenant out");

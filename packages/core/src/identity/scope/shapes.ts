@@ -1,4 +1,4 @@
-/** The stored form of the rights in patterns.ts. Feature level 8. */
+/** The stored form of the rights in patterns.ts. */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching } from "../../kernel/fields.ts";
 

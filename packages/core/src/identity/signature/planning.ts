@@ -1,4 +1,4 @@
-/** The leader's check before it orders a system. It also holds for installers of earlier releases, which verify nothing. */
+/** The leader's check before it orders a system. It also holds for an installer from an old image, which verifies nothing. */
 import type { World } from "../../kernel/world.ts";
 import { trustInWorld, trustToSend } from "./state.ts";
 import { signatureFault } from "./trust.ts";

@@ -1,5 +1,4 @@
 /** The nouns `signers` and `signature` (docs/internals/identity/signing.md). */
-import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { ViewKey } from "../../kernel/view-key.ts";
 import type { NounView } from "../../kernel/view.ts";
@@ -10,12 +9,7 @@ import { signatureRoutes, signerRoutes } from "./routes.ts";
 import { endorsements, evolveEndorsement, signerPolicies } from "./state.ts";
 import { signaturesInView, signersInView } from "./view-key.ts";
 
-/** Agents below level 6 do not get these rows. They install no releases and no systems, so they have nothing to verify. */
-const toAll = <R>(key: ViewKey<R>): NounView<R, R> => ({
-  key,
-  to: "all",
-  render: (row, level) => (levelSupports(level, "signers") ? row : undefined),
-});
+const toAll = <R>(key: ViewKey<R>): NounView<R, R> => ({ key, to: "all", render: (row) => row });
 
 export const signersNoun = defineNoun({
   ...signerPolicies,

@@ -11,7 +11,7 @@ export interface Subject {
   readonly namespace: Namespace;
   /** `sha256:HEX` of a system's file or declaration, or of the list of a release's files. */
   readonly digest: string;
-  /** A release's id; an image's build time; when a NixOS system was declared. Pins, disk images and systems from before 0.6.0 have none. */
+  /** A release's id; an image's build time; when a NixOS system was declared. Pins and disk images have none, and a system may lack it. */
   readonly version?: string;
   /** `sha256:HEX` of `aether-system.json`, which names the digests of root and UKI: a node that fetches only blocks never sees the file. */
   readonly manifest?: string;

@@ -1,8 +1,7 @@
 import * as Schema from "effect/Schema";
 import { BeginDisruption, disruptionRequest, EndDisruption } from "../../cluster/disruption/commands.ts";
 import { disruptionFields } from "../../cluster/disruption/events.ts";
-import { budgetId, describeDisruption, disruptionOf, hasBudget } from "../../cluster/disruption/state.ts";
-import { refuseFeature } from "../../kernel/features.ts";
+import { budgetId, describeDisruption, disruptionOf } from "../../cluster/disruption/state.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 
@@ -32,8 +31,7 @@ export const disruptionRoutes = routeGroup("disruption", "The budget that lets o
     description: "It is refused while another holds it, or the quorum cannot spare the member. The answer's index ends it again.",
     payload: Schema.Struct(disruptionRequest),
     success: Written,
-    command: (world, { payload }) =>
-      hasBudget(world) ? BeginDisruption.unparsed(budgetId, payload) : refuseFeature("disruptionBudget"),
+    command: (_world, { payload }) => BeginDisruption.unparsed(budgetId, payload),
   }),
   end: route({
     method: "POST",

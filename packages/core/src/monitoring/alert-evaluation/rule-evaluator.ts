@@ -7,13 +7,12 @@ import { JudgeAlerts, type Firing } from "../alert/commands.ts";
 import { subjectsMax, type Resolution, type Statement } from "../alert/events.ts";
 import { flapHoldMs } from "../alert/flapping.ts";
 import { alertId, matches, overflowSubject, overflowSummary, separateMax, subjectOf } from "../alert/names.ts";
-import { alerts, isCovered, silencePatterns, statementOf, storedStatementOf, type AlertRow } from "../alert/state.ts";
+import { alerts, isCovered, silencePatterns, storedStatementOf, type AlertRow } from "../alert/state.ts";
 import type { Rule } from "../alert-rule/rules.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { rankSeverity, Streaks, type Breach, type Rank } from "./streaks.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { statementFrom } from "../finding/statement.ts";
 
 /** The least time between rewrites of an alert: `summary` if only figures in its summary differ, and `step` for any other change. */
@@ -133,10 +132,9 @@ export abstract class RuleEvaluator {
     } else if (isShared) findings.shared.set(subject, level);
     // A change of level is always stated. At the same level only a lasting observation is restated, so samples cause no rewrites.
     else if (breach !== null && (level !== current || (this.isLasting && breach.level === level))) {
-      const isDetailed = supports(this.world, "findings");
-      const statement = isDetailed ? statementAt(breach, level) : statementOf(statementAt(breach, level));
+      const statement = statementAt(breach, level);
       const heldMs = Math.round(now - (streaks?.breachedSince ?? now));
-      if (logged === undefined) findings.raised.push({ subject, ...statement, ...(isDetailed && { heldMs }) });
+      if (logged === undefined) findings.raised.push({ subject, ...statement, heldMs });
       else if (level !== current || this.#mayRewrite(logged, statement, now)) findings.changed.push({ subject, ...statement });
     }
   }

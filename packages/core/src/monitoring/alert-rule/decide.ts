@@ -13,8 +13,6 @@ import {
   type Conditions,
   type Rule,
 } from "./rules.ts";
-import { supports } from "../../cluster/cluster/state.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { isTrafficMeasure } from "../telemetry/measures.ts";
 
 const ownRulesMax = 64;
@@ -35,7 +33,6 @@ export const alertRuleRules = (conditions: Conditions) => [
         `a cluster has at most ${ownRulesMax} rules of its own`,
         "remove one first; see: aether alert rule list",
       );
-    if (isTrafficMeasure(settings.measure) && !supports(world, "trafficRules")) return refuseFeature("trafficRules");
     return validateRuleChange(conditions, id, settings, row) ?? { events: [AlertRuleSet.of(id, { settings })] };
   }),
   RemoveAlertRule.decidedBy((world, { id }) => {

@@ -54,11 +54,11 @@ export const storedStatement = {
 };
 export type Statement = Schema.Struct<typeof storedStatement>["Type"];
 
-/** What the items of lists say of their findings. From 0.8.0 on. */
+/** What the items of lists say of their findings. */
 export const ListedFindings = Schema.Array(Schema.Struct({ rule: Schema.String, severity: Severity, summary: Schema.String }));
 export type ListedFindings = typeof ListedFindings.Type;
 
-/** For how long the finding had held when its alert was raised. It needs the feature `findings`. */
+/** For how long the finding had held when its alert was raised. */
 export const HeldMs = Schema.optionalKey(between(0, Number.MAX_SAFE_INTEGER));
 
 /**

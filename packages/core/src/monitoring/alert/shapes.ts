@@ -11,7 +11,7 @@ export const Thing = NullOr(Struct({ noun: Text, id: Text }));
 export const RemedyShown = named("Remedy", Struct({ ...Remedy.fields, arguments: Schema.Array(Text) }));
 export type RemedyShown = typeof RemedyShown.Type;
 
-/** As in `GET /v1/findings`. From 0.8.0 on. */
+/** As in `GET /v1/findings`. */
 export const findingFields = {
   onset: Schema.optionalKey(Count),
   effect: Schema.optionalKey(Effect),

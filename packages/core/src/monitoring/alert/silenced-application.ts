@@ -1,5 +1,4 @@
 /** A silence names a service or a workload by its id, and can outlast that. It must not hide the alerts of the next owner of this id. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { listApplicationNames, listOwnerNames } from "../../workloads/names/application-names.ts";
@@ -10,7 +9,7 @@ import { silences } from "./state.ts";
 /** The field for `SilenceSet`. */
 export function noteApplication(world: World, pattern: string): { readonly application?: string } {
   const [application] = findOwnerNames(world, pattern) ?? [];
-  return application !== undefined && supports(world, "reusedNames") ? { application } : {};
+  return application === undefined ? {} : { application };
 }
 
 export function hasChangedOwner(world: World, pattern: string): boolean {

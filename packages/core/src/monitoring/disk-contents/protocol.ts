@@ -1,7 +1,7 @@
 /** What fills a node's disks. Agents load this file, so it has no Schema. */
 import type { Part } from "./routes.ts";
 
-/** The answer is a `Measurement`. Level 8. */
+/** The answer is a `Measurement`. */
 export const diskContentsTopic = "disk-contents";
 
 /** The kinds of what Aether keeps, with their titles. */

@@ -1,7 +1,6 @@
 /** The order of findings. It loads no schemas, because the command and the dashboard use it too. */
 import { effects, type Effect, type Severity } from "../../kernel/condition.ts";
 
-/** A member of 0.7.0 gives neither an effect nor an origin. */
 interface Ranked {
   readonly effect?: Effect;
   readonly origin?: string;

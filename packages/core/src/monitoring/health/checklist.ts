@@ -3,7 +3,7 @@
  * read whole tables. So they are made only for a request, and are no part of the verdict that the dashboard gets after each change.
  */
 import { backupsOf } from "../../cluster/backup-job/state.ts";
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { declaredFenceLevels, effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { findNewestBackupOutcome } from "../../storage/backup/newest-backup.ts";
@@ -93,7 +93,6 @@ function findSpotMembers(world: World): string | null {
 }
 
 function findMissingReceivers(world: World): string | null {
-  if (!supports(world, "alerts")) return null;
   const types = [...world.all(receivers)].filter(({ row }) => row.paused === null).map(({ row }) => row.spec.target.type);
   if (types.every((type) => type === "heartbeat")) return "no receiver gets the alerts";
   return types.includes("heartbeat") ? null : "no heartbeat tells an outside monitor that the cluster is alive";

@@ -1,7 +1,6 @@
 /** What `aether health` says of protections that are missing or slow. These are notes, so that an upgrade changes no script's exit code. */
-import { agents } from "../../cluster/agent/state.ts";
-import { arePortsPrivate, networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { findUndecidedProtections } from "../../config/default-keys.ts";
 import type { World } from "../../kernel/world.ts";
 import { networkNodes } from "../../network/node/state.ts";
@@ -19,25 +18,19 @@ export function protectionNotes(world: World): readonly string[] {
   const cluster = theCluster(world)?.row;
   // The nodes of a local cluster listen on loopback.
   const isExposed = cluster !== undefined && cluster.provider !== "local" && world.count(workloads) > 0;
-  const notes = isExposed ? [noteUndecided(world, cluster.configuration), noteCounting(world), noteOldAgents(world)] : [];
+  const notes = isExposed ? [noteUndecided(cluster.configuration), noteCounting(world)] : [];
   return [...notes, noteSlowTunnels(world)].filter((note) => note !== null);
 }
 
-function noteUndecided(world: World, configuration: unknown): string | null {
+function noteUndecided(configuration: unknown): string | null {
   const open = findUndecidedProtections(configuration).map((key) => risks[key]);
   if (open.length === 0) return null;
-  const first = supports(world, "diskProtection") ? "" : "finalize the upgrade, and then ";
-  return `${open.join("; ")}; ${first}fix that without a restart: aether cluster protect`;
+  return `${open.join("; ")}; fix that without a restart: aether cluster protect`;
 }
 
 function noteCounting(world: World): string | null {
   if (networkSettingsOf(world)?.mode !== "counting") return null;
   return "workloads still reach those that their files do not name; once `aether network refusal list` stays empty: aether network enforce";
-}
-
-function noteOldAgents(world: World): string | null {
-  const old = arePortsPrivate(world) ? world.by(agents, "has", "no-port-filter").map(({ id }) => id) : [];
-  return old.length === 0 ? null : `agents older than 0.7.0 keep no port private: ${someOf(old, 5)}; run: aether cluster upgrade`;
 }
 
 function noteSlowTunnels(world: World): string | null {

@@ -6,8 +6,7 @@ import { someOf } from "../alert/names.ts";
 import type { AlertShown } from "../alert/shapes.ts";
 import { showFiring } from "../alert/show.ts";
 import { firingRow, isCovered, silencePatterns } from "../alert/state.ts";
-import { agents } from "../../cluster/agent/state.ts";
-import { clusters, supports, theCluster } from "../../cluster/cluster/state.ts";
+import { clusters, theCluster } from "../../cluster/cluster/state.ts";
 import { findOpenings } from "../../identity/admin/openings.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
 import type { Finding, Severity } from "../../kernel/condition.ts";
@@ -75,7 +74,7 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     ),
   ];
   const alerts = countAlerts(firing);
-  const notes = [...signingNotes(world), ...oldAgentNotes(world), ...protectionNotes(world), ...unverifiedDeviceNotes(world)];
+  const notes = [...signingNotes(world), ...protectionNotes(world), ...unverifiedDeviceNotes(world)];
   const member = observation?.member ?? null;
   return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }
@@ -104,15 +103,7 @@ export function countAlerts(firing: readonly AlertShown[]): Verdict["alerts"] {
 function signingNotes(world: World): readonly string[] {
   if (signerPolicyOf(world) !== null)
     return findOpenings(world).map((opening) => `every operator can reach the cluster secret: ${opening}`);
-  if (!supports(world, "signers")) return [];
   return ["there are no signers, so releases and systems run unsigned; see: aether cluster signer set --help"];
-}
-
-/** Below feature level 6 agents cannot be upgraded yet, and `aether cluster upgrade` says so. */
-function oldAgentNotes(world: World): readonly string[] {
-  const old = supports(world, "signers") ? world.by(agents, "has", "no-guards").map(({ id }) => id) : [];
-  const lack = "check no signatures, do not keep tenants' data apart, and take no rollout";
-  return old.length === 0 ? [] : [`agents older than 0.6.0 ${lack}: ${someOf(old, 5)}; run: aether cluster upgrade`];
 }
 
 /** The reason for what this member sees itself, whether or not its alert fires yet. There is none if a silence covers that alert. */

@@ -6,7 +6,6 @@ import { nothing, reject } from "../../kernel/command.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { referencesIn } from "../../workloads/spec/secrets.ts";
@@ -48,12 +47,12 @@ const conditions: readonly Condition<LogSinkRow>[] = [
   {
     ...byAgents,
     name: "log-sink-lags",
-    about: "a line has waited for a log sink for longer than the sink allows, or an agent is too old to send any",
+    about: "a line has waited for a log sink for longer than the sink allows",
     severity: "warning",
     check(row, name, world) {
-      const { state, fault, outdated } = showLogSink(world, name, row);
-      if (state === "lagging") return { summary: `the log sink ${name} lags${fault === null ? "" : `: ${fault}`}`, next };
-      return outdated.count === 0 ? null : { summary: `the log sink ${name} gets nothing from agents before 0.7.0`, next };
+      const { state, fault } = showLogSink(world, name, row);
+      if (state !== "lagging") return null;
+      return { summary: `the log sink ${name} lags${fault === null ? "" : `: ${fault}`}`, next };
     },
   },
   {
@@ -100,7 +99,7 @@ export const logSink = defineNoun({
   commands: rules,
   evolve: evolveLogSink,
   routes: [logSinkRoutes],
-  view: { key: logSinksInView, to: "all", render: (row, level) => (levelSupports(level, "logSinks") ? row : undefined) },
+  view: { key: logSinksInView, to: "all", render: (row) => row },
   conditions,
   backup,
 });

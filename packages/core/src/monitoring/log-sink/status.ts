@@ -26,7 +26,7 @@ export const LogSinkAnswer = named(
     lagging: Nodes,
     /** The nodes of which it has missed lines within the last day. */
     gaps: Nodes,
-    /** The nodes whose agents are too old to send. */
+    /** Always empty. The command of the previous release reads it. */
     outdated: Nodes,
   }),
 );
@@ -49,7 +49,7 @@ export function showLogSink(world: World, name: string, { spec, created }: LogSi
     behind: summarise(behind),
     lagging: summarise(lagging),
     gaps: summarise(reports.filter(({ hasGap }) => hasGap)),
-    outdated: summarise(world.by(agents, "has", "no-log-sinks")),
+    outdated: summarise([]),
   };
 }
 

@@ -42,7 +42,7 @@ export const TrafficSeries = named(
     errors: Column,
     p50Ms: Column,
     p95Ms: Column,
-    /** Answers with 4xx, and requests without an answer. A member of 0.7.0 gives neither. */
+    /** Answers with 4xx, and requests without an answer. */
     clientErrors: Schema.optionalKey(Column),
     hung: Schema.optionalKey(Column),
   }),
@@ -98,7 +98,7 @@ export const telemetryRoutes = routeGroup("telemetry", "What nodes and entrances
     summary: "The CPU and memory of instances over time",
     description:
       `\`placements\`: at most ${seriesPerQuestion}, separated by commas. ${recent} ` +
-      "The values are in the memory of each instance's agent, from 0.6.0 on.",
+      "The values are in the memory of each instance's agent.",
     params: { name: Schema.String },
     query: { placements: Schema.String, lastMs: time },
     success: InstanceSeries,

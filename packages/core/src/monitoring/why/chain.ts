@@ -101,7 +101,7 @@ export const reword = (explanation: Explanation, wording: (text: string) => stri
   links: explanation.links.map((each, at) => (at === 0 ? { ...each, text: wording(each.text) } : each)),
 });
 
-/** The doubt is in the text, so that a command of 0.7.0 does not print the link as proven. */
+/** The doubt is in the text, so that no reader of the text takes the link for proven. */
 export const likely = (explanation: Explanation): Explanation => ({
   ...reword(explanation, (text) => `most likely ${text}`),
   isLikely: true,

@@ -39,7 +39,7 @@ export function Usage({ workload: { name, spec }, instances }: UsageProps) {
           const cpu = lines("cpuMillis", 10);
           const memory = lines("memoryBytes", unitBytes);
           if (!memory.some(hasValues))
-            return <Empty>No samples in this range. An agent of 0.6.0 or later measures what runs, and keeps a day of it.</Empty>;
+            return <Empty>No samples in this range. Each agent measures what runs, and keeps a day of it.</Empty>;
           const cpuTop = cpuMillis / 10;
           const memoryTop = memoryBytes / unitBytes;
           return (

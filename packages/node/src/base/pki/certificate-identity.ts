@@ -43,13 +43,13 @@ export type IsRevoked = (fingerprint: string, who: PeerIdentity) => boolean;
 const clusterIdPattern = /^[0-9a-f]{32}$/;
 const namePattern = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,62}[A-Za-z0-9])?$/;
 const uriPattern = /^aether:\/\/([^/]+)\/([^/]+)\/([^/]+)$/;
-/** Releases before 0.8.0 know no role with this prefix, so they never take its holder for a person of the whole cluster. */
+/** A program that knows no scopes refuses a role with this prefix, and so never takes its holder for a person of the whole cluster. */
 const scopedPrefix = "scoped-";
 
 export const isClusterId = (text: string): boolean => clusterIdPattern.test(text);
 /** 1 to 64 letters, digits, `.`, `_` and `-`, beginning and ending with a letter or digit. */
 export const isPrincipalName = (text: string): boolean => namePattern.test(text);
-/** A person may also be NAME@TENANT, or have the name of a login. Releases that know neither refuse that as malformed. */
+/** A person may also be NAME@TENANT, or have the name of a login. */
 export const isNameOf = (role: string, name: string): boolean =>
   isPrincipalName(name) || (isPersonRole(role) && (qualifiedPersonName.pattern.test(name) || loginIdOf(name) !== undefined));
 export const identityUri = (clusterId: string, role: Role, name: string, isScoped = false): string =>

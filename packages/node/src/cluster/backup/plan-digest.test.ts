@@ -5,7 +5,6 @@ import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 
 it.each([
   ["aether cluster scale --members N changes that", "aether cluster scale --nodes N changes that"],
-  ["feature level 6; to end it: aether app cancel web.2", "feature level 6; to end it: aether deploy rollback web.2"],
 ])("a plan that says `%s` has the digest of the releases that said `%s`", (today, released) => {
   const keptFor = (why: string) => ({ id: "a", noun: "node", why });
   const expected = createHash("sha256")

@@ -1,7 +1,6 @@
 /** Pushes the last recorded backup to the git remote. It retries until the remote accepts, and overwrites others' commits only if forced. */
 import { FailPush, RecordPush } from "@aether/core/internal/cluster/backup-job/commands";
 import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Pushed, PushOptions } from "@aether/store/internal/git/remote";
 import { Untrusted } from "@aether/store/internal/git/remote-faults";
@@ -112,19 +111,16 @@ export class Pusher {
     } else {
       const { why, hint } = pushFault(result, dir, remote);
       log.warn("backup-push-failed", { kind: result.kind, why });
-      // A leader of an earlier release refuses a field that it does not know.
-      const diverged = result.kind === "diverged" && supports(this.#options.store.world, "findings");
+      const diverged = result.kind === "diverged";
       if (last !== null)
         await submit(FailPush.of(cluster.name, { commit: last.commit, remote, why, hint, ...(diverged && { diverged }) }));
     }
     return result;
   }
 
-  /** The last recorded push to this remote. Left out until the feature level can record that a commit has another id at the remote. */
+  /** The last recorded push to this remote. */
   #before(remote: string): Pick<PushOptions, "before"> {
-    const { world } = this.#options.store;
-    if (!supports(world, "rewrittenBackups")) return {};
-    const { pushed } = backupsOf(world);
+    const { pushed } = backupsOf(this.#options.store.world);
     return { before: pushed?.remote === remote ? { commit: pushed.commit, as: pushed.as ?? pushed.commit } : null };
   }
 }

@@ -1,5 +1,5 @@
 /** Plans of restores and restores, as the API offers them: from a commit, or from any position that the log can still give. */
-import { supports, timesAheadOf } from "@aether/core/internal/cluster/cluster/state";
+import { timesAheadOf } from "@aether/core/internal/cluster/cluster/state";
 import { restoreDeployments } from "@aether/core/internal/delivery/application/restore";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
 import { thingsLimitDefault } from "@aether/core/internal/cluster/backup-job/shapes";
@@ -117,7 +117,7 @@ async function restoreOnce(
     const done = await d.gateway.settle({ command, actor: caller, request }, submitMs);
     return done.ok ? { index: done.index, answer: done.answer } : done.rejection;
   };
-  const overrides = asked.plan === undefined && supports(d.store.world, "restoreOverrides");
+  const overrides = asked.plan === undefined;
   const done = await runnerOf(d, overrides, consentTo(asked.confirmVolumes ?? [])).run(plan, source, submit);
   if ("rejected" in done) return done;
   const index = done.index ?? d.store.applied;

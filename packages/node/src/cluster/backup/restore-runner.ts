@@ -69,7 +69,7 @@ export interface RestoreRunnerOptions {
   readonly partBytes?: number;
   /** Names the restoration: lower-case letters, digits and hyphens. Default: 64 random bits. */
   readonly drawId?: () => string;
-  /** Whether things that are written meanwhile are restored all the same. It needs feature level 6. */
+  /** Whether things that are written meanwhile are restored all the same. */
   readonly overrides?: boolean;
   /** To the volumes that the restore puts at stake. Default: to none. */
   readonly consent?: Consent;

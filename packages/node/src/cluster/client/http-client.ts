@@ -251,9 +251,6 @@ function reasonOfStatus(status: number): Reason {
 const ambiguous = (what: string, why: string): Rejection =>
   reject("ambiguous", `${what} may or may not have been done: ${why}`, "read back first, or send it with an idempotency key");
 
-/**
- * A member that is starting or ending has done nothing, and another one can answer. It is recognised by its words, which members of the
- * first release use too.
- */
+/** A member that is starting or ending has done nothing, and another one can answer. It is recognised by its words. */
 const isRestarting = ({ message }: Rejection): boolean =>
   /^this node does not take part yet|^the read was not confirmed: stopped/.test(message);

@@ -8,7 +8,7 @@ export interface ListBatch<T> {
   readonly items: readonly T[];
 }
 
-/** `name` is the array's. At least one batch. Members of the first release answer in one line, which is read whole. */
+/** `name` is the array's. At least one batch. An answer in one line is read whole. */
 export async function* readList<T>(body: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<ListBatch<T>> {
   let index: number | null = null;
   for await (const lines of streamLines(body)) {

@@ -102,7 +102,6 @@ describe("the settings of a member", () => {
     expect(readFileSync(join(folder, "backup-token"), "utf8")).toBe("t0ken\n");
     expect(onDisk().backup.remoteToken).toBe(`file:${join(folder, "backup-token")}`);
     expect(readFileSync(path, "utf8")).not.toContain("t0ken");
-    expect(readFileSync(path, "utf8"), "a key that the first release refuses").not.toContain("remoteCa");
     expect(await own.setToken(null)).toBe(true);
     expect(onDisk().backup.remoteToken).toBeNull();
   });

@@ -6,7 +6,6 @@ import { dirname, join } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { routesIn } from "@aether/core/internal/config/hosts-settings";
 import { parseMemberSettings, type MemberSettings } from "@aether/core/internal/config/member-settings";
-import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import type { RaftTiming } from "@aether/core/internal/config/raft-timing";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
@@ -37,7 +36,7 @@ export class MemberConfiguration {
   #routes: NodeFile["routes"] | null = null;
   #settings: MemberSettings;
   #token: Redacted | null;
-  /** The server that the token is for. Null when a CLI before 0.6.0 sent it without one: the next settings then name the server. */
+  /** The server that the token is for. Null when it came without one: the next settings then name the server. */
   #tokenServer: string | null;
   /** How the member's file names the token, such as `file:PATH`. */
   #tokenReference: string | null;
@@ -178,7 +177,7 @@ export class MemberConfiguration {
     const { raft, history, backup } = this.#settings;
     const routes = this.#routes === null ? {} : { routes: this.#routes };
     const remoteToken = this.#isTokenForRemote() ? this.#tokenReference : null;
-    const parts = { ...routes, raft, history, backup: { ...withoutUnsetKeys(backup), remoteToken } };
+    const parts = { ...routes, raft, history, backup: { ...backup, remoteToken } };
     this.#writing = this.#writing
       .then(() => rewriteNodeFile(path, parts))
       .catch((error: Error) => this.#log.warn("configuration-not-written", { path, message: error.message }));

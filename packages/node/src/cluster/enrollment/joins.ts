@@ -7,7 +7,6 @@
 import { programPath } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { ProgramOffer } from "@aether/core/internal/cluster/cloud-instance/events";
 import type { NetworkTools } from "@aether/core/internal/config/network-settings";
-import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { agentLabels, nodeLabels } from "@aether/cloud/internal/contract/labels";
 import type { InstanceSpec, MachineSpec } from "@aether/cloud/internal/contract/provider";
@@ -148,7 +147,6 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
         advertise,
         seeds,
         ...g.daemon,
-        ...(g.daemon.backup && { backup: withoutUnsetKeys(g.daemon.backup) }),
       },
       ca: ca.certificate,
       certify: (publicKey) => certify(ca, g.cluster.id, node, advertise, publicKey),

@@ -4,7 +4,6 @@ import { loginIdOf, personDays, type PersonRole } from "@aether/core/internal/ke
 import { createPublicKey, X509Certificate } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { operatorRoutes, type AddOperatorRequest, type CertificateAnswer } from "@aether/core/internal/identity/operator/routes";
-import { supports, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
 import { identityOf } from "../../base/pki/guard.ts";
@@ -71,8 +70,6 @@ async function renew(o: Deps, socket: TLSSocket): Issued {
   const certificate = await reissue(ca, old);
   const index = await readPoint(o, "linearizable");
   if (typeof index !== "number") return index;
-  // At feature level 1 there is no record to keep, nobody can have been revoked, and the leader may not know the command.
-  if (theCluster(o.store.world) !== undefined && !supports(o.store.world, "operators")) return { index, certificate };
   const { name, role, issue = 0 } = identityOf(socket);
   const until = new X509Certificate(certificate).validToDate.getTime();
   // The route admits operators and viewers only.

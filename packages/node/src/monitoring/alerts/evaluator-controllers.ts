@@ -1,5 +1,4 @@
 /** Runs the evaluator of alert rules on every member, and submits its commands on the leader (docs/internals/monitoring/alerts.md). */
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { AlertEvaluator } from "@aether/core/internal/monitoring/alert-evaluation/evaluator";
 import type { MemberFaults } from "@aether/core/internal/monitoring/alert-rule/member-faults";
 import { collectConditions } from "@aether/core/internal/monitoring/alert-rule/rules";
@@ -55,7 +54,7 @@ export function evaluatorControllers({
           const [missed] = evaluator.takeMissed();
           if (missed !== undefined && shared.isLeading) noteWork?.(`the verdict of ${missed}`);
           const cluster = theCluster(world)?.row;
-          const mayWrite = shared.isLeading && cluster?.state === "ready" && levelSupports(cluster.featureLevel, "alerts");
+          const mayWrite = shared.isLeading && cluster?.state === "ready";
           const commands = mayWrite ? evaluator.commands(now) : [];
           wakeIn(Math.max(0, evaluator.dueAt(mayWrite) - now));
           return commands;

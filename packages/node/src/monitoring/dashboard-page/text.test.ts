@@ -1,8 +1,6 @@
 /** The parts of the page that need no browser. */
 import { eventCatalog } from "@aether/core/internal/catalog";
 import { allows, states, waitReasons } from "@aether/core/internal/delivery/deployment/transitions";
-import type { SessionAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
-import { pathPattern } from "@aether/core/internal/kernel/route";
 import type { BriefEntry, NodeLine, Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { nodeHealths } from "@aether/core/internal/monitoring/overview/shapes";
 import { execFileSync } from "node:child_process";
@@ -12,7 +10,6 @@ import { merged } from "../../../page/text/merge.ts";
 import { keepChosen, type Option } from "../../../page/text/options.ts";
 import { formatHash, parsePlace, placeOfThing } from "../../../page/text/place.ts";
 import { isRoutine, describeEvent, withoutRepeats, type LogEvent } from "../../../page/text/sentences.ts";
-import { withRoutes } from "../../../page/text/session.ts";
 import { allowedVerbs } from "../../../page/text/steering.ts";
 import { shapes, toneOf, worstFirst } from "../../../page/text/tones.ts";
 import { hintText, shellWord } from "../../../page/text/words.ts";
@@ -166,9 +163,3 @@ it("a chosen option that has gone stays, marked, until another is chosen", () =>
   expect(keepChosen([a], kept, "a")).toEqual([a]);
 });
 
-it("a session of a member of 0.5.0 may read, and a newer one keeps its routes", () => {
-  const old = { name: "ann", role: "operator", expires: 1, cluster: "c", origins: [] } as unknown as SessionAnswer;
-  const may = (line: string): boolean => withRoutes(old).routes.some((route) => pathPattern(route).test(line));
-  expect(["GET /v1/workloads/web", "PUT /v1/objects"].map(may)).toEqual([true, false]);
-  expect(withRoutes({ ...old, tenant: "team", routes: [] })).toMatchObject({ tenant: "team", routes: [] });
-});

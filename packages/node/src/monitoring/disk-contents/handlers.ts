@@ -1,6 +1,6 @@
 /** Asks a node's member and its agent what fills their disks. A full disk may have cost the quorum, so none is needed. */
 import * as Schema from "effect/Schema";
-import { agents, isKnownToLack } from "@aether/core/internal/cluster/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { joinedMembers, type JoinedMember } from "@aether/core/internal/cluster/member/state";
 import { reject } from "@aether/core/internal/kernel/command";
 import { combineDisks } from "@aether/core/internal/monitoring/disk-contents/advice";
@@ -22,7 +22,6 @@ interface DiskParts extends Pick<MemberBase, "addressOf" | "store" | "node"> {
 const { routes } = diskContentsRoutes;
 const withinMs = 6_000;
 const isMeasurement = Schema.is(Measurement);
-const tooOld = "is older than 0.8.0; see: aether cluster upgrade --help";
 
 export const diskContentsHandlers: readonly Handler<DiskParts>[] = [
   handle(routes.ofMember, ({ diskMeter }) => diskMeter.read()),
@@ -48,13 +47,12 @@ async function askMember(
   if (name === node) return diskMeter.read();
   const reply = await diskHttp.ask("GET", addressOf(member) ?? address, routes.ofMember.path, withinMs);
   if (reply.ok && isMeasurement(reply.body)) return reply.body;
-  return failedMeasurement(`its member ${reply.ok && reply.status === 404 ? tooOld : "does not answer"}`);
+  return failedMeasurement("its member does not answer");
 }
 
 async function askAgent(parts: DiskParts, name: string): Promise<Measurement> {
   const row = parts.store.world.get(agents, name)?.row;
   if (row?.observeOnly === true) return failedMeasurement(`its agent only observes; see: aether node top ${name}`);
-  if (isKnownToLack(row, "diskContents")) return failedMeasurement(`its agent ${tooOld}`);
   const [reply] = await parts.agents.ask({ names: [name], topic: diskContentsTopic, withinMs });
   return isMeasurement(reply?.body) ? reply.body : failedMeasurement("its agent does not answer");
 }

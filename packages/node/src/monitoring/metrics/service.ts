@@ -15,12 +15,11 @@ import type { Selection } from "./service-metrics.ts";
 import type { ServiceUsage, UsageSources } from "./service-usage.ts";
 import type { Metric } from "@aether/core/internal/monitoring/metrics/text-format";
 
-/** Programs that were written for 0.5.0 lack the parts that the metrics of services need. */
-export interface MetricsParts extends Pick<NodeFile, "cluster" | "node">, Partial<UsageSources> {
+export interface MetricsParts extends Pick<NodeFile, "cluster" | "node">, UsageSources {
   readonly secrets: Pick<MemberSecrets, "lookUp">;
   readonly log: Log;
   readonly read: () => readonly Metric[];
-  readonly trafficTotalOf?: TrafficHistory["totalOf"];
+  readonly trafficTotalOf: TrafficHistory["totalOf"];
 }
 
 const exportMs = 10_000;
@@ -54,11 +53,10 @@ export class MetricsService {
   /** Their code is loaded at the first use. */
   async ofServices(selection: Selection): Promise<readonly Metric[]> {
     const { store, ask, trafficTotalOf } = this.#parts;
-    if (store === undefined || ask === undefined) return [];
     this.#usage ??= import("./service-usage.ts").then(({ ServiceUsage }) => new ServiceUsage({ store, ask }));
     const services = await (await this.#usage).read();
     const { serviceMetrics } = await import("./service-metrics.ts");
-    return serviceMetrics(services, ({ id, labels }) => trafficTotalOf?.(id, labels.tenant ?? null), selection);
+    return serviceMetrics(services, ({ id, labels }) => trafficTotalOf(id, labels.tenant ?? null), selection);
   }
 
   /** Values are cumulative, so a failed export is not repeated: the next one has it all. */

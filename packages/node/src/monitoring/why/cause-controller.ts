@@ -1,5 +1,4 @@
 /** Has the leader explain each alert once, while the log still has its beginning, and keep the chain in the alert's row. */
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { qualified } from "@aether/core/internal/kernel/tenancy";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -26,7 +25,7 @@ export const causeController = (store: LogSource, trafficOf: Question["trafficOf
     let tried = new Set<string>();
     return {
       async reconcile(_wakeup, now) {
-        const unexplained = supports(world, "findings") ? firingAlerts(world).filter(({ row }) => row.cause === undefined) : [];
+        const unexplained = firingAlerts(world).filter(({ row }) => row.cause === undefined);
         tried = new Set(unexplained.map(episodeOf).filter((episode) => tried.has(episode)));
         const [alert] = unexplained.filter((each) => !tried.has(episodeOf(each))).toSorted((a, b) => a.row.since - b.row.since);
         if (alert === undefined) return [];
