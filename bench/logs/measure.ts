@@ -90,6 +90,16 @@ console.log(machineLine());
 const busy = [];
 for (let round = 0; round < rounds; round++) busy.push(await measureBusy(quick ? 3 : 10));
 const { awake, idle } = await measureMemory();
-const titles = ["lines a second", `cores for ${whole(linesPerSecond)} (at most ${coresMax})`, "KiB after output", "KiB when idle"];
-const values = [whole(median(busy.map(({ rate }) => rate))), fixed(median(busy.map(({ cores }) => cores)), 3), whole(awake), whole(idle)];
+const titles = [
+  "lines a second",
+  `cores for ${whole(linesPerSecond)} (at most ${coresMax})`,
+  "KiB after output",
+  "KiB when idle",
+];
+const values = [
+  whole(median(busy.map(({ rate }) => rate))),
+  fixed(median(busy.map(({ cores }) => cores)), 3),
+  whole(awake),
+  whole(idle),
+];
 console.log(markdown([titles, values]));

@@ -44,8 +44,7 @@ export async function measureRollouts({ options }: Stage): Promise<RolloutsData>
 export async function rollOut(machines: number, budget: number): Promise<RolloutsStep> {
   const leader = new Leader();
   const { world, timers } = leader;
-  for (const events of readyCluster(3).entries)
-    leader.append(events, operator);
+  for (const events of readyCluster(3).entries) leader.append(events, operator);
   const fleet = new Machines(leader);
   for (let n = 0; n < machines; n++) fleet.join(`box-${n}`);
   await leader.runUntil(() => world.countBy(agents, "has", "unavailable") === 0);

@@ -52,7 +52,6 @@ export const releasedNames = [
     reason: "They are in use in many files, and have yet to be renamed.",
     names: {
       "packages/cli/src/base/members/drain.ts": ["say"],
-      "packages/cli/src/base/members/restart-members.ts": ["say"],
       "packages/cli/src/base/members/row.ts": ["say"],
       "packages/cli/src/base/placement/evacuation.ts": ["look"],
       "packages/cli/src/base/repository/open-place.ts": ["say"],

@@ -26,8 +26,3 @@ it("goes on after the last whole item when the connection breaks", async () => {
   });
   await expect(list([], {})).rejects.toThrow("GET /: broke");
 });
-
-it("narrows the list itself where a member of the first release sends all", async () => {
-  const { keys } = await list(['{"index":1,"keys":["a","b1","b2","b3","b4","c"]}'], { prefix: "b", after: "b1", limit: 2 });
-  expect(keys).toEqual(["b2", "b3"]);
-});

@@ -18,7 +18,7 @@ export type GiveBack = (outcome: "done" | "failed") => Promise<unknown>;
  */
 export async function takeBudgetToReplace(api: Api, node: string, forMs: number): Promise<GiveBack> {
   const begin = (ms: number) => clientOf(api).disruption.begin({ body: { purpose: "replace", node, forMs: ms } });
-    const { index } = await begin(forMs);
-    const end = () => orNull(clientOf(api).disruption.end({ body: { index } }));
-    return (outcome) => (outcome === "done" ? end() : begin(silenceShowsMs).catch(end));
+  const { index } = await begin(forMs);
+  const end = () => orNull(clientOf(api).disruption.end({ body: { index } }));
+  return (outcome) => (outcome === "done" ? end() : begin(silenceShowsMs).catch(end));
 }

@@ -17,10 +17,10 @@ export async function lookUpNames(
   const consistency = stale === true ? ({ consistency: "stale" } as const) : {};
   const found = new Map<string, readonly NameMatch[]>();
   const distinct = [...new Set(words)];
-    for (let start = 0; start < distinct.length; start += namesPerRequestMax) {
-      const names = distinct.slice(start, start + namesPerRequestMax).join(",");
-      const answer = await clientOf(api).names.resolve({ ...options, query: { ...consistency, names, kind } });
-      for (const { name, matches } of answer.names) found.set(name, matches);
-    }
+  for (let start = 0; start < distinct.length; start += namesPerRequestMax) {
+    const names = distinct.slice(start, start + namesPerRequestMax).join(",");
+    const answer = await clientOf(api).names.resolve({ ...options, query: { ...consistency, names, kind } });
+    for (const { name, matches } of answer.names) found.set(name, matches);
+  }
   return found;
 }

@@ -47,10 +47,7 @@ export async function checkNewLoadBalancer({ plan: { configuration }, connection
 }
 
 /** Returns the plan whose configuration names the load balancer exactly if the file asks for one. */
-export async function prepareLoadBalancer(
-  { plan, shell, connection, say: report }: Applying,
-  cluster: ClusterAnswer,
-): Promise<ClusterPlan> {
+export async function prepareLoadBalancer({ plan, shell, say: report }: Applying, cluster: ClusterAnswer): Promise<ClusterPlan> {
   const created = createdResourcesIn(plan.configuration) ?? {
     cluster_id: cluster.recoveries?.[0]?.clusterId ?? cluster.clusterId,
   };

@@ -35,8 +35,7 @@ const waitMs = 300_000;
 const checkMs = 120_000;
 const fixMs = 1_800_000;
 
-export const run: Run = (call, shell) =>
-  withConnection(call, shell, ({ api }) => protect(api, call, shell));
+export const run: Run = (call, shell) => withConnection(call, shell, ({ api }) => protect(api, call, shell));
 
 async function protect(api: Api, call: Invocation, shell: Shell): Promise<number> {
   const readCluster = () => clientOf(api).cluster.get();

@@ -18,10 +18,10 @@ const columns: readonly Column<QuorumDrill["stops"][number]>[] = [
 export const run: Run = (call, shell) => {
   if (call.arg("what") !== "quorum") throw usage("the only drill of a cluster is quorum", "try: aether cluster drill quorum");
   return withConnection(call, shell, async ({ api }) => {
-      const drill = await clientOf(api).fences.drill();
-      printResult(call, shell, drill, renderDrill(drill));
-      return exit.done;
-    });
+    const drill = await clientOf(api).fences.drill();
+    printResult(call, shell, drill, renderDrill(drill));
+    return exit.done;
+  });
 };
 
 const some = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");

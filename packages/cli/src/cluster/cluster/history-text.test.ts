@@ -11,6 +11,6 @@ it("names a member that holds far less history than the others", () => {
   );
 });
 
-it("says nothing of members before 0.8.0", () => {
+it("says nothing of members that do not report their history", () => {
   expect(renderHistory([{ name: "n1" }], now)).toBe("");
 });

@@ -14,8 +14,7 @@ import { withConnection } from "../../base/context/connection.ts";
 const nodesAtOnce = 8;
 const timeoutMsDefault = 360_000;
 
-export const run: Run = (call, shell) =>
-  withConnection(call, shell, ({ api }) => showDisks(api, call, shell));
+export const run: Run = (call, shell) => withConnection(call, shell, ({ api }) => showDisks(api, call, shell));
 
 async function showDisks(api: Api, call: Invocation, shell: Shell): Promise<number> {
   const given = call.args["node"];

@@ -44,8 +44,7 @@ export const statement: Run = async (call, shell) => {
   const what = call.args["what"];
   const subject =
     (await localSubject(what)) ??
-    (await withConnection(call, shell, (connection) =>
-      clusterSubject(connection, what ?? "", (text) => shell.err(text))));
+    (await withConnection(call, shell, (connection) => clusterSubject(connection, what ?? "", (text) => shell.err(text))));
   printResult(call, shell, { id: subjectId(subject), subject, statement: statementOf(subject) }, statementOf(subject).trimEnd());
   shell.err(`next, with this text in a file: ssh-keygen -Y sign -n ${subject.namespace} -f KEY FILE\n`);
   return exit.done;

@@ -11,7 +11,8 @@ export const run: Run = async (call, shell) => {
   const name = checkedQualifiedName(call.arg("name"));
   const admin = call.command.path.at(-1) === "promote";
   const { index, changed } = await withConnection(call, shell, (connection) =>
-      changeOperators(connection, shell.home, () => clientOf(connection.api).operators.setAdmin(name, once({ body: { admin } }))));
+    changeOperators(connection, shell.home, () => clientOf(connection.api).operators.setAdmin(name, once({ body: { admin } }))),
+  );
   printResult(call, shell, { name, admin, index, changed }, `${name} is ${admin ? "an" : "no"} admin`);
   return exit.done;
 };

@@ -29,12 +29,13 @@ export async function readOperators(connection: Connection, home: string): Promi
 }
 
 /** Who is logged in. */
-export const readLogins = async ({ api }: Connection): Promise<readonly LoginAnswer[]> => (await clientOf(api).logins.list()).logins;
+export const readLogins = async ({ api }: Connection): Promise<readonly LoginAnswer[]> =>
+  (await clientOf(api).logins.list()).logins;
 
 /** Brings the record up to date, then makes the change. */
 export async function changeOperators<A>(connection: Connection, home: string, change: () => Promise<A>): Promise<A> {
-    await recordCertificates(connection.api, await unrecorded(connection, home, (await recorded(connection)).operators));
-    return await change();
+  await recordCertificates(connection.api, await unrecorded(connection, home, (await recorded(connection)).operators));
+  return await change();
 }
 
 const recorded = ({ api }: Connection): Promise<OperatorsAnswer> => clientOf(api).operators.list();

@@ -41,7 +41,7 @@ async function call(method: string, target: string, { body }: { body?: unknown }
     const params = Object.fromEntries(Object.entries(found.groups ?? {}).map(([key, text]) => [key, decodeURIComponent(text)]));
     const payload: unknown = JSON.parse(JSON.stringify(body ?? {}));
     const request = { index: bench.world.index, params, query: Object.fromEntries(searchParams), payload };
-    // The rules of `why` read the log, which this bench has not. A member of 0.6.0 answers in the same way.
+    // The rules of `why` read the log, which this bench has not.
     if (route.path === "/v1/why") throw refused(reject("not_found", "there is nothing at /v1/why"));
     const answer = route.read?.(bench.world, request) ?? bench.try(route.command!(bench.world, request));
     if ("rejected" in answer) throw refused(answer as Rejection);

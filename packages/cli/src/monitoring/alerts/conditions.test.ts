@@ -97,8 +97,8 @@ const warned = (...names: readonly string[]) =>
   AgentReported.of("a1", {
     stamp: { epoch: { generation: 1, index }, boot: "first", sequence: 1 },
     state: {
-      version: "0.6.0",
-      level: 6,
+      version: "0.9.0",
+      level: 9,
       running: 0,
       strays: [],
       refused: [],

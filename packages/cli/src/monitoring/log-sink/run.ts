@@ -82,11 +82,7 @@ function nodesText(lead: string, { count, names }: Nodes): readonly string[] {
 }
 
 const noteText = ({ behind, fault, gaps }: LogSinkAnswer): string =>
-  [
-    ...nodesText("lines wait on", behind),
-    ...(fault === null ? [] : [fault]),
-    ...nodesText("missed lines of", gaps),
-  ].join("; ");
+  [...nodesText("lines wait on", behind), ...(fault === null ? [] : [fault]), ...nodesText("missed lines of", gaps)].join("; ");
 
 const columns: readonly Column<LogSinkAnswer>[] = [
   { title: "NAME", cell: ({ name }) => name },

@@ -15,9 +15,9 @@ const command =
   (run: (api: Api, call: Invocation) => Promise<readonly [json: object, text: string]>): Run =>
   (call, shell) =>
     withConnection(call, shell, async ({ api }) => {
-        printResult(call, shell, ...(await run(api, call)));
-        return exit.done;
-      });
+      printResult(call, shell, ...(await run(api, call)));
+      return exit.done;
+    });
 
 export const set = command(async (api, call) => {
   const body = parseCollector(call);

@@ -10,9 +10,9 @@ const waitMs = 60_000;
 
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async ({ api }) => {
-      const selectors = call.texts("node");
-      const query = selectors.length === 0 ? {} : { lose: selectors.join(",") };
-      const rehearsal = await clientOf(api).rehearsal.get({ query, timeoutMs: waitMs });
-      printResult(call, shell, rehearsal, formatRehearsal(rehearsal, shell.paint));
-      return exit.done;
-    });
+    const selectors = call.texts("node");
+    const query = selectors.length === 0 ? {} : { lose: selectors.join(",") };
+    const rehearsal = await clientOf(api).rehearsal.get({ query, timeoutMs: waitMs });
+    printResult(call, shell, rehearsal, formatRehearsal(rehearsal, shell.paint));
+    return exit.done;
+  });

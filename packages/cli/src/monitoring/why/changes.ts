@@ -18,15 +18,15 @@ export const showChanges: Run = (call, shell) => {
   if (from === undefined) throw usage("--to needs --from", "such as: aether diff --from 2h --to 1h");
   const to = call.text("to") === "now" ? undefined : parseTime(call, "to", "end");
   return withConnection(call, shell, async ({ api }) => {
-      const answer = await clientOf(withStaleReads(api, shell)).why.changes({ query: { from, to }, timeoutMs: waitMs });
-      if (answer.isCompacted)
-        shell.err(
-          `note: the log before ${momentText(answer.from.at)} is compacted, so the comparison begins there; ` +
-            "for earlier states see: aether backup list\n",
-        );
-      printResult(call, shell, answer, formatChanges(answer, from).map(printable).join("\n"));
-      return answer.count > 0 ? exit.differs : exit.done;
-    });
+    const answer = await clientOf(withStaleReads(api, shell)).why.changes({ query: { from, to }, timeoutMs: waitMs });
+    if (answer.isCompacted)
+      shell.err(
+        `note: the log before ${momentText(answer.from.at)} is compacted, so the comparison begins there; ` +
+          "for earlier states see: aether backup list\n",
+      );
+    printResult(call, shell, answer, formatChanges(answer, from).map(printable).join("\n"));
+    return answer.count > 0 ? exit.differs : exit.done;
+  });
 };
 
 function parseTime(call: Invocation, flag: string, ofSecond: "start" | "end"): number | undefined {

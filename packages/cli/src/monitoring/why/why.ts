@@ -12,8 +12,8 @@ const waitMs = 60_000;
 
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async ({ api }) => {
-      const query = { thing: call.arg("thing") };
-      const answer = await clientOf(withStaleReads(api, shell)).why.explain({ query, timeoutMs: waitMs });
-      printResult(call, shell, answer, formatWhy(answer, shell.paint).join("\n"));
-      return exit.done;
-    });
+    const query = { thing: call.arg("thing") };
+    const answer = await clientOf(withStaleReads(api, shell)).why.explain({ query, timeoutMs: waitMs });
+    printResult(call, shell, answer, formatWhy(answer, shell.paint).join("\n"));
+    return exit.done;
+  });

@@ -83,8 +83,7 @@ export const backupRoutes = routeGroup("backups", "Backups in git, and restores 
     path: "/v1/backups/push",
     roles: ["operator"],
     summary: "Push to the remote now",
-    description:
-      "`force` replaces what the remote has. `append` keeps it, and adds this cluster's commits after it.",
+    description: "`force` replaces what the remote has. `append` keeps it, and adds this cluster's commits after it.",
     payload: shapes.PushRequest,
     success: shapes.PushAnswer,
   }),

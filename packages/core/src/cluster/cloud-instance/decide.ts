@@ -77,7 +77,6 @@ export function decideWant(world: World, command: typeof commands.WantInstance.T
   // A row is held after three failed attempts in a row, or after a refusal that another zone or size would not avoid.
   if (row?.held === true) return reject("conflict", `node ${id} waits for an operator`, `aether node retry ${id}`);
 
-
   const intent = { attempt, zone, size, spec, why, provider: cloud.provider, ...(program && { program }) };
   if (agent === undefined) return { events: [events.InstanceWanted.of(id, intent)] };
   return { events: [events.InstanceWanted.of(id, { ...intent, agent }), tokenCreated(world, id, agent.hash, at)] };

@@ -79,7 +79,7 @@ it("an agent's report has its node's workloads checked again, unless it only cou
   }
   const readsAfter = (changes: object, boot = "first"): number => {
     const stamp = { epoch: { generation: 1, index: bench.world.index }, boot, sequence: 1 };
-    const state = { version: "0.7.0", level: 7, running: 0, strays: [], refused: [], obeys: null, ...changes };
+    const state = { version: "0.9.0", level: 9, running: 0, strays: [], refused: [], obeys: null, ...changes };
     bench.apply(AgentReported.of("a1", { stamp, state }));
     bench.reads = 0;
     bench.pass();

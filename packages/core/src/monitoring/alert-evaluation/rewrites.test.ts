@@ -11,7 +11,7 @@ it("an alert names another cause within a minute, and another figure only after 
     bench.do(command, { name: "a1", role: "agent" });
   };
   bench.join(["a1"]);
-  receipt("ReportAgent", { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, hasFacts: true });
+  receipt("ReportAgent", { version: "0.9.0", level: 9, running: 0, strays: [], refused: [], obeys: null, hasFacts: true });
   bench.do({ type: "ReviewNodeFacts", id: "a1" }, { name: "n1", role: "member" });
   const summaryAfter = (waitMs: number, name: string, state: string) => {
     const facts = { bonds: [], drbd: [], tools: [{ name, state, health: "failed", why: "" }] };

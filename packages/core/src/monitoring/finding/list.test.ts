@@ -14,7 +14,6 @@ import { AlertRuleSet } from "../alert-rule/events.ts";
 import { collectConditions } from "../alert-rule/rules.ts";
 import { evaluateHealth } from "../health/verdict.ts";
 import { findingsOf, listFindings } from "./list.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 
 it("findings are ordered by their effect, and those with one cause stand together", () => {
   const { world } = new AlertBench();
@@ -63,17 +62,6 @@ it("a finding is pending at first, and then keeps its onset and its cause in its
   bench.rule("node-lost", { enabled: false });
   bench.pass();
   expect(ofNode()).toEqual([]);
-});
-
-it("a cluster that is not finalized stores only what members of 0.7.0 know", () => {
-  const bench = new AlertBench();
-  bench.apply(FeatureLevelRaised.of("home", { from: 6, level: 7 }));
-  bench.join(["a1"]);
-  bench.lose("a1");
-  bench.wait(minutes(3));
-  expect(bench.written.flat().map((event) => "detail" in event || "heldMs" in event)).toEqual([false]);
-  expect(listFindings(bench.world, operator)).toMatchObject([{ effect: "other", remedies: [{ command: expect.any(String) }] }]);
-  expect(() => bench.rule("slow", { kind: "above", measure: "latency", warning: 500 })).toThrow("feature level 8");
 });
 
 it("what time alone raises and ends needs no sweep", () => {

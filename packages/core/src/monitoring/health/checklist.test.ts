@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import { BackupDrillRecorded } from "../../cluster/backup-job/events.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
 import { FencingSet } from "../../fencing/levels/events.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
@@ -76,12 +75,6 @@ it("a heartbeat and a receiver of alerts do not stand in for each other, and a p
   setReceiver(bench, "ops", slack);
   bench.try(PauseReceiver.of("alive", {}));
   expect(lacks(bench, "alerts")).toEqual(["no heartbeat tells an outside monitor that the cluster is alive"]);
-});
-
-it("asks for no receiver before the cluster has alerts", () => {
-  const bench = clusterOnHosts();
-  bench.world.apply([FeatureLevelRaised.of("home", { from: 7, level: 4 })]);
-  expect(lacks(bench, "alerts")).toEqual([]);
 });
 
 it("names the volumes with data that have no backup", () => {

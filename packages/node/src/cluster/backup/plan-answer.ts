@@ -132,8 +132,7 @@ function* digestSteps({ things, kept }: ShownPlan): Generator<void, string, unde
 }
 
 /** During an upgrade, a member of one release may make the plan that a leader of another applies. Both must get the same digest. */
-const inReleasedSpelling = (why: string): string =>
-  why.replace(" scale --members N ", " scale --nodes N ");
+const inReleasedSpelling = (why: string): string => why.replace(" scale --members N ", " scale --nodes N ");
 
 /** JSON has no undefined: a side that is not there is left out. */
 const shown = ({ field, from, to }: PlannedThing["fields"][number]) => ({

@@ -162,4 +162,3 @@ it("a chosen option that has gone stays, marked, until another is chosen", () =>
   expect(keepChosen([a, b], kept, "b")).toEqual([a, b]);
   expect(keepChosen([a], kept, "a")).toEqual([a]);
 });
-

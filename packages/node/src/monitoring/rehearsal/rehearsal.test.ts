@@ -1,4 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { VolumeBackedUp, VolumeScheduleAdvanced } from "@aether/core/internal/storage/backup/events";
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
@@ -111,7 +110,6 @@ describe("a rehearsal", () => {
 
   it("follows uses from a lost volume to all that needs it", async () => {
     const market = new Market("a1", "a2");
-    market.apply([FeatureLevelRaised.of("home", { from: 1, level: 8 })]);
     const ports = [{ name: "http", protocol: "http" }] as const;
     await market.run("db", on("a1"), { volumes: [data], ports });
     await market.run("api", on("a2"), { uses: ["db"], ports });
@@ -158,7 +156,6 @@ describe("a rehearsal", () => {
 
   it("wants a majority of peers, and time for a new primary", async () => {
     const market = new Market("a1", "a2", "a3");
-    market.apply([FeatureLevelRaised.of("home", { from: 1, level: 8 })]);
     market.box("a1").reports = { roles: ["primary"] };
     await market.run("db", { replicas: 3 }, { peers: { start: "together", hookTimeoutMs: 30_000 }, volumes: [data] });
     expect(await without(market, "a2")).toMatchObject({ db: saying("serves", "2 of 3") });

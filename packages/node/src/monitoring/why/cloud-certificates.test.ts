@@ -15,7 +15,7 @@ const records = [{ name: `_proof.${host}`, type: "CNAME", value: "_proof.acm-val
 async function serving() {
   const site = new WhySite();
   Object.assign(theCluster(site.world)!.row, { provider: "aws" });
-  site.reportAgent("edge", { version: "0.7.0", level: 7 });
+  site.reportAgent("edge", { version: "0.9.0", level: 9 });
   await site.deploy(serviceText(1).replace('.com" }', '.com", tls = "cloud" }'));
   await site.pass(120_000);
   site.apply([CloudCertificateWanted.of(host, { wanted: { tenant: null, routing: "web", upload: null } })]);

@@ -213,7 +213,7 @@ describe("a route", () => {
 
   it("says for a day who a new or shorter allow list shuts out", async () => {
     const site = await serving();
-    site.reportAgent("edge", { version: "0.7.0", level: 7 });
+    site.reportAgent("edge", { version: "0.9.0", level: 9 });
     const allow = async (release: number, ...networks: readonly string[]): Promise<string> => {
       await site.deploy(serviceText(release).replace('.com" }', `.com", allow = ${JSON.stringify(networks)} }`));
       await site.pass(60_000);

@@ -195,7 +195,7 @@ it("takes SERVICE.localhost for a host, and puts a dead database before one dead
     serviceText(1, 'uses = ["db"]\nconstraints = { nodes = ["a1"] }').replace("example.com", "localhost") +
       inner("db", 'constraints = { nodes = ["a2"] }'),
   );
-  site.reportAgent("a2", { version: "0.4.0", level: 4 });
+  site.reportAgent("a2", { version: "0.9.0", level: 9 });
   site.must("OpenEntrance", "a2", { settings: defaultSettings });
   await site.contact("a2", "lost");
   expect(await site.chain("web.localhost")).toMatch(/^shop\/web is ready, but it uses shop\/db\n.*node a2 is lost/s);

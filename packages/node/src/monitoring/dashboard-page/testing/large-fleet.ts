@@ -53,7 +53,7 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
     if (answer !== undefined) return void response.end(answer);
     if (!url.startsWith(apiPaths.overview.stream)) return void response.writeHead(404).end();
     readers.add(response.on("close", () => readers.delete(response)));
-    const cluster = { name: "large", provider: "local", size: 1, featureLevel: 5 };
+    const cluster = { name: "large", provider: "local", size: 1, featureLevel: 9 };
     const status = { member: "box1", leader: "box1", term: 1, stale: false };
     const quorum = { voters: 1, needed: 1, answering: 1, holds: true };
     const alerts = { critical: 0, warning: 0, silenced: 0 };
