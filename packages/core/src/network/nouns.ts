@@ -1,6 +1,5 @@
 /** The private network: docs/internals/network/README.md. Neither noun is in a backup, since placements are not. */
 import type { Domain } from "../kernel/domain.ts";
-import { levelSupports } from "../kernel/features.ts";
 import { defineNoun } from "../kernel/noun.ts";
 import { networkAddressRules } from "./address/decide.ts";
 import { networkAddressEvents } from "./address/events.ts";
@@ -31,8 +30,7 @@ const networkAddress = defineNoun({
   view: {
     key: networkAddressesInView,
     to: toWatchers,
-    render: ({ owner: _owner, hasMoved: _hasMoved, released, ...view }, level) =>
-      levelSupports(level, "privateNetwork") && released === undefined ? view : undefined,
+    render: ({ owner: _owner, hasMoved: _hasMoved, released, ...view }) => (released === undefined ? view : undefined),
   },
 });
 

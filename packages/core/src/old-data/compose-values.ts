@@ -8,6 +8,8 @@ interface StoredSpec {
   readonly template: { readonly container?: { readonly peerGroup?: string }; readonly hasOwnLiterals?: true };
 }
 
+export const converterLabel = "compose-converter";
+
 /** Every converter has put its containers into a peer group, which `x-aether` can undo. That of 0.8.0 has also labelled its services. */
 export const mayBeOfEarlierCompose = ({ template, labels }: StoredSpec): boolean =>
-  template.hasOwnLiterals !== true && (template.container?.peerGroup !== undefined || "compose-converter" in labels);
+  template.hasOwnLiterals !== true && (template.container?.peerGroup !== undefined || converterLabel in labels);

@@ -3,6 +3,7 @@ import { theCluster } from "../cluster/cluster/state.ts";
 import { isRecord } from "../kernel/json.ts";
 import type { Migration } from "../kernel/migration.ts";
 import type { World } from "../kernel/world.ts";
+import type { SourceSpec } from "../sources/git-source/spec.ts";
 import { gitSources, type GitSourceRow } from "../sources/git-source/state.ts";
 
 const firstLevelWithApproval = 7;
@@ -17,8 +18,16 @@ export const writeDownPruning: Migration<GitSourceRow> = {
   },
 };
 
-/** Rules read a source through this while the cluster may still be at level 8. */
-export function withOldPruning(row: GitSourceRow, world: World): GitSourceRow {
+/** The settings that count, also while the cluster is at level 8. Clients get these, so a change of another setting stores `pruneServing` too. */
+export const resolveSpec = (world: World, row: GitSourceRow): SourceSpec => withOldPruning(row, world).spec;
+
+export const prunesServing = (world: World, row: GitSourceRow): boolean => resolveSpec(world, row).pruneServing === true;
+
+/** Such a source's backups of the levels 7 and 8 lack `pruneServing`, so a restore does not take that away. */
+export const withPresentPruning = (world: World, present: GitSourceRow, restored: SourceSpec): SourceSpec =>
+  restored.prune && prunesServing(world, present) ? { ...restored, pruneServing: true } : restored;
+
+function withOldPruning(row: GitSourceRow, world: World): GitSourceRow {
   const { featureLevel = firstLevelWithApproval, dataProtectionIndex = 0 } = theCluster(world)?.row ?? {};
   const predatesApproval = featureLevel < firstLevelWithApproval || row.revision < dataProtectionIndex;
   if (!predatesApproval || !row.spec.prune || row.spec.pruneServing === true) return row;

@@ -1,12 +1,11 @@
 /** What `DeployApplication` asks of a blueprint as a whole, before it looks at any service. */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { underPolicies } from "../../workloads/workload/policies.ts";
-import { fewServicesMax, servicesMax } from "../deployment/events.ts";
+import { servicesMax } from "../deployment/events.ts";
 import type { DeclaredService, ServiceRelease } from "../release/release.ts";
 import { bindBlueprint, type BoundBlueprint, type BoundService } from "./bind-blueprint.ts";
 import type { DeployApplication } from "./commands.ts";
@@ -119,8 +118,6 @@ function limitRefusal(world: World, { id, tenant, services: declared }: BoundBlu
   const addedCount = declared.filter(({ name }) => world.get(services, name) === undefined).length;
   if (addedCount === 0) return null;
   const count = world.countBy(services, "application", id) + addedCount;
-  if (count > fewServicesMax && !supports(world, "manyServices"))
-    return tooManyServices("below feature level 7, an application", fewServicesMax);
   if (count > servicesMax) return tooManyServices("an application", servicesMax);
   if (tenant !== undefined && world.countBy(services, "tenant", tenant) + addedCount > tenantServicesMax)
     return tooManyServices("a tenant", tenantServicesMax);

@@ -1,5 +1,4 @@
 /** The first step of `DeployApplication`: it turns a blueprint in names into one in ids, which is all that the later steps see. */
-import { supports } from "../../cluster/cluster/state.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -33,7 +32,6 @@ export function bindBlueprint(
   command: Deploy,
   authorScope?: AccessScope,
 ): BoundBlueprint | Rejection {
-  if (!supports(world, "scopedNames")) return command;
   const request = buildIdRequest(actor, command);
   const ids = chooseIds(world, { ...request, authorScope });
   const idOf = (name: string): string => ids.get(name) ?? name;

@@ -1,5 +1,4 @@
 /** Turns the leader's measurements of both sides' traffic into verdicts, which advance a deployment, make it wait, or roll it back. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { JudgeDeployment, NoteCounters } from "../deployment/commands.ts";
 import { DeploymentCountersNoted, DeploymentJudged } from "../deployment/events.ts";
 import { evaluateCandidate, littleTraffic, type Judgement, type Limits } from "../deployment/canary-analysis.ts";
@@ -16,7 +15,6 @@ import {
 } from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { whole } from "../release/rollout.ts";
-import type { TrafficReading } from "../routing/traffic.ts";
 import type { World } from "../../kernel/world.ts";
 import { mayHideVisitors } from "../ingress/balancer.ts";
 import type { BothSides } from "../routing/release-probe.ts";
@@ -28,8 +26,7 @@ const extension = 3;
 export const verdictRules = [
   NoteCounters.decidedBy((world, { id, stage, readings }) => {
     const now = world.get(deployments, id)?.row.stage;
-    const noted = supports(world, "unansweredRequests") ? readings : readings.map(withoutUnanswered);
-    return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings: noted })] : [] };
+    return { events: now?.id === stage && now.baseline === null ? [DeploymentCountersNoted.of(id, { readings })] : [] };
   }),
   JudgeDeployment.decidedBy((world, { id, stage: measured, ...traffic }, { at }) => {
     const deployment = world.get(deployments, id);
@@ -42,11 +39,6 @@ export const verdictRules = [
     return { events: [...(isChanged ? [DeploymentJudged.of(id, evaluation)] : []), ...(next === undefined ? [] : [next])] };
   }),
 ];
-
-const withoutUnanswered = ({ entrance, sides }: TrafficReading): TrafficReading => ({
-  entrance,
-  sides: sides.map(({ unanswered: _ended, waiting: _open, ...older }) => older),
-});
 
 export function evaluateStage(
   world: World,
@@ -113,7 +105,7 @@ function consequence(
   }
   // The one client may be a proxy with all visitors behind it. The time between two verdicts lets a probe decide first.
   const staysUnconfirmed = unconfirmed !== undefined && earlier?.unconfirmed !== undefined;
-  if (staysUnconfirmed && (unconfirmed === "broken" || !isExperiment) && supports(world, "clientCounts")) {
+  if (staysUnconfirmed && (unconfirmed === "broken" || !isExperiment)) {
     // A rolling release has no room for both releases at their full size, so it begins again.
     const step = row.rollout.shrinks ? 0 : row.step;
     return advance(deployment, "suspended", "waiting", { step, waitsFor: "little-traffic", reason: `suspended: ${why}` });

@@ -122,7 +122,7 @@ function isOthers(world: World, { application, tenant }: IdRequest, { kind, name
   if (row.tenant !== tenant) return true;
   if (!row.used || row.wanted !== "kept") return false;
   const owner = ownerOfVolume(world, volume);
-  // Earlier releases kept no record of owners. Such data may be the application's own, and must not be passed by.
+  // A stored volume may have no recorded owner. Its data may be the application's own, and must not be passed by.
   if (owner === null) return false;
   if (owner === applicationOwner(application)) return (row.keptAs ?? name) !== name;
   // A blueprint takes over a job that was declared by itself, once that has been removed.

@@ -1,5 +1,4 @@
 /** How a blueprint's new release of a service replaces the stable one. `row` is undefined for a new service. */
-import { supports } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { isStateful } from "../../scheduling/plan/careful-update.ts";
@@ -13,10 +12,9 @@ import type { ServiceRow } from "./state.ts";
  * in place, nor a stopped service. These get a rollout of one step. One in place keeps its hold, in which its traffic is evaluated and the
  * earlier release can return.
  */
-export function chooseRollout(world: World, declared: DeclaredService, row: ServiceRow | undefined): Rollout {
+export function chooseRollout(declared: DeclaredService, row: ServiceRow | undefined): Rollout {
   const { content, settings } = declared;
-  // An older leader would replace all instances before it came to the gate.
-  const canHaveGate = supports(world, "carefulRollouts") && totalAfter(declared, row) > 1;
+  const canHaveGate = totalAfter(declared, row) > 1;
   const { holdMs } = settings.rollout;
   if (canHaveGate && stopsStatefulInstances(declared, row)) return { ...carefulRollout(settings.rollout), holdMs };
   const stable = row?.stable ?? null;

@@ -32,9 +32,9 @@ export const deployFields = {
   tenant: optional(Name),
   stage: optional(Name),
   services: listOf(DeclaredService, servicesMax).check(Schema.isMinLength(1)),
-  /** Feature level 6. Jobs of the application that are not among them are removed. */
+  /** Jobs of the application that are not among them are removed. */
   jobs: optional(listOf(DeclaredJob, jobsMax)),
-  /** Feature level 7. They are carried out first, in the same entry. */
+  /** They are carried out first, in the same entry. */
   renames: optional(Renames),
   /** Rolls back the application's deployments that are under way. */
   replace: optional(Schema.Boolean),
@@ -74,7 +74,7 @@ export const ScaleService = defineCommand({
 /** Deploys an earlier release with the fast plan. Answer: `{deployment, notes}`. */
 export const RevertService = defineCommand({ ...operator, type: "RevertService", id: ServiceName, fields: revertFields });
 export const RemoveService = defineCommand({ ...operator, type: "RemoveService", id: ServiceName, fields: consentFields });
-/** Each of these is answered with `{warnings}`. Feature level 7. */
+/** Each of these is answered with `{warnings}`. */
 export const StopApplication = defineCommand({ ...operator, type: "StopApplication", id: Name, fields: {} });
 export const StartApplication = defineCommand({ ...operator, type: "StartApplication", id: Name, fields: {} });
 export const RestartApplication = defineCommand({ ...operator, type: "RestartApplication", id: Name, fields: {} });

@@ -10,7 +10,6 @@
  *
  * A service of the application that the blueprint lacks is not removed. The answer lists it as `missing`.
  */
-import { supports } from "../../cluster/cluster/state.ts";
 import { planCopy } from "../copies/plan.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
 import { deploymentsOf, isSuspended, type Deployment } from "../deployment/state.ts";
@@ -34,8 +33,8 @@ import {
 } from "../release/release.ts";
 import { narrowGrant } from "../release/withdrawn-grant.ts";
 import { stepsFault, type Rollout } from "../release/rollout.ts";
-import { listReleaseControls, routePortFault } from "../release/route-ports.ts";
-import { levelRefusal, routesRefusal } from "../routing/change.ts";
+import { routePortFault } from "../release/route-ports.ts";
+import { routesRefusal } from "../routing/change.ts";
 import { cloudTlsRequestRefusal } from "../routing/cloud-tls.ts";
 import { pathFault } from "../routing/path.ts";
 import { isHttp } from "../routing/plan.ts";
@@ -67,7 +66,6 @@ import { hostAccessRefusal } from "../../workloads/host-grant/refusal.ts";
 import { forgetEarlierHolder } from "./reused-id.ts";
 import { unlessOnlyTagIsMissing } from "../../workloads/spec/image-tag.ts";
 import { countWanted, perNodeChangeRefusal } from "./per-node.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
 import { unlessOnlyVolumesAreRequired } from "../../workloads/spec/required-volumes.ts";
 import { BlueprintWording } from "./blueprint-wording.ts";
@@ -254,10 +252,10 @@ function comparableTo({ spec }: ServiceRelease, content: Content): Content {
 
 function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined, cause?: ReleaseCause): Change {
   const { name, content } = declared;
-  const checkRoute = supports(world, "routeChecks") ? chooseCheckRoute(content) : undefined;
+  const checkRoute = chooseCheckRoute(content);
   const next = numbered(world, name, withCheckRoute(content, checkRoute));
   const release = withValuesOf(next, cause === "values" ? next.number : row?.stable?.spec.template.valuesOfRelease);
-  return { declared, row, action: "release", release, rollout: chooseRollout(world, declared, row) };
+  return { declared, row, action: "release", release, rollout: chooseRollout(declared, row) };
 }
 
 /** Checks the service's name, then its declaration by itself, then its release against the cluster, and last its scaling policy. */
@@ -266,8 +264,6 @@ function serviceRefusal(world: World, context: DecideContext, command: Deploy, c
   const { name, content, settings } = declared;
   const nameConflict = nameRefusal(world, context, command, change);
   if (nameConflict !== null) return nameConflict;
-  if (content.spec.type === "daemon" && !supports(world, "perNodeServices")) return refuseFeature("perNodeServices");
-  if (settings.rollout.ignoresSingleClient && !supports(world, "ignoredClients")) return refuseFeature("ignoredClients");
   const fault = declarationFault(declared, command.tenant);
   if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/reference/blueprint-toml.md");
 
@@ -352,7 +348,6 @@ export function validateRelease(
     routeGrantRefusal(world, actor, release.routes, stableRoutes) ??
     routesRefusal(world, service, routing) ??
     cloudTlsRequestRefusal(world, service, routing) ??
-    levelRefusal(world, listReleaseControls(release), "routeControls") ??
     null
   );
 }

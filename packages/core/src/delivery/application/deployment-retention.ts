@@ -2,7 +2,6 @@
  * Which deployments are kept. Completed ones stay, hidden, after their service is removed, so that a restored service can still be rolled
  * back.
  */
-import { supports } from "../../cluster/cluster/state.ts";
 import { DeploymentForgotten } from "../deployment/events.ts";
 import { deployments, deploymentsOf, type Deployment } from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -30,8 +29,6 @@ export const forgottenLeftovers = (world: World, name: string): readonly DomainE
 /** Each removal also ends the histories of earlier ones whose workloads have expired. */
 export function forgottenAtRemoval(world: World, name: string): readonly DomainEvent[] {
   const own = deploymentsOf(world, name);
-  // A leader of an earlier release would take them for a new service's.
-  if (!supports(world, "keptDeployments")) return forget(own);
   const isGone = (service: string): boolean =>
     world.get(services, service) === undefined && world.countBy(workloads, "service", service) === 0;
   const expired = world.by(deployments, "state", "completed").filter(({ id }) => isGone(serviceOf(id)));

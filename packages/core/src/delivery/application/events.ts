@@ -13,7 +13,7 @@ const declaration = {
   tenant: Schema.NullOr(Name),
   stage: Schema.NullOr(Name),
   settings: Settings,
-  /** Its name within the application. Absent if that is its id, also where the row had another name before. Feature level 7. */
+  /** Its name within the application. Absent if that is its id, also where the row had another name before. */
   shortName: Schema.optionalKey(ServiceName),
 };
 const size = { total: Total, floor: Total };
@@ -22,7 +22,7 @@ const Sizing = Schema.Struct({ ...size, settings: Settings });
 export type Sizing = typeof Sizing.Type;
 
 export const formerNamesMax = 8;
-/** The full names that a service has had, the latest last. Feature level 7. */
+/** The full names that a service has had, the latest last. */
 const formerNames = Schema.optionalKey(listOf(text(80), formerNamesMax));
 
 /** A service in a backup. */
@@ -43,7 +43,7 @@ export const ServiceScaled = defineEvent({
 });
 /** It is the stable release from now on. With the number of the stable one, it amends that. */
 export const ServiceReleased = defineEvent({ type: "ServiceReleased", fields: { release: ServiceRelease } });
-/** `interrupts` (level 6): a deployment under way is rolled back, also if the release is the stable one. */
+/** `interrupts`: a deployment under way is rolled back, also if the release is the stable one. */
 export const ServiceRestored = defineEvent({
   type: "ServiceRestored",
   fields: { ...Desired.fields, interrupts: Schema.optionalKey(Schema.Literal(true)) },

@@ -29,7 +29,7 @@ const isRestartOrMove = (event: DomainEvent): boolean =>
 function findInterruption(world: World, serviceId: string, ordered: ReadonlySet<string>): DomainEvent | undefined {
   const service = world.get(services, serviceId);
   const deployment = activeOf(world, serviceId);
-  if (service === undefined || deployment === undefined || !mayBeInterrupted(world, service, deployment.row)) return undefined;
+  if (service === undefined || deployment === undefined || !mayBeInterrupted(service, deployment.row)) return undefined;
   const ready = computeSides(world, service).candidate?.ready ?? [];
   const losesAllInstances = ready.length > 0 && ready.every(({ id }) => ordered.has(id));
   return losesAllInstances ? DeploymentStageInterrupted.of(deployment.id, {}) : undefined;

@@ -13,8 +13,7 @@
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
-import { supports } from "../../cluster/cluster/state.ts";
-import { levelFor, type Feature } from "../../kernel/features.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { listFeatureUses } from "../../workloads/spec/feature-uses.ts";
 import { originOf } from "../copies/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
@@ -28,10 +27,8 @@ import type { BackupCodec, KeptPart } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { runsTheSame, ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
-import { listReleaseControls } from "../release/route-ports.ts";
 import { mountedNamesakeRefusal } from "../../workloads/workload/restored-mounts.ts";
 import { splitRefusal } from "./split-restore.ts";
-import { listPreflightKeys, listRouteOptions } from "../routing/features.ts";
 import { guardTexts } from "../routing/guards.ts";
 import { routeText } from "../routing/plan.ts";
 import { withPresentGuards } from "./present-guards.ts";
@@ -190,23 +187,8 @@ function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
 
 /** The level that the release's keys need. 0 stands for no more than the events need themselves. */
 function requiredFeatureLevel(wanted: unknown): number {
-  return Math.max(0, ...listUsedFeatures(wanted as Wanted).map((feature) => levelFor(feature)));
-}
-
-function listUsedFeatures(wanted: Wanted): readonly Feature[] {
-  const { stopped, stoppedSlots, release, shortName, formerNames } = wanted;
-  const used: Feature[] = [];
-  if (stopped !== undefined || stoppedSlots !== undefined) used.push("stopsAndStarts");
-  if (shortName !== undefined) used.push("scopedNames");
-  if (formerNames !== undefined) used.push("renames");
-  if (Object.keys(originOf(wanted)).length > 0) used.push("applicationCopies");
-  if (wanted.settings.rollout.ignoresSingleClient) used.push("ignoredClients");
-  if (!release) return used;
-  if (release.spec.type === "daemon") used.push("perNodeServices");
-  if (listReleaseControls(release).length > 0) used.push("routeControls");
-  if (listPreflightKeys(release).length > 0) used.push("preflights");
-  if (listRouteOptions(release).length > 0) used.push("routeOptions");
-  return [...used, ...listFeatureUses(release.spec).map(({ feature }) => feature)];
+  const { release } = wanted as Wanted;
+  return release ? Math.max(0, ...listFeatureUses(release.spec).map(({ feature }) => levelFor(feature))) : 0;
 }
 
 /** A restore stops what the backup has as stopped. It starts nothing that a person has stopped since. */
@@ -247,14 +229,11 @@ function restoreDesired(id: string, current: ServiceRow | undefined, desired: De
 
   // A backup from before the service's first release has no release to return to, so it lets a deployment go on.
   const deployment = world !== undefined && desired.release !== null ? findDeploymentUnderWay(world, id) : undefined;
-  // `interrupts` rolls the deployment back even if the backup's release is the stable one. The field needs feature level 6.
-  const interrupts = deployment !== undefined && world !== undefined && supports(world, "restoreOverrides");
+  // `interrupts` rolls the deployment back even if the backup's release is the stable one.
+  const interrupts = deployment !== undefined;
   // A service that is being removed differs from a backup in which it is not, and `ServiceRestored` ends its removal.
   const isAsInBackup = current !== undefined && isSameJson(unnumbered(toDesiredState(current)), unnumbered(desired));
-  if (isAsInBackup && !interrupts) {
-    if (deployment === undefined) return [];
-    return `${deployment} goes on below feature level 6; to end it: aether deploy rollback ${deployment}`;
-  }
+  if (isAsInBackup && !interrupts) return [];
 
   const faultOfSteps = stepsFault(desired.settings.rollout.steps);
   if (faultOfSteps !== undefined) return faultOfSteps;

@@ -16,7 +16,7 @@ const Text = Schema.String;
 const Texts = Schema.Array(Schema.String);
 const maybe = Schema.NullOr;
 
-/** Such as `shop/db`, or `shop/db.3` for a deployment. `name` and `id` hold the id. Members before 0.7.0 leave it out. */
+/** Such as `shop/db`, or `shop/db.3` for a deployment. `name` and `id` hold the id. */
 const fullName = Schema.optionalKey(Text);
 
 /** A job has either a cron `schedule`, or the services `before` whose releases it runs. */
@@ -184,7 +184,7 @@ export const ServiceShown = named(
     minAvailable: Schema.optionalKey(Count),
     /** Its routes answer visitors with 503. Absent if they do not. */
     isInMaintenance: Schema.optionalKey(Schema.Literal(true)),
-    /** It runs once, and all its instances have exited with 0. From 0.8.0 on. */
+    /** It runs once, and all its instances have exited with 0. */
     hasCompleted: Schema.optionalKey(Schema.Literal(true)),
     /** The instances that a person has stopped one by one, such as "web.2". Absent if there are none. */
     stoppedInstances: Schema.optionalKey(Texts),

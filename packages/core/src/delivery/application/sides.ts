@@ -1,5 +1,4 @@
 /** What a service's rows ask for: which releases run, how large, and with what share of the traffic. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { activeOf, isWithheld, phaseOf, stepOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
 import { addresses } from "../discovery/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -192,7 +191,7 @@ function computeSideOfSize(
   const unstopped = own.filter(({ row }) => !isStoppedIn(serviceRow, row.slot));
   const ready = newestReady(world, unstopped, slots);
   const side = { release, workload, size, slots, placements: unstopped, ready };
-  if (!mayComplete(world, release) || replacesRunning(world, service, serviceRow.stable, side)) return side;
+  if (!mayComplete(release) || replacesRunning(world, service, serviceRow.stable, side)) return side;
   const completed = unstopped.filter(
     (each) => each.row.ended === "succeeded" && isWithinSlots(each.row, slots) && hasFinished(each, owner.run),
   );
@@ -207,12 +206,11 @@ function computeSideOfSize(
  * Whether the exit code 0 means that an instance has done its work. A route or a check says that it was meant to keep running.
  * A readiness check that only connects does not, because every Compose service with a TCP port gets one.
  */
-const mayComplete = (world: World, { routes, spec: { template } }: ServiceRelease): boolean =>
+const mayComplete = ({ routes, spec: { template } }: ServiceRelease): boolean =>
   template.restart.when !== "always" &&
   routes.length === 0 &&
   template.health === undefined &&
-  (template.readiness === undefined || template.readiness.type === "tcp") &&
-  supports(world, "completedServices");
+  (template.readiness === undefined || template.readiness.type === "tcp");
 
 /** A release that exits in place of one that kept running has more likely a wrong command than finished work. */
 function replacesRunning(world: World, service: string, stable: ServiceRelease | null, side: Side): boolean {

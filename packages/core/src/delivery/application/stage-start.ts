@@ -3,7 +3,6 @@
  * instances. The entrances count each request as that candidate's error, which says nothing about the release. The same holds while an
  * order keeps a candidate's instances down: a restart for a changed secret, a move to another node, or scaling to 0.
  */
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { DeploymentStageInterrupted } from "../deployment/events.ts";
@@ -33,23 +32,21 @@ export function awaitsInstances(world: World, { id, row }: Deployment): boolean 
 
 /** Drops the stage's baseline when an order has left the candidate without instances. Undefined if the stage goes on as it is. */
 export function interruptStage(
-  world: World,
   service: Service,
   { id, row }: Deployment,
   candidate: Side,
 ): readonly DomainEvent[] | undefined {
-  if (row.stage?.interruptedAt !== undefined || !mayBeInterrupted(world, service, row)) return undefined;
+  if (row.stage?.interruptedAt !== undefined || !mayBeInterrupted(service, row)) return undefined;
   const isDownByOrder = candidate.ready.length === 0 && (candidate.size === 0 || candidate.placements.some(obeysOrder));
   return isDownByOrder ? [DeploymentStageInterrupted.of(id, {})] : undefined;
 }
 
-export function mayBeInterrupted(world: World, service: Service, row: DeploymentRow): boolean {
+export function mayBeInterrupted(service: Service, row: DeploymentRow): boolean {
   if (row.stage === null || row.split !== whole) return false;
   // A stopped service has not been measured yet, and its start has a deadline of its own.
   if (service.row.isStopped === true) return false;
   // An order must not clear a candidate that the next verdict may roll back.
-  if (isInDoubt(row) || isWithheld(row)) return false;
-  return supports(world, "interruptedStages");
+  return !isInDoubt(row) && !isWithheld(row);
 }
 
 /** Whether it stops for a move, or has a restart before it. */

@@ -2,7 +2,6 @@
  * A secret that a commit or a deployment changes together with the releases of all its users belongs to those releases
  * (docs/internals/sources/git.md#secrets-that-belong-to-a-release). The stable releases are not restarted for it, and a rollback takes it back.
  */
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { isActive } from "../../workloads/placement/state.ts";
@@ -24,7 +23,7 @@ import { services } from "./state.ts";
 export function stageSecret(world: World, path: string, events: readonly DomainEvent[]): readonly DomainEvent[] {
   const row = world.get(secrets, path)?.row;
   // An earlier change that has not reached every user yet must still be announced.
-  if (!supports(world, "offeredSecrets") || row?.sealed == null || row.untoldAfter !== null) return [];
+  if (row?.sealed == null || row.untoldAfter !== null) return [];
   const released = new Set(events.flatMap(({ type, id }) => (type === DeploymentRequested.type ? serviceOf(id) : [])));
   const users = world.by(workloads, "secret", path).filter((user) => !isRemoved(user.row.wanted));
   const ids = new Set<string>();

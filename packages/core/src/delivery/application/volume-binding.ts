@@ -7,10 +7,8 @@
  *    the services that now mount it.
  * 3. A new one, `APPLICATION._app.NAME`, with a number after the application if that is taken.
  */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { ownerOfVolume, applicationOwner } from "../../storage/consent/volume.ts";
 import { VolumeNamed } from "../../storage/volume/events.ts";
@@ -41,7 +39,6 @@ interface Declaration {
 export function bindVolumes(world: World, command: Deploy): Deploy | Rejection {
   const declarations = listDeclarations(command);
   if (declarations.length === 0) return command;
-  if (!supports(world, "applicationVolumes")) return refuseFeature("applicationVolumes");
   const ids = new Map<string, string>();
   for (const declaration of declarations) {
     const id = chooseId(world, command, declaration);

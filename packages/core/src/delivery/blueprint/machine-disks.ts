@@ -33,7 +33,7 @@ async function findPart({ name, renames }: Blueprint, part: Part, readCluster: R
       if (facts.existing !== undefined) return facts;
     }
   }
-  // A service that 0.6.0 has removed left no record of its application, and finds its volumes again by its id.
+  // A removed service may have left no record of its application, and then finds its volumes again by its id.
   const namesake = await readCluster(part.name);
   return namesake.isRemoved === true ? namesake : { featureLevel: namesake.featureLevel, existing: undefined };
 }

@@ -1,5 +1,4 @@
 /** The nouns `certificate` and `acme`. Certificates follow from the routes, so only the ACME server is in backups. */
-import { levelFor } from "../../kernel/features.ts";
 import { entrances } from "../ingress/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { declaredBackup } from "../../kernel/declared-backup.ts";
@@ -23,7 +22,6 @@ export const certificate = defineNoun({
   view: {
     key: certificatesInView,
     to: { agentsIn: entrances.name },
-    needs: () => levelFor("entrances"),
     render: (row): CertificateView => {
       const hasSecret = row.retiredAt === undefined && (row.source === "secret" || row.issued !== null);
       return { secret: hasSecret ? { path: row.secret, revision: secretRevisionOf(row) } : null, challenge: row.challenge };

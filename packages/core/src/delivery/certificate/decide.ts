@@ -1,5 +1,4 @@
 /** The rules and the controller of host certificates: every host that is routed with TLS has a row, and its key is kept as a secret. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -42,7 +41,7 @@ export const certificateRules = [
     ifWanted(world, id, events.CertificateChallenged.of(id, { challenge })),
   ),
   FailCertificate.decidedBy((world, { id, issuer, message, retryAfterMs }) => {
-    const pause = retryAfterMs !== undefined && supports(world, "certificatePauses") ? { retryAfterMs } : {};
+    const pause = retryAfterMs !== undefined ? { retryAfterMs } : {};
     return ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message, ...pause }));
   }),
   RenewCertificate.decidedBy((world, { id }) => {
@@ -145,7 +144,7 @@ function keyRemoval(world: World, { source, secret }: CertificateRow): readonly 
  * The cluster's own authority has no limit.
  */
 function isWorthKeeping(world: World, row: CertificateRow, now: number): boolean {
-  if (row.source !== "acme" || !supports(world, "certificateRetirement")) return false;
+  if (row.source !== "acme") return false;
   const isOrderOpen = row.challenge !== null && now < (row.retiredAt ?? now) + openOrderMs;
   const isValid = row.issued !== null && now < row.issued.notAfter && sealedAt(world, row.secret) !== undefined;
   return isOrderOpen || isValid;

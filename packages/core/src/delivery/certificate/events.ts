@@ -23,7 +23,7 @@ const Issuer = text(600);
 export const issued = { issuer: Issuer, notBefore: Timestamp, notAfter: Timestamp };
 /** Let's Encrypt's longest limits are by the week. */
 export const retryAfterMsMax = 7 * 86_400_000;
-/** `retryAfterMs`, from level 6: how long the issuer has asked to be left alone. */
+/** `retryAfterMs`: how long the issuer has asked to be left alone. */
 export const failed = { issuer: Issuer, message: diagnostic(500), retryAfterMs: Schema.optionalKey(between(1, retryAfterMsMax)) };
 
 export const CertificateWanted = defineEvent({ type: "HostCertificateWanted", fields: { wanted: Wanted } });

@@ -1,11 +1,8 @@
 /** The noun `acme-zone`: its rules, its rows, and its part in backups. */
-import { supports } from "../../cluster/cluster/state.ts";
-import { clusterRefusal } from "../ingress/abilities.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { foreignEvent, type DomainEvent } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { AnnounceAcmeRecord, ForgetAcmeRecord, RemoveAcmeZone, SetAcmeZone } from "./commands.ts";
@@ -36,13 +33,8 @@ const rules = [
     const row = world.get(acmeZones, id)?.row;
     if (row === undefined && world.count(acmeZones) >= zonesMax)
       return reject("too_many", `the cluster has ${zonesMax} zones`, "remove one, or delegate several domains to one zone");
-    if ("provider" in zone && !supports(world, "hostedZones")) return refuseFeature("hostedZones");
     const set = isSameJson(row?.zone, zone) ? [] : [zoneSet(id, zone)];
-    return (
-      clusterRefusal(world, "the DNS challenge", "dnsChallenge") ?? {
-        events: [...set, ...retries(world, [id, ...zone.delegated])],
-      }
-    );
+    return { events: [...set, ...retries(world, [id, ...zone.delegated])] };
   }),
   RemoveAcmeZone.decidedBy((world, { id }) =>
     world.get(acmeZones, id) === undefined ? noZone(id) : { events: [AcmeZoneRemoved.of(id, {})] },

@@ -1,4 +1,4 @@
-/** What can be asked of copies. All of it has feature level 7. */
+/** What can be asked of copies. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { listOf, text } from "../../kernel/fields.ts";

@@ -6,11 +6,9 @@
  * 3. The generated secrets and the lifetime are checked.
  * 4. Each open question refuses, except in a dry run. So a client that plans first meets every other refusal before it asks.
  */
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Sealed } from "../../workloads/secret/events.ts";
@@ -46,7 +44,6 @@ export function planCopy(
   command: Deploy,
   jobs: readonly DeclaredJob[],
 ): PlannedCopy | Rejection {
-  if (!supports(world, "applicationCopies")) return levelRefusal(command) ?? { answer: {}, warnings: [], events: [] };
   const existing = world.by(services, "application", command.id);
   const row = existing[0]?.row;
   const origin = originOf({ ...command, copyOf: command.copyOf ?? row?.copyOf });
@@ -95,17 +92,6 @@ export function planCopy(
 function findComingValue(world: World, { changedSecrets = [], newSecrets = [] }: Deploy, path: string): Sealed | undefined {
   const proposed = changedSecrets.includes(path) ? world.get(secrets, path)?.row.proposed : undefined;
   return newSecrets.find((secret) => secret.path === path)?.sealed ?? proposed ?? sealedAt(world, path);
-}
-
-/** A stage with its own name is deployed as in 0.6.0, and is recorded as a copy by its first deployment after the upgrade. */
-function levelRefusal({ isPreview, generatedSecrets = [], lifetimeMs }: Deploy): Rejection | null {
-  const [used] = [
-    ...(isPreview ? ["--name"] : []),
-    ...(generatedSecrets.length > 0 ? ["generated_secrets"] : []),
-    ...(typeof lifetimeMs === "number" ? ["--lifetime"] : []),
-  ];
-  if (used === undefined) return null;
-  return refuseFeature("applicationCopies", used);
 }
 
 /**

@@ -21,7 +21,7 @@ export type Counts = typeof Counts.Type;
 export const Judgement = Schema.Struct({
   verdict: Schema.Literals(["broken", "worse", "little-traffic", "stable-unhealthy", "fine"]),
   why: text(200),
-  /** With `little-traffic`: the verdict that lacks only a second client. Feature level 8. */
+  /** With `little-traffic`: the verdict that lacks only a second client. */
   unconfirmed: Schema.optionalKey(Schema.Literals(["broken", "worse"])),
   stable: Counts,
   candidate: Counts,

@@ -11,8 +11,6 @@ import { levelFor } from "../../kernel/features.ts";
 import { Template } from "../../workloads/spec/spec.ts";
 
 export const servicesMax = 64;
-/** Members below feature level 7 read no longer list. */
-export const fewServicesMax = 32;
 export const reasonCharsMax = 600;
 
 export const Cause = Schema.Literals(["deploy", "rollback", "restore"]);

@@ -18,11 +18,11 @@ export interface Stage {
   /** The proxies' counters at the start of the stage. */
   readonly baseline: readonly TrafficReading[] | null;
   readonly judged: (Judgement & { readonly at: number }) | null;
-  /** When an order took the candidate's instances away. Absent once the stage has a baseline again. Feature level 8. */
+  /** When an order took the candidate's instances away. Absent once the stage has a baseline again. */
   readonly interruptedAt?: number;
 }
 
-/** A candidate that may be worse for only one client waits, and the stable release takes its traffic if it can. Feature level 8. */
+/** A candidate that may be worse for only one client waits, and the stable release takes its traffic if it can. */
 export interface Suspension {
   /** `returning`: the deployment goes on, and the traffic returns with its next shift. */
   readonly phase: "waiting" | "returning" | "ended";

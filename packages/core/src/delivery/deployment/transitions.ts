@@ -26,7 +26,6 @@ export const triggers = [
   "stage-passed",
   "stage-failed",
   "stage-inconclusive",
-  // These three need feature level 8.
   "suspended",
   "suspension-lifted",
   "suspension-expired",

@@ -20,7 +20,7 @@ export const EndpointFields = Schema.Struct({
   host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
   /** In the order of the template. */
   ports: listOf(Schema.Struct(port), 32),
-  // The rest has feature level 7: docs/internals/network/README.md.
+  // For the rest, see docs/internals/network/README.md.
   /** In the private network. */
   address: Schema.optionalKey(Ipv4),
   /** The nodes that watch one of these have the endpoint in their views. */
@@ -29,7 +29,7 @@ export const EndpointFields = Schema.Struct({
   published: Schema.optionalKey(listOf(Schema.Struct({ name: Name, port: port.port }), 32)),
   /** It is in no broadcast. */
   isPrivate: Schema.optionalKey(Schema.Literal(true)),
-  /** The roles whose commands pass in it. Feature level 8. */
+  /** The roles whose commands pass in it. */
   claims: Schema.optionalKey(listOf(Name, rolesMax)),
 });
 
@@ -55,9 +55,9 @@ const Side = Schema.Struct({
   workload: Name,
   weight: between(0, 10_000),
   check: Schema.optionalKey(Check),
-  /** The checks that the nodes of its callers make at all times. Feature level 7. */
+  /** The checks that the nodes of its callers make at all times. */
   roles: Schema.optionalKey(RoleChecks),
-  /** Their checks only connect. In `roles`, an older agent would take every instance for a holder. Feature level 8. */
+  /** Their checks only connect. In `roles`, they would make every instance a holder. */
   commandRoles: Schema.optionalKey(RoleChecks),
 });
 
@@ -72,13 +72,13 @@ export const AddressFields = Schema.Struct({
   drainMs: Index,
   /** The containers of this group and tenant reach it without `uses`, also by these further names. */
   peers: Schema.optionalKey(Schema.Struct({ group: PeerGroup, names: listOf(HostName, 48) })),
-  /** The `networks` of its releases, if one has that key. It is then reached also before it is ready. Feature level 7. */
+  /** The `networks` of its releases, if one has that key. It is then reached also before it is ready. */
   networks: Schema.optionalKey(listOf(PeerGroup, 24)),
-  /** The other tenants that may use it. Feature level 7. */
+  /** The other tenants that may use it. */
   sharedWith: Schema.optionalKey(listOf(Name, 64)),
-  /** It has a ready instance. Set only for those that wait for it without using it, and so see no endpoint. Feature level 7. */
+  /** It has a ready instance. Set only for those that wait for it without using it, and so see no endpoint. */
   isReady: Schema.optionalKey(Schema.Literal(true)),
-  /** It has run once, and ended well, so nobody waits for it any longer. Feature level 8. */
+  /** It has run once, and ended well, so nobody waits for it any longer. */
   hasCompleted: Schema.optionalKey(Schema.Literal(true)),
 });
 

@@ -1,6 +1,5 @@
 /** How services are found: docs/internals/delivery/names.md. */
 import { decoded } from "../../kernel/declared-backup.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import { toWatchers } from "../../network/node/state.ts";
 import { feedFailing } from "./conditions.ts";
@@ -16,13 +15,8 @@ export const endpoint = defineNoun({
   events: endpointEvents,
   commands: endpointRules,
   evolve: evolveEndpoint,
-  view: {
-    key: endpointsInView,
-    to: toWatchers,
-    render: (row, level) => (levelSupports(level, "privateNetwork") ? row : undefined),
-  },
-  // An older agent has no resolver, so it misses nothing.
-  broadcast: { render: (row, level) => (levelSupports(level, "names") && row.isPrivate !== true ? row : undefined) },
+  view: { key: endpointsInView, to: toWatchers, render: (row) => row },
+  broadcast: { render: (row) => (row.isPrivate === true ? undefined : row) },
   routes: [serviceRoutes],
 });
 
@@ -31,12 +25,7 @@ export const serviceAddress = defineNoun({
   events: addressEvents,
   commands: addressRules,
   evolve: evolveAddress,
-  view: {
-    key: addressesInView,
-    to: "all",
-    broadcast: true,
-    render: (row, level) => (levelSupports(level, "serviceAddresses") ? row : undefined),
-  },
+  view: { key: addressesInView, to: "all", broadcast: true, render: (row) => row },
 });
 
 const feedBackup: BackupCodec<FeedRow> = {

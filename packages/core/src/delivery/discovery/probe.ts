@@ -10,7 +10,7 @@ export interface Probe {
   readonly targets: readonly ProbeTarget[];
 }
 
-/** A `peer` is a node of the private network, whose instances admit no witness. Its tunnel is probed instead. Feature level 7. */
+/** A `peer` is a node of the private network, whose instances admit no witness. Its tunnel is probed instead. */
 export type ProbeTarget = HostPort | { readonly peer: string };
 
 /** For each target, whether it accepted a TCP connection or answered. Null: the node could not try. */

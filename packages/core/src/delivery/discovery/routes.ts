@@ -27,7 +27,7 @@ import { roleAddressName, type Role } from "../../workloads/spec/roles.ts";
 
 const summary = {
   name: Schema.String,
-  /** Of an application's release, such as `shop/web-r3`. From 0.7.0 on. */
+  /** Of an application's release, such as `shop/web-r3`. */
   fullName: Schema.optionalKey(Schema.String),
   dnsName: Schema.String,
   tenant: Schema.NullOr(Schema.String),
@@ -36,7 +36,7 @@ const summary = {
   ports: Schema.Array(Schema.Struct({ name: Schema.String, protocol: Schema.String, port: Schema.NullOr(Count) })),
   /** "NAME:PORT" for each port: the lasting address, for workloads that use the service. */
   addresses: Schema.optionalKey(Schema.Array(Schema.String)),
-  /** The name of each role's address, such as `db-primary`, by the role. From 0.7.0 on. */
+  /** The name of each role's address, such as `db-primary`, by the role. */
   roles: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
   /** Instances that DNS shows. */
   listed: Count,

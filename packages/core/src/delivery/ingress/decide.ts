@@ -1,21 +1,17 @@
 /** The rules of entrances: which node may be opened as one, with which settings, and when a closing one is surely closed. */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { routings } from "../routing/state.ts";
-import { agentRefusal, clusterRefusal, routingNeeds } from "./abilities.ts";
 import { CloseEntrance, OpenEntrance, ReportEntrance } from "./commands.ts";
 import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "./events.ts";
-import { listEntranceOptions } from "./limits.ts";
 import { distrustsItsBalancer, trustReason, type EntranceSettings } from "./settings.ts";
 import { entrances, entrancesMax, mayServe } from "./state.ts";
 import { hiddenVisitorRefusal, trustedByEntrance } from "./hidden-visitors.ts";
-import type { AgentFeature } from "../../kernel/features.ts";
 
 export const entranceRules = [
   OpenEntrance.decidedBy((world, { id, settings }) => {
@@ -54,26 +50,17 @@ export const entranceRules = [
   }),
 ];
 
-/**
- * Before level 7, 0.0.0.0 meant IPv4 alone, and a firewall may have rules only for that. So an upgrade gives no entrance IPv6, and nor does
- * a change of its other settings.
- */
+/** A stored entrance on 0.0.0.0 may serve IPv4 alone, and a firewall may have rules only for that. A change of its other settings keeps it so. */
 function includesIpv6(world: World, id: string, { address }: EntranceSettings): boolean {
   if (address !== "0.0.0.0") return false;
   const row = world.get(entrances, id)?.row;
-  return row?.settings.address === address ? row.ipv6 === true : supports(world, "ipv6Entrances");
+  return row?.settings.address !== address || row.ipv6 === true;
 }
 
 function unfitNode(world: World, id: string): Rejection | undefined {
   const agent = world.get(agents, id)?.row;
   if (agent === undefined || agentLifecycle(agent) !== "active")
     return reject("not_found", `there is no node ${id} with an agent`, "see: aether node list");
-  if (agent.report !== null && !levelSupports(agent.report.state.level, "entrances"))
-    return reject(
-      "feature_level",
-      `the agent of ${id} has version ${agent.report.state.version}, without a proxy`,
-      "upgrade it first",
-    );
   return undefined;
 }
 
@@ -88,36 +75,21 @@ export const unfitTrust = (world: World, id: string, settings: EntranceSettings)
   hiddenVisitorRefusal(theCluster(world)?.row.configuration, [trustedByEntrance(id, settings)]);
 
 export function unfitForCloudTls(world: World, id: string, settings: EntranceSettings): Rejection | undefined {
-  if (!distrustsItsBalancer(settings) || world.countBy(routings, "needs", routingNeeds.cloud) === 0) return undefined;
+  if (!distrustsItsBalancer(settings) || world.countBy(routings, "needs", "cloud") === 0) return undefined;
   const message = `a route has tls = "cloud", so the entrance ${id} must trust its load balancer, ${trustReason}`;
   return reject("conflict", message, "add --trusted-proxy with the load balancer's network");
 }
 
-/** Refuses an entrance whose agent or proxy could not serve its own settings or the existing routes. Every entrance serves every route. */
+/** Refuses an entrance whose proxy could not serve its own settings or the existing routes. Every entrance serves every route. */
 function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejection | undefined {
   const { proxy, proxyProtocol, trustedProxies = [] } = settings;
-  const flags = listEntranceOptions(settings).join(" and ");
-  const firstRoutingThatNeeds = (need: string): string | undefined =>
-    world
-      .by(routings, "needs", need)
-      .map((routing) => routing.id)
-      .toSorted()[0];
-  const refuseRoutes = (need: string, feature: AgentFeature): Rejection | undefined => {
-    const routing = firstRoutingThatNeeds(need);
-    return routing === undefined ? undefined : agentRefusal(world, id, `the routes of ${routing}`, feature);
-  };
-  const http2Routing = firstRoutingThatNeeds(routingNeeds.haproxy);
-  const refusal =
-    (flags === ""
-      ? undefined
-      : (clusterRefusal(world, flags, "entranceOptions") ?? agentRefusal(world, id, flags, "entranceOptions"))) ??
-    refuseRoutes(routingNeeds.options, "routeOptions") ??
-    refuseRoutes(routingNeeds.controls, "routeControls") ??
-    refuseRoutes(routingNeeds.preflights, "preflights");
-  if (refusal !== undefined) return refusal;
   // Whoever may send a PROXY protocol header can claim any client address.
   if (proxyProtocol === true && trustedProxies.length === 0)
     return reject("invalid", "the PROXY protocol is taken only from trusted proxies", "add --trusted-proxy NETWORK");
+  const [http2Routing] = world
+    .by(routings, "needs", "haproxy")
+    .map((routing) => routing.id)
+    .toSorted();
   const needsHaproxy =
     proxyProtocol === true ? "the PROXY protocol" : http2Routing && `gRPC or HTTP/2 to the instances of ${http2Routing}`;
   const runs = proxy === "auto" ? world.get(entrances, id)?.row.report?.state.proxy : proxy;

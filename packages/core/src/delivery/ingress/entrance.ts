@@ -5,12 +5,10 @@ import { agents, isGone } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
-import { levelFor, levelSupports } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
 import { CloseEntrance, ReportEntrance } from "./commands.ts";
 import { entranceRules, unfitTrust } from "./decide.ts";
 import { EntranceCloseOrdered, entranceEvents, EntranceOpened } from "./events.ts";
-import { listEntranceOptions } from "./limits.ts";
 import { entranceRoutes } from "./routes.ts";
 import { EntranceSettings, type EntranceView } from "./settings.ts";
 import { entrances, evolveEntrance, mayServe, type EntranceRow } from "./state.ts";
@@ -34,9 +32,6 @@ const Wanted = Schema.Struct({
   closing: Schema.Boolean,
 });
 
-const requiredFeatureLevel = (settings: EntranceSettings): number =>
-  listEntranceOptions(settings).length > 0 ? levelFor("entranceOptions") : levelFor("entrances");
-
 const backup: BackupCodec<EntranceRow> = {
   folder: "entrances",
   nodeOf: (id) => id,
@@ -45,10 +40,6 @@ const backup: BackupCodec<EntranceRow> = {
   wanted: ({ settings, ipv6, closing }) => ({ settings, ...(ipv6 && { ipv6 }), closing }),
   observed: ({ opened, report }) => ({ opened, report }),
   row: (wanted, observed) => ({ ...(wanted as object), ...(observed as object) }) as EntranceRow,
-  level: (wanted) => {
-    const { settings, ipv6 } = wanted as typeof Wanted.Type;
-    return ipv6 ? levelFor("ipv6Entrances") : requiredFeatureLevel(settings);
-  },
   restore: (id, now, wanted, world) => {
     const close = now?.closing === false ? [EntranceCloseOrdered.of(id, {})] : [];
     if (wanted === undefined) return close;
@@ -83,13 +74,12 @@ export const entrance = defineNoun({
   view: {
     key: entrancesInView,
     to: "self",
-    needs: ({ settings }) => requiredFeatureLevel(settings),
-    render: ({ settings: { loadBalancers: _leaders, ...settings }, ipv6, closing, opened }, level, world): EntranceView => ({
+    render: ({ settings: { loadBalancers: _leaders, ...settings }, ipv6, closing, opened }, _level, world): EntranceView => ({
       ...settings,
-      ...(levelSupports(level, "ipv6Entrances") && ipv6 && { ipv6 }),
+      ...(ipv6 && { ipv6 }),
       closing,
       opened,
-      ...(levelSupports(level, "portHolds") && arePortsHeld(world) && { lasting: true }),
+      ...(arePortsHeld(world) && { lasting: true }),
     }),
     follows: agents.name,
     receipt: ReportEntrance.type,

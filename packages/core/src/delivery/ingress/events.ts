@@ -8,7 +8,7 @@ export const EntranceOpened = defineEvent({
   type: "EntranceOpened",
   fields: {
     settings: EntranceSettings,
-    /** Its address 0.0.0.0 includes IPv6. Feature level 7. */
+    /** Its address 0.0.0.0 includes IPv6. */
     ipv6: Schema.optionalKey(Schema.Literal(true)),
   },
 });

@@ -16,10 +16,3 @@ export type Limits = Readonly<typeof defaultLimits>;
 export const headerLinesMax = 256;
 
 export const limitsOf = ({ limits }: Pick<EntranceSettings, "limits">): Limits => ({ ...defaultLimits, ...limits });
-
-/** The settings that level 6 added, as people type them. */
-export const listEntranceOptions = ({ trustedProxies, proxyProtocol, limits }: Partial<EntranceSettings>): readonly string[] => [
-  ...(trustedProxies === undefined ? [] : ["--trusted-proxy"]),
-  ...(proxyProtocol === undefined ? [] : ["--proxy-protocol"]),
-  ...(limits === undefined ? [] : ["a limit of size or time"]),
-];

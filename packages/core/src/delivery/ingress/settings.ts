@@ -62,11 +62,7 @@ export const EntranceSettings = Schema.Struct({
   virtual: Schema.optionalKey(VirtualAddress),
   /** Existing load balancers of the cloud. The leader adds this entrance's machine to their targets. */
   loadBalancers: Schema.optionalKey(listOf(BalancerName, 8)),
-  // The rest has feature level 6: see abilities.ts.
-  /**
-   * The networks whose forwarding headers the entrance trusts. Without the key it trusts none, but appends to any X-Forwarded-For, as
-   * before level 6.
-   */
+  /** The networks whose forwarding headers the entrance trusts. Without the key it trusts none, but appends to any X-Forwarded-For. */
   trustedProxies: Schema.optionalKey(listOf(Network, trustedProxiesMax)),
   /** Each connection of a trusted proxy begins with the PROXY protocol. */
   proxyProtocol: Schema.optionalKey(Schema.Literal(true)),
@@ -99,8 +95,8 @@ export interface EntranceView extends EntranceSettings {
   readonly closing: boolean;
   /** Index of the entry that last opened it. */
   readonly opened: number;
-  /** The proxy keeps running after the agent's lease has ended. Feature level 6. */
+  /** The proxy keeps running after the agent's lease has ended. */
   readonly lasting?: true;
-  /** Its address 0.0.0.0 includes IPv6. Feature level 7. */
+  /** Its address 0.0.0.0 includes IPv6. */
   readonly ipv6?: true;
 }

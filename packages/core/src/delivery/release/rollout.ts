@@ -46,7 +46,7 @@ export const Rollout = Schema.Struct({
   /** In 1/10,000. */
   maxErrorRate: Share,
   maxLatencyMs: Schema.NullOr(between(1, 3_600_000)),
-  /** A verdict that rests on one client suspends nothing. Feature level 8. */
+  /** A verdict that rests on one client suspends nothing. */
   ignoresSingleClient: Schema.optionalKey(Schema.Literal(true)),
   evaluateMs: between(200, 3_600_000),
   /** A new instance must run for so long before it counts as ready. */

@@ -1,11 +1,9 @@
 /** Which port of a release each of its routes leads to. */
 import type { Template } from "../../workloads/spec/spec.ts";
-import { httpsKey, listRouteControls } from "../routing/features.ts";
 import { isHttp, routeText } from "../routing/plan.ts";
 import type { Route } from "../routing/spec.ts";
 
 type Ports = Template["ports"];
-type Routed = { readonly routes: readonly Route[]; readonly spec: { readonly template: { readonly ports: Ports } } };
 
 export const portOfRoute = (ports: Ports, { to }: Route): Ports[number] | undefined =>
   to === undefined ? ports[0] : ports.find(({ name }) => name === to);
@@ -13,12 +11,6 @@ export const portOfRoute = (ports: Ports, { to }: Route): Ports[number] | undefi
 /** A TCP route passes TLS through, so it needs nothing of the proxy. */
 export const needsHttps = (ports: Ports, route: Route): boolean =>
   isHttp(route) && portOfRoute(ports, route)?.protocol === "https";
-
-/** The features of level 7 that the release's routes use, named for messages. */
-export const listReleaseControls = ({ routes, spec: { template } }: Routed): readonly string[] => [
-  ...listRouteControls({ routes }),
-  ...(routes.some((route) => needsHttps(template.ports, route)) ? [httpsKey] : []),
-];
 
 export function routePortFault(ports: Ports, route: Route): { readonly message: string; readonly hint: string } | undefined {
   const port = portOfRoute(ports, route);

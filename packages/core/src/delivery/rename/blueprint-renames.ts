@@ -25,7 +25,6 @@ import { renameFaults } from "./faults.ts";
 import { findRenamedAway, movedSecretRefusal } from "./former-names.ts";
 import type { Application } from "../../workloads/names/application-names.ts";
 import { noRename, renameApplication, renamePart, type Rename } from "./plan.ts";
-import { renameLevelRefusal } from "./rules.ts";
 import { routeText } from "../routing/plan.ts";
 
 type Deploy = typeof DeployApplication.Type;
@@ -60,8 +59,6 @@ function deployRenamed(registry: Registry, rule: CommandType, world: World, comm
 /** The application comes first, so that its parts are looked up under its new name. */
 function applyRenames(draft: DraftWorld, application: Application, command: Deploy): Rename | Rejection {
   const { renames = {}, services: declared, jobs = [] } = command;
-  const refusal = renameLevelRefusal(draft);
-  if (refusal !== null) return refusal;
   const [fault] = renameFaults(renames, [...declared, ...jobs]);
   if (fault !== undefined) return reject("invalid", fault.message, fault.hint);
 

@@ -3,7 +3,6 @@
  * jobs, and the volumes that are kept for the application. No template changes, so no instance is replaced.
  */
 import * as Schema from "effect/Schema";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -57,14 +56,12 @@ export function renameApplication(world: World, application: Application, to: st
 }
 
 function recordOnVolumes(world: World, application: Application, to: string): readonly DomainEvent[] {
-  if (!supports(world, "ownerNames")) return [];
   const renamed = listVolumesIn(world, application).map(({ id }) => VolumeOwnerRenamed.of(id, { from: application.name, to }));
   return [...renamed, ...recordFormerNames(world, application, `${application.name}/`)];
 }
 
 /** Of the volumes whose full names begin with `prefix`. By such a name a volume finds the backups that were made under another id. */
 function recordFormerNames(world: World, application: Application, prefix: string): readonly DomainEvent[] {
-  if (!supports(world, "ownerNames")) return [];
   const onVolumes = listVolumesIn(world, application).flatMap(({ id }) => {
     const formerName = fullNameOfPart(world, id);
     return formerName?.startsWith(prefix) === true ? VolumeRenamed.of(id, { formerName }) : [];

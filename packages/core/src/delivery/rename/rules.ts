@@ -1,10 +1,7 @@
 /** `aether app rename`: a rename at once. One that a blueprint asks for is in blueprint-renames.ts. */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { sees } from "../../kernel/tenancy.ts";
-import type { World } from "../../kernel/world.ts";
 import { scopedNameOf } from "../../workloads/names/names.ts";
 import { services } from "../application/state.ts";
 import { RenameApplication, RenameService } from "./commands.ts";
@@ -15,7 +12,7 @@ export const renameRules = [
     const row = world.by(services, "application", id)[0]?.row;
     if (row === undefined || !sees(context.actor, row.tenant))
       return reject("not_found", `there is no application ${id}`, "see: aether app list");
-    const refusal = actorRefusal(world, context) ?? renameLevelRefusal(world);
+    const refusal = actorRefusal(world, context);
     return refusal ?? toDecision(renameApplication(world, { name: id, tenant: row.tenant }, to));
   }),
   RenameService.decidedBy((world, { id, to }, context) => {
@@ -26,13 +23,10 @@ export const renameRules = [
         `there is no service or job ${id}`,
         "only applications and their parts are renamed; see: aether app list",
       );
-    const refusal = actorRefusal(world, context) ?? renameLevelRefusal(world);
+    const refusal = actorRefusal(world, context);
     return refusal ?? toDecision(renamePart(world, { name: part.application, tenant: part.tenant }, part.name, to));
   }),
 ];
-
-export const renameLevelRefusal = (world: World): Rejection | null =>
-  !supports(world, "renames") ? refuseFeature("renames") : null;
 
 const toDecision = (rename: Rename | Rejection): Decision =>
   "rejected" in rename ? rename : { events: rename.events, answer: { renamed: rename.renamed } };

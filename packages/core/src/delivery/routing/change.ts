@@ -10,8 +10,6 @@
  * The first refusal is the answer. A routing whose `tenant` is null belongs to the cluster's operators. It may have hosts and ports
  * that a tenant may not.
  */
-import type { AgentFeature } from "../../kernel/features.ts";
-import { agentRefusal, clusterRefusal, routingNeeds } from "../ingress/abilities.ts";
 import { isIpAddress } from "../ingress/settings.ts";
 import { entrances } from "../ingress/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -21,7 +19,7 @@ import type { World } from "../../kernel/world.ts";
 import { dynamicPorts } from "../../workloads/spec/needs.ts";
 import { cloudTlsRefusal } from "./cloud-tls.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
-import { http2Key, listPreflightKeys, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
+import { http2Key, usesHttp2 } from "./features.ts";
 import { pageBytesOf } from "./guards.ts";
 import { isWildcard, wildcardOver, anyHost, isHttp, routeText } from "./plan.ts";
 import { isPortOfMembers, isPortOfOthers } from "../../workloads/tenant/ports.ts";
@@ -58,10 +56,6 @@ export function setRouting(
   const fault = sidesFault(routing);
   if (fault !== undefined) return reject("invalid", `routing ${id}: ${fault}`);
 
-  const hasAddresses = routing.sides.some(({ instances }) => instances.some(({ address }) => address !== undefined));
-  const tooOld = hasAddresses ? clusterRefusal(world, "an instance's private address", "privateNetwork") : undefined;
-  if (tooOld !== undefined) return tooOld;
-
   // Routes that were accepted once are not checked again when only instances or weights change, even if they would be refused by now.
   const areRoutesAccepted = row !== undefined && hasSameRoutes(row.routing, routing);
   const refusal = areRoutesAccepted ? undefined : routesRefusal(world, id, routing);
@@ -92,7 +86,7 @@ export function routesRefusal(world: World, id: string, routing: Pick<Routing, "
   }
   return (
     pagesRefusal(world, id, routing) ??
-    featureRefusal(world, routing) ??
+    http2Refusal(world, routing) ??
     cloudTlsRefusal(world, routes) ??
     allowRefusal(world, id, routes)
   );
@@ -103,7 +97,7 @@ export const allowRefusal = (world: World, id: string, routes: readonly Route[])
 
 function pagesRefusal(world: World, id: string, { tenant, routes }: Routes): Rejection | undefined {
   if (pageBytesOf(routes) === 0) return undefined;
-  const others = world.by(routings, "needs", routingNeeds.pages).flatMap((other) => (other.id === id ? [] : other.row.routing));
+  const others = world.by(routings, "needs", "pages").flatMap((other) => (other.id === id ? [] : other.row.routing));
   const sharers = {
     "a service": [],
     "a tenant": others.filter((other) => tenant !== null && other.tenant === tenant),
@@ -121,12 +115,11 @@ function pagesRefusal(world: World, id: string, { tenant, routes }: Routes): Rej
   return undefined;
 }
 
-/** A side can ask for HTTP/2 or a named port while the routes stay the same, and not every entrance can serve that. So those count too. */
+/** A side can ask for HTTP/2 while the routes stay the same, and not every entrance can serve that. So that counts too. */
 const hasSameRoutes = (before: Routing, after: Routing): boolean =>
   before.tenant === after.tenant &&
   isSameJson(before.routes, after.routes) &&
-  usesHttp2(before) === usesHttp2(after) &&
-  isSameJson(listRouteControls(before), listRouteControls(after));
+  usesHttp2(before) === usesHttp2(after);
 
 /** What is wrong with the sides, or with the rules that send requests to a side. A routing may have no sides at all. */
 function sidesFault({ sides, rules }: Routing): string | undefined {
@@ -145,18 +138,18 @@ function sidesFault({ sides, rules }: Routing): string | undefined {
 /** The route is checked by itself first, and then against other routes. */
 function httpRouteRefusal(world: World, id: string, routing: Routes, route: HttpRoute): Rejection | undefined {
   const { tenant } = routing;
-  const refusal = isWildcard(route.host) ? wildcardRefusal(world, tenant, route) : undefined;
+  const refusal = isWildcard(route.host) ? wildcardRefusal(tenant, route) : undefined;
   return refusal ?? hostRefusal(tenant, route) ?? hostConflict(world, id, routing, route);
 }
 
 /** A wildcard is a host such as `*.example.com`. */
-function wildcardRefusal(world: World, tenant: string | null, { host, tls }: HttpRoute): Rejection | undefined {
+function wildcardRefusal(tenant: string | null, { host }: HttpRoute): Rejection | undefined {
   const endsInNumber = /\.\d+$/.test(host);
   if (endsInNumber) return reject("invalid", `${host} would take IP addresses`, "write a domain after the star");
   const coversTopLevelDomain = host.split(".").length < 3;
   if (tenant !== null && coversTopLevelDomain)
     return reject("forbidden", `a tenant cannot have the host ${host}`, "name a domain of your own, such as *.example.com");
-  return tls === "acme" ? clusterRefusal(world, `a certificate for ${host} by ACME's DNS challenge`, "dnsChallenge") : undefined;
+  return undefined;
 }
 
 /** A tenant gets no host by which the cluster itself is reached. `anyHost` is the bare `*`, which takes the requests for all other hosts. */
@@ -233,22 +226,8 @@ function isBarredForTenant(world: World, tenant: string, port: number): boolean 
 const openEntrances = (world: World) =>
   [...world.all(entrances)].filter(({ row }) => !row.closing).toSorted((a, b) => (a.id < b.id ? -1 : 1));
 
-/** Every entrance serves every route, so the cluster and the agent of each entrance need the level. An agent that has not reported passes. */
-export function levelRefusal(world: World, keys: readonly string[], feature: AgentFeature): Rejection | undefined {
-  if (keys.length === 0) return undefined;
-  const used = keys.join(" and ");
-  const ofAgents = openEntrances(world).flatMap(({ id }) => agentRefusal(world, id, used, feature) ?? []);
-  return clusterRefusal(world, used, feature) ?? ofAgents[0];
-}
-
-/** features.ts lists what needs a feature level. For HTTP/2 to instances, each entrance must also run HAProxy. */
-function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
-  const tooOld =
-    levelRefusal(world, listPreflightKeys(routing), "preflights") ??
-    levelRefusal(world, listRouteControls(routing), "routeControls") ??
-    levelRefusal(world, listRouteOptions(routing), "routeOptions");
-  if (tooOld !== undefined) return tooOld;
-
+/** Every entrance serves every route, so for HTTP/2 to instances each must run HAProxy. */
+function http2Refusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
   if (!usesHttp2(routing)) return undefined;
   // The proxy that the entrance reports counts, and its setting only while it has reported none.
   const builtin = openEntrances(world).find(({ row }) => (row.report?.state.proxy ?? row.settings.proxy) === "builtin");

@@ -1,6 +1,6 @@
 /** How an entrance's report says that it lacks a route's passwords. */
 
-/** Agents of 0.7.0 send the same words. */
+/** The leader finds a closure by these words, so they must not change. */
 export const formatClosure = (path: string, fault: string): string =>
   `the routes with the passwords ${path} are closed: ${fault}`;
 

@@ -4,7 +4,7 @@ import type { ClientTraffic, RouteTraffic, Traffic } from "./traffic-shape.ts";
 import { latencyBoundsMs } from "./latency.ts";
 
 export const trafficTopic = "traffic";
-/** Among the routings of a question, it asks for the fields of feature level 8. An older agent takes it for a routing that it does not have. */
+/** Among the routings of a question, it asks for the counts by client and by route too. */
 export const byClientMark = "+clients";
 
 export const noTraffic: Traffic = {
@@ -83,7 +83,7 @@ const addClients = (a: readonly ClientTraffic[], b: readonly ClientTraffic[], ti
     };
   });
 
-/** A difference of two readings can be negative in the fields of feature level 8, as when a request that hung is answered. */
+/** A difference of two readings can be negative in the counts by client and of shared errors, as when a request that hung is answered. */
 export const withoutNegatives = ({ clients, sharedErrors, ...traffic }: Traffic): Traffic => ({
   ...traffic,
   ...(sharedErrors !== undefined && { sharedErrors: Math.max(0, sharedErrors) }),

@@ -4,7 +4,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
-import { levelRefusal, removeRouting, setRouting } from "./change.ts";
+import { removeRouting, setRouting } from "./change.ts";
 import { cloudTlsRequestRefusal } from "./cloud-tls.ts";
 import { RemoveRouting, ReportRouting, SetRouting, SetRoutingMaintenance, SyncRoutingPasswords } from "./commands.ts";
 import { RoutingMaintenanceSet, RoutingReported } from "./events.ts";
@@ -30,7 +30,6 @@ export const routingRules = [
       return reject("not_found", `no service ${id} has routes`, "see: aether ingress route list");
     const refusal =
       actorRefusal(world, context) ??
-      (maintenance && levelRefusal(world, ["maintenance"], "routeControls")) ??
       hiddenVisitorRefusal(theCluster(world)?.row.configuration, [allowedInMaintenance(id, maintenance)]);
     if (refusal != null) return refusal;
     if (isSameJson(row.maintenance ?? null, maintenance)) return { events: [] };

@@ -6,7 +6,6 @@ import type { SecretGrant } from "../../kernel/domain.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { secrets } from "../../workloads/secret/state.ts";
-import { routingNeeds } from "../ingress/abilities.ts";
 import { SyncRoutingPasswords } from "./commands.ts";
 import { RoutingPasswordsChanged } from "./events.ts";
 import { passwordPathsOf } from "./guards.ts";
@@ -16,7 +15,7 @@ export const routePasswordGrant: SecretGrant = {
   pathsFor: (world, agent) =>
     world.get(entrances, agent) === undefined
       ? []
-      : world.by(routings, "needs", routingNeeds.controls).flatMap(({ row }) => passwordPathsOf(row.routing)),
+      : world.by(routings, "needs", "passwords").flatMap(({ row }) => passwordPathsOf(row.routing)),
   usersOf: (world, path) => world.by(routings, "secret", path).map(({ id }) => `the routes of ${id}`),
 };
 

@@ -16,12 +16,12 @@ export const RoutingShown = named(
   "Routing",
   Schema.Struct({
     service: Schema.String,
-    /** Of its service, such as `shop/web`. From 0.7.0 on. */
+    /** Of its service, such as `shop/web`. */
     fullName: Schema.optionalKey(Schema.String),
     revision: Count,
     /** The live entrances that have not confirmed this revision. */
     behind: Schema.Array(Schema.String),
-    /** Where each of `routes` is reached. Empty while no entrance serves. From 0.6.0 on. */
+    /** Where each of `routes` is reached. Empty while no entrance serves. */
     addresses: Schema.optionalKey(Schema.Array(Schema.String)),
     /** Only while the service is in maintenance. */
     maintenance: Schema.optionalKey(Maintenance),

@@ -25,7 +25,7 @@ export const Path = matching(
   `"/", or a path such as /api without a last slash, percent-encoded, of at most ${pathCharsMax} characters`,
 );
 /**
- * Who signs the host's certificate; or the secret that holds its chain and key as PEM. With "cloud" or `cloud`, which have feature level 7,
+ * Who signs the host's certificate; or the secret that holds its chain and key as PEM. With "cloud" or `cloud`,
  * the cloud's load balancers show the certificate.
  */
 export const Tls = Schema.Union([
@@ -56,7 +56,7 @@ export const Page = Schema.String.check(
   ),
 );
 
-/** What feature level 7 added to both kinds of route. */
+/** Both kinds of route have these. */
 const controlFields = {
   /** The name of the instances' port. Default: their first. Proxies follow `targets` of each side, so two releases may differ. */
   to: Schema.optionalKey(PortName),
@@ -68,21 +68,19 @@ export const HttpRoute = Schema.Struct({
   host: Host,
   path: Path,
   tls: Schema.optionalKey(Tls),
-  // The rest has feature level 6: see features.ts.
   redirectHttps: Schema.optionalKey(Schema.Literal(true)),
   /** A request for another name is redirected to this one. */
   redirectHost: Schema.optionalKey(HostName),
   stripPrefix: Schema.optionalKey(Schema.Literal(true)),
   /** What the instances of its release speak. Proxies follow `http2` of each side, so two releases may differ. */
   protocol: Schema.optionalKey(Schema.Literals(["http2", "grpc"])),
-  // The rest has feature level 7.
   ...controlFields,
   /** The secret, as the routing's tenant names it, whose lines are USER:PASSWORD. */
   passwordSecret: Schema.optionalKey(PasswordSecret),
   /** Shown when the proxy gets no answer from an instance. */
   errorPage: Schema.optionalKey(Page),
   maintenancePage: Schema.optionalKey(Page),
-  /** The entrance answers their CORS preflights, which never carry the password. Feature level 8. */
+  /** The entrance answers their CORS preflights, which never carry the password. */
   preflightOrigins: Schema.optionalKey(Origins),
 });
 export type HttpRoute = typeof HttpRoute.Type;
@@ -95,9 +93,9 @@ export const Instance = Schema.Struct({
   id: InstanceId,
   host: IpAddress,
   port: Port,
-  /** The ports that its side's `targets` name. Feature level 7. */
+  /** The ports that its side's `targets` name. */
   ports: Schema.optionalKey(Schema.Record(PortName, Port)),
-  /** In the private network, where it has the same ports. Feature level 7. */
+  /** In the private network, where it has the same ports. */
   address: Schema.optionalKey(IpAddress),
 });
 export type Instance = typeof Instance.Type;
@@ -118,9 +116,8 @@ export const Side = Schema.Struct({
   /** Its share of the traffic. The weights of a routing's sides add up to `wholeWeight`. */
   weight: between(0, wholeWeight),
   instances: listOf(Instance, instancesMax),
-  /** Its instances speak HTTP/2 without TLS. Feature level 6. */
+  /** Its instances speak HTTP/2 without TLS. */
   http2: Schema.optionalKey(Schema.Literal(true)),
-  /** Feature level 7. */
   targets: Schema.optionalKey(listOf(Target, 32)),
 });
 export type Side = typeof Side.Type;
@@ -151,7 +148,7 @@ export const Routing = Schema.Struct({
 });
 export type Routing = typeof Routing.Type;
 
-/** The entrances answer a service's visitors with 503, and close their TCP connections, except those from `allow`. Feature level 7. */
+/** The entrances answer a service's visitors with 503, and close their TCP connections, except those from `allow`. */
 export const Maintenance = Schema.Struct({ retryAfterMs: between(1_000, 7 * 86_400_000), allow: Schema.optionalKey(Networks) });
 export type Maintenance = typeof Maintenance.Type;
 
@@ -163,12 +160,9 @@ export interface RoutingView extends Routing {
    * was away reports again.
    */
   readonly created?: number;
-  /** For an instance without a check, the entrance only opens a connection. Feature level 6. */
+  /** For an instance without a check, the entrance only opens a connection. */
   readonly checks?: readonly SharedCheck[];
-  /**
-   * The sides of a routing that needs feature level 7, whose `sides` are then empty. An older agent would ignore a password or a named
-   * port. This way it answers 503, also if it has replaced a newer agent and starts from that one's stored view.
-   */
+  /** A leader of the previous release sends the sides here, and leaves `sides` empty, if a route has a guard or a named port. */
   readonly level7Sides?: readonly Side[];
   readonly maintenance?: Maintenance;
   /** The revision of each secret with passwords that the cluster holds, by its full path. */

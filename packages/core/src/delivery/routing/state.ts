@@ -1,9 +1,8 @@
-import { routingNeeds } from "../ingress/abilities.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { RoutingEvent } from "./events.ts";
-import { hasCloudTls, listPreflightKeys, listRouteOptions, listRouteControls, usesHttp2 } from "./features.ts";
+import { hasCloudTls, usesHttp2 } from "./features.ts";
 import { pageBytesOf, passwordPathsOf } from "./guards.ts";
 import { wildcardOver, isHttp } from "./plan.ts";
 import type { Maintenance, Routing, RoutingReport } from "./spec.ts";
@@ -21,9 +20,6 @@ export interface RoutingRow {
   readonly passwordRevisions?: Readonly<Record<string, number>>;
 }
 
-export const usesRouteControls = ({ routing, maintenance }: RoutingRow): boolean =>
-  maintenance !== undefined || listRouteControls(routing).length > 0;
-
 export const routingsMax = 1_000;
 /** The receipt of an entrance that is so far behind is dropped: it may have closed long ago. */
 const revisionsKept = 16;
@@ -33,13 +29,11 @@ export const routings: Table<RoutingRow, "host" | "wildcard" | "port" | "tenant"
   indexes: {
     host: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => host))],
     wildcard: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => wildcardOver(host)))],
-    needs: (row) => [
-      ...(listRouteOptions(row.routing).length > 0 ? [routingNeeds.options] : []),
-      ...(listPreflightKeys(row.routing).length > 0 ? [routingNeeds.preflights] : []),
-      ...(usesHttp2(row.routing) ? [routingNeeds.haproxy] : []),
-      ...(usesRouteControls(row) ? [routingNeeds.controls] : []),
-      ...(row.routing.routes.some(hasCloudTls) ? [routingNeeds.cloud] : []),
-      ...(pageBytesOf(row.routing.routes) > 0 ? [routingNeeds.pages] : []),
+    needs: ({ routing }) => [
+      ...(usesHttp2(routing) ? ["haproxy"] : []),
+      ...(passwordPathsOf(routing).length > 0 ? ["passwords"] : []),
+      ...(routing.routes.some(hasCloudTls) ? ["cloud"] : []),
+      ...(pageBytesOf(routing.routes) > 0 ? ["pages"] : []),
     ],
     secret: ({ routing }) => passwordPathsOf(routing),
     port: ({ routing }) => routing.routes.flatMap((route) => (isHttp(route) ? [] : [String(route.port)])),

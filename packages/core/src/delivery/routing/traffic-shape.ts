@@ -34,11 +34,11 @@ export const Traffic = Schema.Struct({
   /** At this moment. Websockets and TCP connections are in flight while they are open. */
   inFlight: Index,
   queued: Index,
-  /** Requests that ended without an instance's answer: the client gave up, or the proxy answered. Feature level 6. */
+  /** Requests that ended without an instance's answer: the client gave up, or the proxy answered. */
   unanswered: Schema.optionalKey(Index),
-  /** At this moment: requests whose answer has not begun. Feature level 6. */
+  /** At this moment: requests whose answer has not begun. */
   waiting: Schema.optionalKey(Index),
-  /** HTTP requests by the group of the visitor's address. Feature level 8, like the fields below. */
+  /** HTTP requests by the group of the visitor's address. */
   clients: Schema.optionalKey(listOf(ClientTraffic, clientGroups)),
   /** Answers with a status from 400 to 499. */
   clientErrors: Schema.optionalKey(Index),

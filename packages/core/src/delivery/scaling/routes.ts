@@ -35,7 +35,7 @@ export const ScalingLive = Schema.Struct({
     judged: Index,
     loss: Schema.Number,
     smoothingLoss: Schema.Number,
-    /** See `ForecastRecord`. Null until most of a day is scored. A leader before 0.7.0 leaves it out. */
+    /** See `ForecastRecord`. Null until most of a day is scored. */
     record: Schema.optionalKey(
       Schema.NullOr(
         Schema.Struct({

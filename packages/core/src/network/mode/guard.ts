@@ -12,7 +12,6 @@ import { entrances } from "../../delivery/ingress/state.ts";
 import type { Routing } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { reject, type Rejection, type Decision } from "../../kernel/command.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { instanceOf } from "../../migration/vm/state.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
@@ -39,11 +38,7 @@ export function guardEntranceReach({ world, command, decision }: Proposal): Deci
 /** Undefined also before the node's first report, since a new member opens its entrance at once. */
 function findRouterLack(world: World, node: string): string | undefined {
   const report = world.get(networkNodes, node)?.row.report?.state;
-  if (report?.state === "unavailable") return report.why;
-  const agent = world.get(agents, node)?.row.report?.state;
-  return agent !== undefined && !levelSupports(agent.level, "privateNetwork")
-    ? `its agent has version ${agent.version}`
-    : undefined;
+  return report?.state === "unavailable" ? report.why : undefined;
 }
 
 export function guardRoutedPorts({ world, command, decision }: Proposal): Decision {

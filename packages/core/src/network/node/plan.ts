@@ -7,7 +7,6 @@ import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { DecideContext } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { networkAddresses } from "../address/state.ts";
 import { blockSource } from "./blocks.ts";
@@ -71,7 +70,7 @@ export function planNodes(world: World, names: readonly string[], { at, bits }: 
 
 /** The addresses of an earlier host of this name are released first. Else peers would send their traffic to the new host's key. */
 const mayJoin = (world: World, name: string, { report }: AgentRow): boolean =>
-  levelSupports(report?.state.level, "privateNetwork") && world.countBy(networkAddresses, "node", name) === 0;
+  report !== null && world.countBy(networkAddresses, "node", name) === 0;
 
 function followNode(world: World, name: string, row: NetworkNodeRow, at: number): readonly DomainEvent[] {
   const addresses = world.by(networkAddresses, "node", name).map((address) => address.row);

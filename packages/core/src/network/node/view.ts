@@ -1,6 +1,5 @@
 import { observedPublicHost, publicAddresses } from "../../cluster/public-address/state.ts";
 import { withHost } from "../../kernel/address.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { groups } from "../policy/groups.ts";
 import { networkNodesInView, type NetworkNodeView } from "../protocol/view-key.ts";
@@ -12,8 +11,7 @@ export const networkNodeView: NounView<NetworkNodeRow, NetworkNodeView> = {
   key: networkNodesInView,
   to: toWatchers,
   followsById: publicAddresses.name,
-  render(row, level, world, id) {
-    if (!levelSupports(level, "privateNetwork")) return undefined;
+  render(row, _level, world, id) {
     const { keys, nextKeys, endpoints = [] } = routerOf(row) ?? {};
     const publicHost = id === undefined ? undefined : observedPublicHost(world, id);
     return {

@@ -1,4 +1,4 @@
-/** What an agent says of the private network: its receipt, and its answers to questions. All of it has feature level 7. */
+/** What an agent says of the private network: its receipt, and its answers to questions. */
 import type { PublicKeys } from "./view-key.ts";
 
 /** How a task is joined to its node's router. "host": it stays in the host's network, or in its container engine's. */

@@ -1,4 +1,4 @@
-/** What an agent is told of the private network. All of it has feature level 7. */
+/** What an agent is told of the private network. */
 import { viewKey } from "../../kernel/view-key.ts";
 import type { Group } from "../policy/groups.ts";
 

@@ -6,7 +6,6 @@
  */
 import { hash } from "node:crypto";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { ProjectValues } from "../../delivery/application/commands.ts";
 import type { DeployPlan } from "../../delivery/application/shapes.ts";
 import { services } from "../../delivery/application/state.ts";
@@ -15,7 +14,6 @@ import { findStakes, touchedBy } from "../data-guard/find.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { qualified, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
@@ -114,7 +112,6 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
 }
 
 function validateRequest(world: World, { objects, owner, prune, onDrift, takeOver }: PlanRequest): Rejection | null {
-  if (!supports(world, "applyAllKinds")) return refuseFeature("applyAllKinds");
   const unknown = objects.find(({ kind }) => kindNamed(kind) === undefined);
   if (unknown !== undefined)
     return reject(

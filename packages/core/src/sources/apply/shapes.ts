@@ -54,7 +54,7 @@ export const Plan = Schema.Struct({
   notes: Texts,
   /** How many objects `prune` would remove. */
   unlisted: Count,
-  /** Left out when nothing is at stake, and by members before 0.7.0. */
+  /** Left out when nothing is at stake. */
   stakes: Schema.optionalKey(StakesShape),
 });
 export type Plan = typeof Plan.Type;

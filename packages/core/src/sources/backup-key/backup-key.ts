@@ -3,7 +3,6 @@
  * applications. So the cluster remembers each key for good, and no scope gets one by its folder (../scope/secrets.ts).
  */
 import * as Schema from "effect/Schema";
-import { supports } from "../../cluster/cluster/state.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { nothing } from "../../kernel/command.ts";
 import { changedIds, type Controller, type Wakeup } from "../../kernel/controller.ts";
@@ -29,8 +28,6 @@ const controller: Controller = {
       ...listChanged(world, wakeup, workloads).flatMap(({ spec, staged }) => [policyOf(spec), policyOf(staged?.spec)]),
       ...listChanged(world, wakeup, deployments).map(({ release }) => policyOf(release.spec)),
     ];
-    // The level is read after the changes, so that its raise causes a sweep.
-    if (!supports(world, "accessScopes")) return [];
     return listUnrecordedKeys(world, policies).map((path) => RecordBackupKey.of(path, {}));
   },
 };

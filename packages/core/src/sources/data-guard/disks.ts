@@ -11,7 +11,6 @@ import { AgentRevoked, AgentShutdownStarted } from "../../cluster/agent/events.t
 import { carriesAgent } from "../../cluster/cloud-instance/agent-machine.ts";
 import { cloudInstances, isDeleted } from "../../cluster/cloud-instance/state.ts";
 import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { NodeShutdownStarted } from "../../cluster/member/events.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -20,9 +19,8 @@ import { describeRootDisksOn } from "../../storage/consent/root-disk.ts";
 import { findStakesOfDisk } from "../../storage/consent/volume.ts";
 import { InstanceReplacementOrdered } from "../../cluster/cloud-instance/events.ts";
 
-/** Adds what is on those disks. Below feature level 7 a consent may not arrive, because it can pass a member that lacks the field. */
+/** Adds what is on those disks. */
 export function withLostDisks(stakes: Stakes, world: World, events: readonly DomainEvent[]): Stakes {
-  if (!supports(world, "dataProtection")) return stakes;
   const deleted = new Set(events.filter((event) => deletesMachine(world, event)).map(({ id }) => id));
   const stranded = events.filter(({ type, id }) => type === NodeShutdownStarted.type && !deleted.has(id));
   const revoked = events.filter(({ type, id }) => type === AgentRevoked.type && !deleted.has(id));

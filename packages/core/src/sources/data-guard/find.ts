@@ -4,7 +4,7 @@
  * It compares the world before and after the change, so it needs no list of commands. Its cost is that of the things which the change
  * touches. It is in `delivery` because a service's volumes are those of its release, before any workload has that spec.
  */
-import { clusters, supports } from "../../cluster/cluster/state.ts";
+import { clusters } from "../../cluster/cluster/state.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
@@ -170,9 +170,7 @@ function findHandedOver({ before, after, claims, nameVolume }: Comparison): read
       const owner = ownerOfVolume(before, volume);
       if (!hasData(volume) || !isNew(volume) || owner === next.owner || renamedOwners.get(owner ?? "") === next.owner) return [];
       if (owner === null && isStandalone(volume.id)) return [];
-      // Without records of owners, every application that is removed and deployed again would look like a stranger.
-      const mayBeItsOwn = owner === null && !supports(before, "dataProtection");
-      const needsConsent = !adoptsByName(next, volume.id) && !mayBeItsOwn;
+      const needsConsent = !adoptsByName(next, volume.id);
       return { ...describeVolume(before, volume, "handed-over", nameVolume), needsConsent, newOwner: next.owner };
     });
   });

@@ -28,7 +28,7 @@ const keepsData: Covers = ({ effect }) => effect === "unused";
 const goesBack: Covers = ({ effect }) => effect === "unused" || effect === "empty";
 
 /**
- * The Kubernetes operator, also that of 0.6.0, gives each object's workload an owner of its own, and removes it by pruning with no object.
+ * The Kubernetes operator gives each object's workload an owner of its own, and removes it by pruning with no object.
  * That names one workload, as `RemoveWorkload` does. Any other owner's empty list may be the output of a script that has failed.
  */
 const deletesKubernetesObject = ({ objects, owner = "" }: typeof ApplyObjects.Type): boolean =>

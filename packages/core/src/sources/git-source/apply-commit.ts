@@ -87,7 +87,7 @@ function concludeCommit(world: World, source: GitSource, command: Apply, planned
   const gate = findGate(world, source, command, planned);
   if (gate.reasons.length > 0) {
     const recorded = source.row.blocked?.gate;
-    // A gate from before feature level 7 has the same digest and no ids, so its approval has named no volume.
+    // A stored gate may have the same digest and no ids. Its approval has then named no volume.
     const isRecorded = recorded?.digest === gate.digest && isSameJson(recorded.volumes ?? [], gate.volumes);
     if (!isRecorded) return recordGate(command, plan, gate);
     if (recorded.approvedBy === null) return { events: [] };

@@ -57,8 +57,8 @@ const ComposeProject = Schema.Struct({
   mergedFiles: MergedFiles,
   /** A line for each folder whose files are not uploaded. */
   emptyStarts: Lines,
-  /** A line for each host that labels publish or close, although no commit has asked for that. */
-  routeChanges: Lines,
+  /** A line for each change of a route or a running service that the applied commit would make too, so that no commit has asked for it. */
+  sensitiveChanges: Lines,
 });
 export type ComposeProject = typeof ComposeProject.Type;
 

@@ -1,7 +1,7 @@
 /**
  * What a commit's Compose projects wait for. An override file that the source has not read before may give a running database an empty
  * volume, or be meant for development. No path of the source names it, so a person approves its first effect. A person also
- * approves when the same labels give other routes than those that run, as they may after an upgrade.
+ * approves when the same file gives other routes or settings than those that run, as they may after an upgrade.
  */
 import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -17,14 +17,14 @@ export function findProjectReasons(
   projects: readonly ComposeProject[],
   { changes }: Planned["plan"],
 ): readonly string[] {
-  return projects.flatMap(({ application, mergedFiles, emptyStarts, routeChanges }) => {
+  return projects.flatMap(({ application, mergedFiles, emptyStarts, sensitiveChanges }) => {
     const change = changes.find(({ kind, name }) => kind === "application" && name === application);
     if (change === undefined || isSameJson(change.before, change.after)) return [];
     const newFiles = change.action === "add" ? [] : mergedFiles.filter((file) => row.mergedFiles?.includes(file) !== true);
     return [
       ...newFiles.map((file) => `it changes ${application} with ${file}, which the source has not read before`),
       ...emptyStarts,
-      ...routeChanges,
+      ...sensitiveChanges,
     ];
   });
 }

@@ -10,12 +10,10 @@
  * A source works on the access of its sponsor: the person who last set it. The source stops when that access ends.
  */
 import { actorRefusal, operatorOf } from "../../cluster/cluster/access.ts";
-import { featureLevelOf, supports } from "../../cluster/cluster/state.ts";
 import { loginActorRefusal } from "../../identity/operator/decide.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { someOf } from "../../monitoring/alert/names.ts";
@@ -26,7 +24,7 @@ import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { cutLine } from "./lines.ts";
 import { evaluateCommit, settingsFault, sponsorFault } from "./progress.ts";
-import { resolveSpec } from "./prune-serving.ts";
+import { resolveSpec } from "../../old-data/source-pruning.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
@@ -92,17 +90,8 @@ function decideSet(world: World, id: string, spec: SourceSpec, context: DecideCo
 function validateSettings(world: World, spec: SourceSpec, previous: SourceSpec | undefined): Rejection | null {
   const contradiction = validateSpec(spec);
   if (contradiction !== null) return contradiction;
-  if (spec.appName !== undefined && !supports(world, "applicationCopies"))
-    return refuseFeature("applicationCopies", "--app-name");
-  if (spec.pruneServing === true && !supports(world, "pruneServing")) return refuseFeature("pruneServing", "--prune-serving");
   const movedToken = previous === undefined ? null : movedTokenRefusal(previous, spec);
   if (movedToken !== null) return movedToken;
-  if (spec.forge?.logs === true && !supports(world, "forgeLogs"))
-    return reject(
-      "feature_level",
-      `--forge-logs needs feature level 7, the cluster is at ${featureLevelOf(world)}`,
-      "once every member runs the new version: aether cluster upgrade --finalize",
-    );
   // The faults are a file:// address in a cluster that is not local, and a tenant that does not exist.
   const fault = settingsFault(world, spec);
   return fault === null ? null : reject("conflict", fault, "see: aether git add --help");
@@ -211,8 +200,8 @@ function decideApprove(_world: World, source: GitSource, command: typeof command
 }
 
 /**
- * An approval must name each volume whose data is at stake, and may name more. The digest alone is no consent to a volume: a client of 0.6.0
- * fetches the digest for `--yes`, and nobody has read the list then.
+ * An approval must name each volume whose data is at stake, and may name more. The digest alone is no consent to a volume: a script
+ * may fetch the digest by itself, and nobody has read the list then.
  */
 function unnamedVolumesRefusal(atStake: readonly string[] = [], confirmed: readonly string[] = []): Rejection | null {
   const named = new Set(confirmed);
@@ -221,7 +210,7 @@ function unnamedVolumesRefusal(atStake: readonly string[] = [], confirmed: reado
   return reject(
     "conflict",
     `data is at stake: the approval does not name ${someOf(unnamed, 10)}`,
-    "approve it with aether 0.7.0 or later, or in the dashboard (in the API: confirmVolumes, with the ids of waiting.volumes)",
+    "approve it with aether git approve, or in the dashboard (in the API: confirmVolumes, with the ids of waiting.volumes)",
   );
 }
 

@@ -1,6 +1,5 @@
 /** Why a commit's plan waits for a person. */
 import { hash } from "node:crypto";
-import { supports } from "../../cluster/cluster/state.ts";
 import { ServiceRemovalOrdered } from "../../delivery/application/events.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
@@ -14,7 +13,7 @@ import type { ApplyGitCommit } from "./commands.ts";
 import { findProjectReasons } from "./compose-projects.ts";
 import { faultsMax } from "./events.ts";
 import { cutLines } from "./lines.ts";
-import { prunesServing } from "./prune-serving.ts";
+import { prunesServing } from "../../old-data/source-pruning.ts";
 import { actorOf, type GitSource } from "./state.ts";
 import { formatVolumeReasons, volumeLinesMin } from "./volume-reasons.ts";
 
@@ -23,7 +22,7 @@ export interface Gate {
   readonly reasons: readonly string[];
   /** What an approval quotes. */
   readonly digest: string;
-  /** The ids that an approval must name. None below feature level 7, where a consent can pass a member that lacks its field. */
+  /** The ids that an approval must name. */
   readonly volumes: readonly string[];
 }
 
@@ -42,8 +41,7 @@ export function findGate(world: World, source: GitSource, command: typeof ApplyG
   // A volume's usage changes with each write, so an approval that quoted it would never hold.
   const quoted = formatStakes({ volumes: volumes.map((stake) => ({ ...stake, usedBytes: null })), serving: [] });
   const digest = hash("sha256", canonicalJson([command.commit.id, revision, [...quoted, ...others]])).slice(0, 16);
-  const ids = supports(world, "dataProtection") ? volumes.map(({ volume }) => volume) : [];
-  return { reasons, digest, volumes: ids };
+  return { reasons, digest, volumes: volumes.map(({ volume }) => volume) };
 }
 
 /** What is at stake and waits for nobody, such as the empty volumes of new instances. */

@@ -2,7 +2,6 @@ import * as Schema from "effect/Schema";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { dueIds, type Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec, type Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { applyCommitRule } from "./apply-commit.ts";
@@ -10,7 +9,7 @@ import { EndGitSuspension } from "./commands.ts";
 import { gitSourceConditions } from "./conditions.ts";
 import { gitSourceRules } from "./decide.ts";
 import { CommitId, gitSourceEvents, GitSourceRemoved, GitSourceRestored } from "./events.ts";
-import { withPresentPruning } from "./prune-serving.ts";
+import { withPresentPruning } from "../../old-data/source-pruning.ts";
 import { gitSourceRoutes } from "./routes.ts";
 import { SourceSpec } from "./spec.ts";
 import { evolveGitSource, freshSource, gitSources, type GitSourceRow } from "./state.ts";
@@ -30,11 +29,6 @@ const backup: BackupCodec<GitSourceRow> = {
   row: (wanted, observed) => {
     const { spec, commit } = wanted as typeof Wanted.Type;
     return { ...freshSource, ...(observed as object | undefined), spec, base: commit };
-  },
-  level: (wanted) => {
-    const { spec } = wanted as typeof Wanted.Type;
-    if (spec.pruneServing === true) return levelFor("pruneServing");
-    return spec.appName === undefined ? 0 : levelFor("applicationCopies");
   },
   restore(id, now, wanted, world) {
     if (wanted === undefined) return [GitSourceRemoved.of(id, {})];

@@ -7,7 +7,7 @@ import { LastLinesShown } from "../../workloads/placement/failure.ts";
 import { ownerships } from "../ownership/state.ts";
 import { Commit, Faults, listedMax, Summary } from "./events.ts";
 import { driftOf, evaluateCommit, findCommitLines, findHeld, findHeldSecrets, whyStopped } from "./progress.ts";
-import { resolveSpec } from "./prune-serving.ts";
+import { resolveSpec } from "../../old-data/source-pruning.ts";
 import { SourceSpec } from "./spec.ts";
 import { actorOf, type GitSource, type GitSourceRow } from "./state.ts";
 

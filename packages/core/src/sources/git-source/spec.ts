@@ -48,7 +48,7 @@ export const SourceSpec = Schema.Struct({
   ).check(Schema.isMinLength(1, { expected: "at least one path" })),
   /** For the blueprints that have stages. */
   stage: optional(Name),
-  /** Its one blueprint is deployed under this name, and all other files are left out. Feature level 7. */
+  /** Its one blueprint is deployed under this name, and all other files are left out. */
   appName: optional(Name),
   /** Its commits can do only what this tenant's people can. */
   tenant: optional(Name),
@@ -58,7 +58,7 @@ export const SourceSpec = Schema.Struct({
   prune: Schema.Boolean,
   /** A commit that removes more objects waits for approval. Default: `removalsMax` in gate.ts. */
   pruneMax: optional(between(0, 5_000)),
-  /** Pruning a service or an entrance needs no approval. Feature level 8. */
+  /** Pruning a service or an entrance needs no approval. */
   pruneServing: optional(Schema.Literal(true)),
   /** What becomes of another's change. */
   drift: Schema.Literals(driftModes),
@@ -79,7 +79,7 @@ export const SourceSpec = Schema.Struct({
       type: Schema.Literals(forgeTypes),
       url: matching(new RegExp(`^${web}$`), "https://HOST/OWNER/REPOSITORY"),
       token: Reference,
-      /** The status of a commit that has failed ends with the last log lines. Level 7. */
+      /** The status of a commit that has failed ends with the last log lines. */
       logs: optional(Schema.Literal(true)),
     }),
   ),

@@ -32,7 +32,7 @@ export interface BlockedCommit {
     readonly plan: Summary;
     readonly reasons: readonly string[];
     readonly digest: string;
-    /** The ids that the approval must name. Absent if there are none, and below feature level 7. */
+    /** The ids that the approval must name. Absent if there are none. */
     readonly volumes?: readonly string[];
     readonly approvedBy: string | null;
   } | null;

@@ -23,5 +23,5 @@ export function explainWait({ reasons, volumes = [] }: Wait): readonly string[] 
   return [...reasons, `all ${volumes.length} volumes at stake: ${volumes.join(", ")}`];
 }
 
-/** It reads the reasons, because no ids are stored below feature level 7. */
+/** It reads the reasons, because a stored gate may lack the ids. */
 export const putsDataAtStake = ({ reasons }: Wait): boolean => reasons.some((reason) => reason.startsWith("volume "));

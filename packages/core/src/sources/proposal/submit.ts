@@ -3,12 +3,10 @@
  * the author's name, so that nobody proposes what their scope would not let them apply.
  */
 import { hash } from "node:crypto";
-import { supports } from "../../cluster/cluster/state.ts";
 import { mayPropose, scopeOf } from "../../identity/scope/rights.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { isRecord, jsonFault } from "../../kernel/json.ts";
 import { dayMs } from "../../kernel/person.ts";
 import { mayReadValues } from "../../kernel/private-fields.ts";
@@ -98,7 +96,6 @@ export function decideSubmission(
 }
 
 export function proposerRefusal(world: World, caller: Identity): Rejection | null {
-  if (!supports(world, "proposals")) return refuseFeature("proposals");
   if (mayPropose(world, caller)) return null;
   const hint = "ask an operator for an access file with that right: aether operator add NAME --propose";
   return reject("forbidden", `${caller.role} ${caller.name} may not propose changes`, hint);

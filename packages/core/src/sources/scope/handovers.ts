@@ -1,5 +1,4 @@
 /** Records that a service or job gets an id under which a workload is left. The earlier holder's events have its settings and its output. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { withRestored } from "../../cluster/restoration/expand.ts";
 import { ServiceDeclared, ServiceRenamed, ServiceRestored } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
@@ -12,7 +11,6 @@ import { WorkloadDeclared, WorkloadHandedOver, WorkloadRenamed, WorkloadStaged }
 import { workloads } from "../../workloads/workload/state.ts";
 
 export function guardHandovers({ registry, world, decision }: Proposal): Decision {
-  if (!supports(world, "accessScopes")) return decision;
   const events = withRestored(registry, world, decision.events);
   const renamed = new Set(
     events.filter(({ type }) => type === ServiceRenamed.type || type === WorkloadRenamed.type).map(({ id }) => id),

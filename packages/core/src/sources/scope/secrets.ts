@@ -7,11 +7,12 @@ import { confineWorld } from "../../workloads/scope/confined-world.ts";
 import { isInOwnFolder } from "../../workloads/scope/ownership.ts";
 import { storeFor } from "../../workloads/secret-store/state.ts";
 import { usersOf } from "../../workloads/secret/grants.ts";
-import { sealedAt, secrets } from "../../workloads/secret/state.ts";
+import { sealedAt } from "../../workloads/secret/state.ts";
 import { readCopy } from "../../delivery/copies/parts.ts";
 import { catalogs } from "../../storage/backup/state.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { predatesKeyRecords } from "../../old-data/unrecorded-backup-keys.ts";
 import { backupKeys } from "../backup-key/state.ts";
 
 /** The keys of a backup are left out: no instance gets them, so whoever deploys does not know them. */
@@ -23,12 +24,6 @@ export function isOwnSecret({ secretGrants }: Registry, world: World, scope: Acc
   const own = usersOf(secretGrants, confineWorld(world, scope), path).filter((user) => plainUser.test(user));
   const users = usersOf(secretGrants, world, path);
   return users.length === 0 ? !predatesKeyRecords(world, path) : users.every((user) => own.includes(user));
-}
-
-/** Nothing has recorded the backups' keys before level 8, so an unused secret of that time may be one. */
-function predatesKeyRecords(world: World, path: string): boolean {
-  const secret = world.get(secrets, path);
-  return secret?.row.sealed != null && secret.index < (theCluster(world)?.row.accessScopesIndex ?? 0);
 }
 
 /** The record follows a moment after the first use. */

@@ -2,7 +2,6 @@
  * The leader reads each certificate that a user supplies, and records its dates and whether it names its host. Lists and alerts can so
  * speak of it without its key.
  */
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { RecordInspection } from "@aether/core/internal/delivery/certificate/commands";
 import { certificates, inspectionOf, secretRevisionOf } from "@aether/core/internal/delivery/certificate/state";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -35,7 +34,6 @@ class Inspector implements Reconciler {
 
   async reconcile(_wakeup: unknown, now: number): Promise<readonly Command[]> {
     const { world, wakeIn } = this.#context;
-    if (!supports(world, "certificateInspection")) return [];
     const uninspected = [...world.all(certificates)].filter(({ row }) => row.source === "secret" && inspectionOf(row) === null);
     const commands: Command[] = [];
     const retryAt = new Map<string, number>();

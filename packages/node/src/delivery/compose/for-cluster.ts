@@ -1,14 +1,13 @@
 /**
- * Converts a project for one cluster, so that what runs there and has not changed stays as it is. A draft comes first, because only a
+ * Converts a project for one cluster, whose volumes keep their data. A draft comes first, because only a
  * blueprint tells which application and which images to ask for.
  */
 import { levelSupports, type Feature } from "@aether/core/internal/kernel/features";
 import { grantCommand } from "@aether/core/internal/workloads/spec/privileges";
 import type { ClusterState } from "./cluster-state.ts";
 import type { ClusterNetwork, ServiceImages } from "./convert/conversion.ts";
-import { fitLimits } from "./fit-limits.ts";
+import { fitLimitsToTenant, type Limited } from "./fit-limits.ts";
 import { toBlueprint, type ComposeInput, type Imported } from "./to-blueprint.ts";
-import { listEarlierServices } from "./earlier-services.ts";
 
 /** That of a new cluster. */
 export const usualNetwork: ClusterNetwork = { supports: () => true, isEnforcing: true };
@@ -22,25 +21,22 @@ export interface Target {
   /** It names the images. */
   readonly draft: Imported;
   readonly cluster: ClusterState;
-  /** Every service gets a new release, so none needs to stay as an earlier converter made it. */
-  readonly restartsAll?: boolean;
 }
 
-export function convertForCluster(target: Target, described: ServiceImages): Imported & ReturnType<typeof fitLimits> {
+export function convertForCluster(target: Target, described: ServiceImages): Imported & Limited {
   const { input, cluster } = target;
   const { volumes, isTenant, isEnforcing } = cluster;
   const supports = (feature: Feature): boolean => levelSupports(cluster.featureLevel, feature);
   const routes = cluster.routes.size > 0 ? cluster.routes : undefined;
-  const earlierServices = target.restartsAll === true ? [] : listEarlierServices(cluster);
-  const network = { supports, isEnforcing, routes, earlierServices, hostNetworkRemedy: findHostNetworkRemedy(target) };
+  const network = { supports, isEnforcing, routes, hostNetworkRemedy: findHostNetworkRemedy(target) };
   const running = new Map(Array.from(cluster.specs, ([name, { template }]) => [name, template]));
-  const destination = { volumes, running, lacksMountOptions: !supports("mountOptions"), isTenant };
+  const destination = { volumes, running, isTenant };
   // A service keeps its volumes, also if its new image does not declare them.
   const images = new Map(
     Array.from(described, ([name, image]) => [name, { ...image, mounted: running.get(name)?.volumes ?? [] }]),
   );
   const imported = toBlueprint(input, destination, network, images);
-  return { ...imported, ...fitLimits(imported.blueprint, cluster, running) };
+  return isTenant ? { ...imported, ...fitLimitsToTenant(imported.blueprint) } : imported;
 }
 
 const grantRemedy = (application: string): string =>
@@ -49,6 +45,5 @@ const grantRemedy = (application: string): string =>
 function findHostNetworkRemedy({ draft, cluster }: Target): string | undefined {
   const { name } = draft.blueprint;
   if (cluster.isTenant) return "no tenant gets a node's network, so name each port that it needs in ports";
-  if (!levelSupports(cluster.featureLevel, "hostAccess")) return `upgrade the cluster; ${grantRemedy(name)}`;
   return cluster.hasHostNetworkGrant ? undefined : grantRemedy(name);
 }

@@ -85,8 +85,8 @@ export const listWarnedNotes = ({ notes }: Imported): readonly Note[] =>
   notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
 
 /**
- * 0.6.0 made read-only copies of filled binds, so it took files that are refused with volumes there, such as one with a canary. These get
- * copies still, unless the project has volumes that it would lose by that.
+ * Some files are refused if their filled binds are volumes, such as one with a canary. These get read-only copies, unless the project has
+ * volumes that it would lose by that.
  */
 function convertOrCopy(convert: (target: Destination) => Imported | readonly Finding[], destination: Destination): Imported {
   const usual = convert(destination);

@@ -68,7 +68,7 @@ export class StageMeter {
       // `waiting` is a gauge, so its newest value is used instead of the sum.
       const { unanswered, waiting: _summed, ...counts } = addTraffic(this.#sums[side], isPlausible ? added : noTraffic);
       // HAProxy's `unanswered` is the difference of two counts that are read one after the other, so it can fall a little.
-      // Proxies below feature level 6 report neither field, and then both stay absent.
+      // Until a proxy has reported them, both fields stay absent.
       const hanging = unanswered !== undefined && {
         unanswered: Math.max(0, unanswered),
         waiting: Math.max(0, added.waiting ?? 0),

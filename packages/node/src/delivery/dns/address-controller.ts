@@ -1,6 +1,5 @@
 /** The leader's controller of lasting addresses: each service that a workload uses has a row with its ports and shares. */
 import { services } from "@aether/core/internal/delivery/application/state";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { reviewEach } from "@aether/core/internal/kernel/controller";
 import { UpdateAddress } from "@aether/core/internal/delivery/discovery/commands";
@@ -14,7 +13,6 @@ export const addressController: NodeController = {
   gapMs: 20,
   start: ({ world }) => ({
     reconcile(wakeup) {
-      if (!supports(world, "serviceAddresses")) return [];
       return reviewEach(world, wakeup, [services, workloads, addresses], (name) => {
         const stored = world.get(addresses, name)?.row;
         const wanted = wantedAddress(world, name);

@@ -5,7 +5,6 @@
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { networkSettingsOf } from "@aether/core/internal/cluster/cluster/port-policy";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -77,7 +76,6 @@ class EndpointReconciler {
   pass(wakeup: Wakeup): readonly Command[] {
     const { world, wakeIn } = this.#context;
     const now = this.#ports.timers.now();
-    if (!supports(world, "names")) return [];
     const mode = networkSettingsOf(world)?.mode;
     const hasOtherMode = mode !== this.#networkMode;
     this.#networkMode = mode;

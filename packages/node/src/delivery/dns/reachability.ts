@@ -109,7 +109,7 @@ export class Reachability {
     const round = ++this.#round;
     const asked = [...this.#nodes];
     const replies = await this.#ping([...this.#nodes.keys(), ...this.#idleWitnesses()]);
-    // An agent of 0.3.0 answers with a fault: it is alive, but no witness.
+    // An agent that answers with a fault is alive, but no witness.
     const heard = new Set(replies.map(({ name }) => name));
     const witnesses = replies.flatMap(({ name, fault }) => (fault === undefined ? name : []));
     const suspects: Suspect[] = [];

@@ -1,5 +1,4 @@
 /** The traffic of a service that has no routes: what the relays of its callers' nodes have counted. */
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import * as Schema from "effect/Schema";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -35,7 +34,7 @@ function callingNodes(world: World, service: string): readonly string[] {
     .flatMap(({ id }) => world.by(placements, "workload", id).flatMap(({ row }) => (isActive(row) ? row.node : [])));
   const hasRelay = (node: string): boolean => {
     const agent = world.get(agents, node)?.row;
-    return agent?.contact !== "lost" && levelSupports(agent?.report?.state.level, "serviceAddresses");
+    return agent !== undefined && agent.contact !== "lost" && agent.report !== null;
   };
   return [...new Set(nodes)].filter(hasRelay).toSorted().slice(0, nodesMax);
 }

@@ -1,6 +1,5 @@
 /** The port {@link ReadTraffic} on a member: it asks the live entrances through the members that serve them. */
 import * as Schema from "effect/Schema";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { byClientMark } from "@aether/core/internal/delivery/routing/counters";
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -16,7 +15,7 @@ export function trafficReader(world: World, ask: (question: Question) => Promise
   return async (routings, detail = "by-client") => {
     const names = liveEntrances(world);
     if (names.length === 0 || routings.length === 0) return [];
-    const marks = detail === "by-client" && supports(world, "clientCounts") ? [byClientMark] : [];
+    const marks = detail === "by-client" ? [byClientMark] : [];
     const asked = Array.from({ length: Math.ceil(routings.length / routingsPerQuestion) }, (_, at) => {
       const body = [...routings.slice(at * routingsPerQuestion, (at + 1) * routingsPerQuestion), ...marks];
       return ask({ names, topic: trafficTopic, body, withinMs }).catch(() => []);

@@ -102,11 +102,11 @@ export class FileReader {
       objects: parts.flatMap((part) => part.objects),
       sopsFiles,
       clearSecrets,
-      projects: converted.projects.map(({ blueprint, mergedFiles, emptyStarts, routeChanges }) => ({
+      projects: converted.projects.map(({ blueprint, mergedFiles, emptyStarts, sensitiveChanges }) => ({
         application: blueprint.name,
         mergedFiles,
         emptyStarts: cutLines(emptyStarts),
-        routeChanges,
+        sensitiveChanges,
       })),
       foreign,
       faults: [...faults, ...parts.flatMap((part) => part.faults).map((fault) => withPathHint(fault, documents))],
@@ -171,7 +171,7 @@ export class FileReader {
     const listed = this.#spec.paths.map((path) => ({ path, found: this.#listAt(path) }));
     const all = new Map(listed.flatMap(({ found }) => found.map((entry) => [entry.path, entry] as const)));
     const foreign = await this.#findForeign([...all.values()].filter(isRead));
-    // Only a path that ends with the file's whole name counts. Earlier releases refused such a path, so no source has ignored its file.
+    // Only a path that ends with the file's whole name counts.
     const composeFiles = new Set(
       listed.flatMap(({ path, found }) =>
         found.filter((entry) => isComposeFile(path) && posix.basename(path) === posix.basename(entry.path)),

@@ -1,7 +1,5 @@
 /** The Compose projects of a commit. The leader only answers the questions of the process that converts them. */
 import { posix } from "node:path";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
-import { refuseFeature } from "@aether/core/internal/kernel/features";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
@@ -35,10 +33,6 @@ export async function readProjects(
   { composeFiles, sopsFiles }: Record<"composeFiles" | "sopsFiles", readonly TreeEntry[]>,
   { world, signal, describeImage }: ProjectPorts,
 ): Promise<Outcome> {
-  if (!supports(world, "composeSources")) {
-    const { message, hint } = refuseFeature("composeSources");
-    throw new InputFault(message, hint);
-  }
   const sopsPaths = (await listSopsNames(tree, sopsFiles)).map((name) => inTenant(name, spec.tenant));
   // A tenant's source learns nothing of the tenant that its file may name.
   const openQuestions = (): Questions => ({

@@ -50,12 +50,12 @@ export async function compareWithBase(
   return comparisons;
 }
 
-/** Keeps the changes of routes that the applied commit would make too. The others are what the new commit asks for. */
-export async function withUnaskedRouteChanges({ spec, base, next }: ComparedCommits): Promise<readonly ComposeProject[]> {
+/** Keeps the changes of routes and of running services that the applied commit would make too. The others are what the new commit asks for. */
+export async function withUnaskedChanges({ spec, base, next }: ComparedCommits): Promise<readonly ComposeProject[]> {
   const files = await unlessUnreadable(new FileReader(base.tree, spec, base.pinner.projectPorts).readAll());
   return next.reading.projects.map((project) => {
     const before = files?.projects.find(({ application }) => application === project.application);
-    return { ...project, routeChanges: project.routeChanges.filter((line) => before?.routeChanges.includes(line) !== false) };
+    return { ...project, sensitiveChanges: project.sensitiveChanges.filter((line) => before?.sensitiveChanges.includes(line) !== false) };
   });
 }
 

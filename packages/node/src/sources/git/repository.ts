@@ -32,7 +32,7 @@ import { FileReader } from "./commit-files.ts";
 import { parseCommit } from "./commit-header.ts";
 import { AgeKeyFault } from "./commit-rules.ts";
 import { CommitTree } from "./commit-tree.ts";
-import { compareWithBase, withUnaskedRouteChanges, type ComparedCommits } from "./compare-base.ts";
+import { compareWithBase, withUnaskedChanges, type ComparedCommits } from "./compare-base.ts";
 import { makeDriftPatch, proposePatch } from "./drift-patch.ts";
 import { Mirror } from "./mirror.ts";
 import { Pinner, withArtifactFile, type PinnerParts } from "./pins.ts";
@@ -199,9 +199,9 @@ export class Repository {
 
   async #listProjects(source: GitSource, mirror: Mirror, next: ComparedCommits["next"]): Promise<Reading["projects"]> {
     const { projects } = next.reading;
-    if (projects.every(({ routeChanges }) => routeChanges.length === 0)) return projects;
-    const compared = (await this.#withBase(source, mirror, next, withUnaskedRouteChanges)) ?? projects;
-    return compared.map((project) => ({ ...project, routeChanges: cutLines(project.routeChanges) }));
+    if (projects.every(({ sensitiveChanges }) => sensitiveChanges.length === 0)) return projects;
+    const compared = (await this.#withBase(source, mirror, next, withUnaskedChanges)) ?? projects;
+    return compared.map((project) => ({ ...project, sensitiveChanges: cutLines(project.sensitiveChanges) }));
   }
 
   /** Undefined without the applied commit. The fetch has brought it, unless the history was rewritten. */

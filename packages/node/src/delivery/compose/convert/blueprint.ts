@@ -25,7 +25,7 @@ import { Dependencies } from "./dependencies.ts";
 import { noteDifferences } from "./differences.ts";
 import { convertEnvironment } from "./environment.ts";
 import { convertCheck, type TcpPorts } from "./healthcheck.ts";
-import { convertProcessors, keyOf, noteUnreadImages, runsAsBefore, settingsOf } from "./image-settings.ts";
+import { convertProcessors, keyOf, noteUnreadImages, settingsOf } from "./image-settings.ts";
 import { addImageVolumes } from "./image-volumes.ts";
 import { recogniseImage } from "./known-images.ts";
 import type { RoutedProject } from "./labels/proxies.ts";
@@ -45,7 +45,7 @@ import { showNothing } from "./files.ts";
 import { convertCdiDevices } from "./cdi-devices.ts";
 import { convertProcessSettings } from "./process-settings.ts";
 import { findNetworkOwner, isNetworkOwner, refuseOwnPorts } from "./shared-network.ts";
-import { converterLabel } from "../earlier-services.ts";
+import { converterLabel } from "@aether/core/internal/old-data/compose-values";
 
 export interface Converted {
   readonly name: string;
@@ -110,7 +110,7 @@ export function convertProject(
       ...convertPrivileges(c, take),
       ...convertSecurityOptions(c, take),
       ...convertCdiDevices(c, take),
-      ...convertProcessSettings(c, take, service, destination),
+      ...convertProcessSettings(c, take, destination),
       ...own,
       ...convertStop(take, settingsOf(c, service)),
       ...convertMembership(project, key, name, dependencies.jobs.includes(key)),
@@ -229,13 +229,14 @@ function convertServing(c: Conversion, take: Take, service: Node, mentioned: rea
       `${mode.place.key} cannot be carried over`,
       'write replicated or global; a job needs a workload file, with type = "job"',
     );
-  const getsNewKeys = !runsAsBefore(c, service) && c.network?.supports("processSettings") !== false;
+  // Until the cluster seals values itself, this label tells it whose to seal later.
+  const isMarked = c.network?.supports("ownLiterals") === false;
   return {
     instances: instances && Number(instances),
     per_node: isGlobal || undefined,
     ...convertListening(c, take, service, mentioned),
     restart: convertRestart(c, take),
-    labels: getsNewKeys ? { [converterLabel]: "8" } : undefined,
+    labels: isMarked ? { [converterLabel]: "8" } : undefined,
   };
 }
 

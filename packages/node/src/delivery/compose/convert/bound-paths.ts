@@ -5,7 +5,7 @@
  * A path that any service binds for writing is in a volume. The outermost bound folder around it is that volume's *root*, and every bind
  * at or below the root mounts a part of it, so that all see the same files. Any other bind is a read-only copy.
  *
- * A bind that runs as such a copy, as 0.6.0 made most, stays one until it has `:rw`. A volume would tie its service to one node.
+ * A bind that runs as such a copy stays one until it has `:rw`. A volume would tie its service to one node.
  */
 import { extname, relative, sep } from "node:path";
 import { volumesSection } from "@aether/core/internal/workloads/spec/keys/data";
@@ -101,7 +101,7 @@ function listBinds(conversion: Conversion): readonly Bind[] {
   );
 }
 
-const maySeed = ({ lacksMountOptions, needsCopies }: Destination): boolean => lacksMountOptions !== true && needsCopies !== true;
+const maySeed = ({ needsCopies }: Destination): boolean => needsCopies !== true;
 const mayMountParts = (destination: Destination): boolean => maySeed(destination) && destination.isTenant !== true;
 const hasWriter = (binds: readonly Bind[]): boolean => binds.some(({ isReadOnly }) => !isReadOnly);
 const hasNoAccessMode = ({ entry }: Bind): boolean => child(entry, "read_only") === undefined;
@@ -134,7 +134,7 @@ function mayBeInVolume(conversion: Conversion, destination: Destination, { sourc
   return found.isFolder || (mayMountParts(destination) && !isSecretFile(conversion, source, path));
 }
 
-/** 0.6.0 named a bound folder's volume after the path at which its writer has it. */
+/** A bound folder's volume is named after the path at which its writer has it. */
 const hasStoredVolume = ({ volumes }: Destination, { service, path, isReadOnly }: Bind): boolean =>
   !isReadOnly && volumes.some(({ name, own }) => own?.service === service && name === toName(path, "volume"));
 
@@ -150,7 +150,7 @@ function findRoot(conversion: Conversion, destination: Destination, bind: Bind, 
   return (around.findLast((each) => hasStoredVolume(destination, each)) ?? around[0] ?? bind).source;
 }
 
-/** Empty if there can be no seed: the files then come as a read-only copy, as they did from 0.6.0. */
+/** Empty if there can be no seed: the files then come as a read-only copy. */
 function describeVolume(conversion: Conversion, destination: Destination, root: string, binds: readonly Bind[]): BoundVolume[] {
   const found = conversion.computer.inspect(root);
   const isFile = found?.isFolder === false;

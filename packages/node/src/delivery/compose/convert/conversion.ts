@@ -53,8 +53,6 @@ export interface ClusterNetwork {
   readonly isEnforcing: boolean;
   /** Those that each service has now. Undefined if the application does not run. */
   readonly routes?: ReadonlyMap<string, readonly Route[]> | undefined;
-  /** The services that stay as an earlier release has converted them: see ../earlier-services.ts. */
-  readonly earlierServices?: readonly string[];
   /** Set if the application may not have its nodes' network: what to do about that. */
   readonly hostNetworkRemedy?: string | undefined;
 }
@@ -91,7 +89,7 @@ export class Conversion {
   readonly values = new Map<string, string>();
   /** By their paths. */
   readonly emptied = new Map<string, EmptiedFolder>();
-  /** The services whose kept data has an unknown host name. */
+  /** The services that get a host name under which their data may not be stored. */
   readonly hostNameDoubts = new Set<string>();
   readonly routeChanges: RouteChange[] = [];
   /** The folder of the blueprint. */

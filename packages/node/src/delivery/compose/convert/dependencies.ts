@@ -37,7 +37,7 @@ export class Dependencies {
             );
           return [];
         }
-        // Compose refuses it. Releases up to 0.7.0 took it, so it is only a warning.
+        // Compose refuses it. Here it is only a warning, since the strictest condition is safe.
         if (condition !== undefined && !conditions.includes(condition))
           conversion.note(
             "changed",

@@ -164,9 +164,9 @@ export function showFile(c: Conversion, shown: Shown, { file, path, mode, applic
   const title = relative(isPersonal(c, file) ? c.computer.home : c.project.folder, file).replace(/^[./\\]+/, "");
   // A deployment changes no secret. So a renewed key is another secret, which comes and goes with its certificate's release.
   const name = secretName(application, key === undefined ? title : `${title}-${hash("sha256", key).slice(0, 8)}`);
-  // Up to 0.6.0 these were uploads, which a program could read also after it had changed its user.
-  const wasUpload = readKey(c, file) === undefined && (key !== undefined || listSecretFiles(c).includes(file));
-  showSecret(c, shown, { name, file }, path, mode ?? (wasUpload ? "444" : undefined), origin);
+  // A program reads these also after it has changed its user.
+  const isReadByAll = readKey(c, file) === undefined && (key !== undefined || listSecretFiles(c).includes(file));
+  showSecret(c, shown, { name, file }, path, mode ?? (isReadByAll ? "444" : undefined), origin);
   c.note("secret", origin.place, `${c.pathOf(file)} becomes the secret ${name}`, "it is read-only in the container");
 }
 

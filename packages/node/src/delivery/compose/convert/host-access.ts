@@ -9,7 +9,7 @@ const keyOfAccess = { privileged: "privileged", "host-network": "host_network", 
 /** Whether this source of a bind is the API socket of Docker or podman, with or without root. */
 export const isEngineSocket = (source: string): boolean => /^\/.*\/(?:docker|podman)\.sock$/.test(source);
 
-/** Without the grant such a service has a network of its own, as it had up to 0.6.0. */
+/** Without the grant such a service has a network of its own. */
 export const hasHostNetwork = ({ network }: Conversion, service: Node): boolean =>
   textAt(service, "network_mode") === "host" && network?.hostNetworkRemedy === undefined;
 

@@ -8,9 +8,6 @@ import { serviceName } from "./names.ts";
 export const keyOf = ({ project }: Conversion, service: Node): string =>
   [...project.services].find(([, other]) => other === service)?.[0] ?? "";
 
-export const runsAsBefore = (c: Conversion, service: Node): boolean =>
-  c.network?.earlierServices?.includes(serviceName(c.project, keyOf(c, service))) === true;
-
 /** Undefined before the images are read. */
 export const imageOf = (c: Conversion, service: Node): ServiceImage | undefined =>
   c.images?.get(serviceName(c.project, keyOf(c, service)));
@@ -23,7 +20,6 @@ export const runsOwnProgram = (service: Node): boolean =>
 
 /** An image for both usual processors needs no key, and one that is built without a `platform` is built for the nodes. */
 export function convertProcessors(c: Conversion, take: Take, service: Node, isBuilt: boolean): Table {
-  if (c.network?.supports("processors") === false) return {};
   const platform = take("platform");
   const written = processorOfPlatform(scalarText(platform) ?? "");
   const offered = isBuilt ? [] : (settingsOf(c, service)?.processors ?? []);

@@ -29,7 +29,6 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.init": "its command is process 1; put an init such as tini into the image",
   "service.develop": "deploy again after a change",
   "service.pull_policy service.pull_refresh_after": "each deployment pins the tag to a digest",
-  "service.platform": "below feature level 7, each node takes the image of its own platform",
   "service.dns service.dns_opt service.dns_search service.extra_hosts service.external_links":
     "it asks the cluster's resolver, then the node's: put the names into DNS",
   "service.pids_limit limits.pids": "it has at most 8192 processes",

@@ -59,10 +59,7 @@ export function convertNetworks(c: Conversion, key: string, service: Node, menti
       "a local cluster has none; on others see: aether network --help",
     );
   return {
-    networks:
-      c.network?.supports("containerNetworks") === false
-        ? undefined
-        : networksOf(c.project, key).map((name) => nameOf(c.project, name)),
+    networks: networksOf(c.project, key).map((name) => nameOf(c.project, name)),
     internet: isClosed && canClose ? false : undefined,
     ...convertLookups(c, take),
   };
@@ -115,9 +112,8 @@ function noteFixedAddresses(c: Conversion, key: string, { place }: Node, mention
     );
 }
 
-/** `dns` and `extra_hosts`. Below feature level 7 they are not taken, and so are reported as left out. */
+/** `dns` and `extra_hosts`. */
 function convertLookups(c: Conversion, take: Take): Table {
-  if (c.network?.supports("containerNetworks") === false) return {};
   const fixed = listFixedAddresses(c.project);
   const isUsable = (address: string, { place }: Node): boolean => {
     if (address !== "node" && parseIp(address) == null) {

@@ -3,8 +3,8 @@ import { child, scalarText, type Node } from "../read/tree.ts";
 import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./conversion.ts";
 
 /** For a service that states neither a reservation nor a limit. Under Compose it reserves nothing. */
-export const assumedReservation = { cpu: 50, memory: 64 * 2 ** 20 };
-/** What such a service reserves, and is limited to, where every instance has a limit: for a tenant, and up to 0.6.0. */
+const assumedReservation = { cpu: 50, memory: 64 * 2 ** 20 };
+/** What such a service reserves, and is limited to, if it is a tenant's. */
 export const assumedLimit = { cpu: 500, memory: 2 ** 30 };
 
 const mebibytesOf = (size: string): number => Number.parseInt(size) * (size.endsWith("GiB") ? 1_024 : 1);

@@ -104,7 +104,7 @@ export class Storage {
 
   /**
    * Returns the volumes that become the application's: those that several instances write to, and those that the cluster keeps under another
-   * id than their writer would give them. Any other stays its writer's own, with the id that 0.6.0 gave it, and the other services become
+   * id than their writer would give them. Any other stays its writer's own, and the other services become
    * its readers. Call it after the last service. `services` are the blueprint's tables.
    */
   finish(services: readonly Table[]): readonly Table[] {
@@ -153,7 +153,7 @@ export class Storage {
   }
 
   #mayMountTwice(): boolean {
-    return this.#destination.isTenant !== true && this.#destination.lacksMountOptions !== true;
+    return this.#destination.isTenant !== true;
   }
 
   /** An anonymous volume is named after its path. It yields that name to a volume that needs it, unless it has data under it. */
@@ -293,7 +293,7 @@ export class Storage {
     else if (found === undefined && looksLikeFile(path))
       this.#refuse(mount, `there is no file ${sourceText}`, "make it, or correct the path");
     else if (found === undefined || found.isEmpty) {
-      shown.tmpfs.push({ path, size: "1MiB", read_only: this.#destination.lacksMountOptions !== true || undefined });
+      shown.tmpfs.push({ path, size: "1MiB", read_only: true });
       this.#noteChange(
         mount,
         `${sourceText} has no files, so ${path} is an empty folder`,
@@ -345,16 +345,13 @@ export class Storage {
   #addVolume(mount: Mount, { key, title, isAnonymous, declaration, overrides = {}, copiesImage }: Volume): void {
     const name = toName(title, "volume");
     const wantsFiles = copiesImage && !mount.isReadOnly && !("seed" in overrides) && !("volume" in overrides);
-    const isFilled = wantsFiles && this.#destination.lacksMountOptions !== true;
-    const table = { name, path: mount.path, size: assumedSize, ...(isFilled && { fill: "image" }), ...overrides };
+    const table = { name, path: mount.path, size: assumedSize, ...(wantsFiles && { fill: "image" }), ...overrides };
     this.#addUse(key, { ...mount, table, isAnonymous: isAnonymous === true, fillsVolume: false });
     if (!("size" in overrides)) {
       const { place } = declaration ?? mount.entry;
       const remedy = "a named one takes x-aether: {size: 20GiB}";
       this.#conversion.note("assumed", place, `the volume ${name} reserves ${assumedSize}`, remedy);
     }
-    if (wantsFiles && !isFilled)
-      this.#noteChange(mount, `the volume at ${mount.path} starts empty`, "a cluster of 0.7.0 copies the image's files into it");
   }
 
   #addUse(key: string, use: VolumeUse): void {
@@ -367,7 +364,7 @@ export class Storage {
   /** A service lists a volume once, at a path where it writes if there is one. */
   #mountAgain(first: VolumeUse, again: VolumeUse): void {
     if (!this.#mayMountTwice())
-      return this.#refuse(again, "a tenant's service, or one below feature level 7, has a volume at one path", "use two volumes");
+      return this.#refuse(again, "a tenant's service has a volume at one path", "use two volumes");
     if (again.isReadOnly || !first.isReadOnly) return addPart(first, again);
     addPart(first, first);
     Object.assign(first.table, again.table);

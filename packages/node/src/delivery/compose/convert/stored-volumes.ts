@@ -11,11 +11,10 @@ export const assumedSize = "5GiB";
 /** What is known of the cluster that is deployed to. An import knows none. */
 export interface Destination {
   readonly volumes: readonly StoredVolume[];
-  readonly lacksMountOptions?: boolean;
   readonly isTenant?: boolean;
   /** What the services and jobs run with now, by the names that the blueprint gives them. */
   readonly running?: ReadonlyMap<string, Template>;
-  /** Filled binds are read-only copies, as up to 0.6.0, because the project is refused with their volumes. */
+  /** Filled binds are read-only copies, because the project is refused with their volumes. */
   readonly needsCopies?: boolean;
 }
 

@@ -11,6 +11,7 @@ import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { ServiceImage, ServiceImages } from "../../../delivery/compose/convert/conversion.ts";
 import { serviceName } from "../../../delivery/compose/convert/names.ts";
 import { convertDraft, convertForCluster } from "../../../delivery/compose/for-cluster.ts";
+import { listGainedSettings } from "../../../delivery/compose/gained-settings.ts";
 import type { Computer } from "../../../delivery/compose/read/computer.ts";
 import { readerOf, type FileSystem } from "../../../delivery/compose/read/file-system.ts";
 import { absolutePath } from "../../../delivery/compose/read/long-form.ts";
@@ -73,19 +74,23 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
   const { name, tenant, renames } = draft.blueprint;
   const cluster = ask("cluster", { name, tenant, ...(renames && { renames }) });
   const imported = convertForCluster({ input, draft, cluster }, readImages(draft.blueprint, project, file, ask));
-  const routeChanges = imported.routeChanges.map(({ text }) => `${name}: ${text}`);
+  const changes = [...imported.routeChanges.map(({ text }) => text), ...listGainedSettings(imported.blueprint, cluster)];
+  const sensitiveChanges = changes.map((text) => `${name}: ${text}`);
   return {
     file,
     blueprint: imported.blueprint,
     secrets: readSecretValues(imported, commit, levelSupports(cluster.featureLevel, "projectValues")),
     // A source's status has room for few lines.
     notes: [
-      ...routeChanges,
+      ...sensitiveChanges,
       `${file} has warnings (${listWarnedNotes(imported).length}); to read them: aether validate ${shellWord(file)}`,
     ],
-    routeChanges,
+    sensitiveChanges,
     mergedFiles: request.files.slice(1).map((path) => relative(top, path)),
-    emptyStarts: imported.emptied.map(({ folder, why }) => `${file}: ${folder} starts empty, because ${why}`),
+    emptyStarts: [
+      ...imported.emptied.map(({ folder, why }) => `${file}: ${folder} starts empty, because ${why}`),
+      ...Array.from(imported.hostNameDoubts, (service) => `${file}: ${service} gets its hostname, under which it may not find its data`),
+    ],
   };
 }
 

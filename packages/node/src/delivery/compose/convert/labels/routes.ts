@@ -37,19 +37,9 @@ export function addLabelledRoutes(c: Conversion, take: Take, service: Node, serv
   const ports = [...served.ports];
   const resolved = outcome.routes.map((route) => ({ ...route, port: route.port ?? choosePort(served.ports) }));
   const named = resolved.map((route) => ({ route, name: findOrAddPort(ports, route.port, route.isHttpsPort) }));
-  // Without `to` a route leads to the first port, which a cluster of 0.6.0 can do too. A plain TCP port beside one for HTTP must be named.
+  // Without `to` a route leads to the first port. A plain TCP port beside one for HTTP must be named.
   const isFirstImplied = ports[0]?.["protocol"] !== "tcp" || ports.every(({ protocol }) => !String(protocol).startsWith("http"));
   const routes = named.map(({ route, name }) => toRoute(route, isFirstImplied && name === ports[0]?.["name"] ? undefined : name));
-  const usesRouteControls = resolved.some(({ isHttpsPort }) => isHttpsPort) || routes.some((route) => route["to"] !== undefined);
-  if (usesRouteControls && c.network?.supports("routeControls") === false) {
-    c.note(
-      "changed",
-      place,
-      `${service.place.key} gets no route: this cluster routes plain HTTP to a first port only`,
-      "upgrade it",
-    );
-    return served;
-  }
   for (const route of resolved) noteRoute(c, service, place, route, outcome.isProxyUnread);
   return { ports, routes: [...(served.routes ?? []), ...routes] };
 }
