@@ -1,4 +1,4 @@
-/** `aether export`. Without an object and --to it is `aether fleet export`, as in 0.5.0. */
+/** `aether export`. Without an object and --to it is `aether fleet export`. */
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import * as Schema from "effect/Schema";
@@ -7,8 +7,7 @@ import { exportObjects, type Exported } from "@aether/core/internal/sources/file
 import { ObjectId, parseId } from "@aether/core/internal/sources/object/object";
 import type { ObjectShown } from "@aether/core/internal/sources/object/routes";
 import { clientOf, type Api } from "../base/context/api.ts";
-import type { Connection } from "../base/context/connection.ts";
-import { withFeature } from "../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../base/context/connection.ts";
 import { ownTenant } from "../base/pki/person.ts";
 import type { Run } from "../base/terminal/command.ts";
 import { counted } from "../base/terminal/counted.ts";
@@ -32,7 +31,7 @@ export const run: Run = async (call, shell) => {
   if (id !== undefined && !Schema.is(ObjectId)(id))
     throw usage(`${JSON.stringify(id)} is not KIND/NAME`, "for example workload/web or application/shop; for all: --to DIR");
   const read = (connection: Connection) => readExport(connection, id, { passwordsApart: folder !== undefined });
-  const { files, faults } = await withFeature("exports of all kinds", call, shell, read, "applyAllKinds");
+  const { files, faults } = await withConnection(call, shell, read);
   if (folder === undefined) printResult(call, shell, { files }, files.map(({ text }) => text.trimEnd()).join("\n"));
   else {
     await writeFiles(homePath(folder), files);

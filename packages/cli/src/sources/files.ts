@@ -31,7 +31,7 @@ export interface Files extends Omit<ReadFiles, "faults"> {
   /** They are among `objects` only after projects.ts has read them. */
   readonly composeFiles: readonly string[];
   readonly projects: readonly ComposeBlueprint[];
-  /** They have nothing that the fleet files of 0.5.0 could not have. */
+  /** They have only pools and the objects for machines. */
   readonly hasOnlyMachineTables: boolean;
   /** The files of folders that are left out as other tools'. */
   readonly foreign: readonly ForeignFile[];

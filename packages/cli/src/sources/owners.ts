@@ -2,9 +2,9 @@
 import * as Schema from "effect/Schema";
 import { ObjectId, parseId } from "@aether/core/internal/sources/object/object";
 import type { OwnedObject } from "@aether/core/internal/sources/ownership/routes";
+import { withConnection } from "../base/context/connection.ts";
 import { clientOf, once } from "../base/context/api.ts";
 import { allItems, listRoute } from "../base/context/list-items.ts";
-import { withFeature } from "../base/context/with-feature.ts";
 import type { Run } from "../base/terminal/command.ts";
 import { confirm } from "../base/terminal/confirm.ts";
 import { exit, usage } from "../base/terminal/failure.ts";
@@ -25,7 +25,7 @@ const columns: readonly Column<OwnedObject>[] = [
 
 export const list: Run = async (call, shell) => {
   const route = listRoute("owners", "list", "objects", ({ object }) => object);
-  const { index, items } = await withFeature("owners", call, shell, ({ api }) => allItems(api, route), "applyAllKinds");
+  const { index, items } = await withConnection(call, shell, ({ api }) => allItems(api, route));
   const objects = items.filter(({ drift }) => drift !== null || !call.switched("drifted"));
   const none = call.switched("drifted")
     ? "no object has drifted"
@@ -40,13 +40,9 @@ export const remove: Run = async (call, shell) => {
   if (!Schema.is(ObjectId)(object)) throw usage(`${JSON.stringify(object)} is not KIND/NAME`, "see: aether fleet owner list");
   await confirm(shell, `anybody may then change ${object}, until its owner applies it again`, call.switched("yes"));
   const { kind, name } = parseId(object);
-  const { index } = await withFeature(
-    "owners",
-    call,
+  const { index } = await withConnection(call,
     shell,
-    ({ api }) => clientOf(api).owners.remove(kind, name, once()),
-    "applyAllKinds",
-  );
+    ({ api }) => clientOf(api).owners.remove(kind, name, once()));
   printResult(call, shell, { object, index }, `${object} has no owner any more`);
   return exit.done;
 };

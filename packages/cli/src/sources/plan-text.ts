@@ -74,7 +74,7 @@ export function fitLines({ instances, complete, waiting }: Fit): readonly string
   return [...waiting.map(waitText), ...rest];
 }
 
-/** For -o json. `changes` have the form that they had for the fleet files of 0.5.0. */
+/** For -o json. */
 export function planResult(
   { plan: { revision, changes, notes, unlisted, fit, stakes, questions } }: MadePlan,
   warnings: readonly string[],

@@ -16,14 +16,11 @@ import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Written } from "../base/context/api.ts";
 import type { Connection } from "../base/context/connection.ts";
-import { clusterSupports, requireFeature } from "../base/context/require-feature-level.ts";
-import { withFeature } from "../base/context/with-feature.ts";
 import { sendWithConsent } from "../base/placement/stakes.ts";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
-import { requireCopies } from "../delivery/deploy/copies.ts";
 import { checkRoutePasswords, followRoutes, warnOfUnconfirmedProtection } from "../delivery/deploy/follow-routes.ts";
 import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
 import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
@@ -33,7 +30,6 @@ import { warn, warnOfUnknownNames } from "../workloads/workload/warnings.ts";
 import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
 import { secretsOf, withProjects, withReviewHint, type Review } from "./review.ts";
-import { isRecord } from "@aether/core/internal/kernel/json";
 import type { ProjectValues } from "@aether/core/internal/delivery/application/commands";
 import { holdsOtherVariables, toProjectValues, type StoredSecret } from "../delivery/compose/secrets.ts";
 
@@ -91,32 +87,12 @@ export function parsePlanFlags(
   };
 }
 
-export const withPlans = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
-  withFeature(
-    "plans of all kinds",
-    call,
-    shell,
-    async (connection) => {
-      if (await clusterSupports(connection.api, "applyAllKinds")) return await use(connection);
-      throw new Failure(
-        exit.rejected,
-        "one plan for all kinds of file needs feature level 6, and this cluster is below it",
-        "see: aether cluster upgrade --help; until then give each file to its own command (docs/concepts/files.md)",
-      );
-    },
-    "applyAllKinds",
-  );
-
 /** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. `review`: it is only shown. */
 export async function makePlan(named: Files, session: Following, review?: Review): Promise<MadePlan> {
   const { connection, call, shell } = session;
   const files = await withProjects(named, session, secretsOf(review));
   const pinner = new Pinner(connection, shell, files.isCommit);
   const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
-  await requireCopies(connection.api, applicationsIn(request.objects));
-  // A leader of 0.6.0 would drop the key, and start the renamed service empty.
-  if (request.objects.some(({ spec }) => isRecord(spec) && "renames" in spec))
-    await requireFeature(connection.api, "renames", "renamed_from");
   const byId = new Map(files.objects.map((object) => [idOf(object), object]));
   const isUploaded = (object: DeclaredObject): boolean => [byId.get(idOf(object)) ?? []].flat().some(hasUploads);
   const uploads = [

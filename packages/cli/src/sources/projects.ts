@@ -33,7 +33,7 @@ export async function addProjects(files: Files, session: ProjectSession, ofSops:
   const projects: ComposeBlueprint[] = [];
   for (const file of files.composeFiles) {
     const input = await readProjectInput(file, files.isCommit, session, ofSops);
-    const project = prepareProject(input, shell, (flag) => flag === "start-empty" && call.switched(flag));
+    const project = prepareProject(input, shell, () => call.switched("start-empty"));
     const blueprint =
       connection === undefined ? project : await project.forCluster(connection.api, await ownTenant(connection.context));
     projects.push(project);

@@ -1,7 +1,7 @@
 /** `aether diff FILE…`, and the way to `aether diff --from TIME`. */
 import type { Difference } from "@aether/core/internal/config/changes";
 import type { Document } from "@aether/core/internal/metal/fleet-file/read";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -9,7 +9,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { showChanges } from "../../monitoring/why/changes.ts";
-import { makePlan, parsePlanFlags, withPlans } from "../../sources/plan.ts";
+import { makePlan, parsePlanFlags } from "../../sources/plan.ts";
 import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts";
 import { readForReview } from "../../sources/review.ts";
 import { applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
@@ -40,7 +40,7 @@ const compareFiles: Run = async (call, shell) => {
     return differs ? exit.differs : exit.done;
   }
   parsePlanFlags(call, files);
-  return await withPlans(call, shell, async (connection) => {
+  return await withConnection(call, shell, async (connection) => {
     const session = { connection, call, shell };
     const made = await makePlan(files, session, { owner, secrets });
     const cluster = clusterFile && (await compareCluster(clusterFile, connection, call, shell));

@@ -1,7 +1,7 @@
 /** `aether apply FILE…`. */
 import type { Document } from "@aether/core/internal/metal/fleet-file/read";
 import { declaresNothing } from "@aether/core/internal/sources/file/read";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -10,11 +10,10 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readAllFiles, type Files } from "../../sources/files.ts";
-import { commitPlan, followChanges, makePlan, parsePlanFlags, withPlans } from "../../sources/plan.ts";
+import { commitPlan, followChanges, makePlan, parsePlanFlags, type MadePlan } from "../../sources/plan.ts";
 import { requireAnswers, requireFreePorts } from "../../sources/plan-checks.ts";
 import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts";
 import { applyClusterFile, applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
-import { applyFleetFiles, isAgreedTo } from "./fleet-files.ts";
 import { commitWithSecrets } from "./projects.ts";
 import { requireReviewed } from "./reviewed-revision.ts";
 
@@ -30,9 +29,8 @@ export const run: Run = async (call, shell) => {
       throw usage("--revision, --prune and --owner are not for a cluster's own file", "leave them out");
     return await applyClusterFile(cluster, call, shell);
   }
-  const { owner } = parsePlanFlags(call, files);
-  if (owner === undefined && files.hasOnlyMachineTables) return await applyFleetFiles(files.others, cluster, call, shell);
-  return await withPlans(call, shell, (connection) => applyAll(files, cluster, connection, call, shell));
+  parsePlanFlags(call, files);
+  return await withConnection(call, shell, (connection) => applyAll(files, cluster, connection, call, shell));
 };
 
 async function applyAll(files: Files, clusterFile: Document | undefined, connection: Connection, call: Invocation, shell: Shell) {
@@ -72,7 +70,12 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
     index: written?.index ?? null,
     ...cluster,
   };
+  if (written !== null && plan.rollouts !== undefined) shell.err("to follow its host deployments: aether rollout status\n");
   printResult(call, shell, result, summarisePlan(made, written));
   if (written !== null && !call.switched("detach")) await followChanges(plan.changes, written, session);
   return exit.done;
 }
+
+/** `--revision` answers the plan's warnings, but starts no rollout: it stands for the files, and not for the moment at which hosts reboot. */
+const isAgreedTo = ({ rollouts = [] }: MadePlan["plan"], call: Invocation): boolean =>
+  call.switched("yes") || (call.text("revision") !== undefined && rollouts.length === 0);

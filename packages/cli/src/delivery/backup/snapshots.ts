@@ -1,7 +1,6 @@
 /** What the commands on an application's snapshots share. */
 import type { SnapshotsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { clientOf } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { checkedSnapshot } from "../../storage/volume/backup-api.ts";
 import type { Target } from "./target.ts";
@@ -9,7 +8,6 @@ import type { Target } from "./target.ts";
 export type SnapshotShown = SnapshotsShown["snapshots"][number];
 
 export async function readSnapshots({ api, application, scope }: Target): Promise<SnapshotsShown> {
-  await requireFeature(api, "applicationSnapshots", "the snapshot of an application");
   return clientOf(api).applicationBackups.snapshots(application, { query: scope });
 }
 

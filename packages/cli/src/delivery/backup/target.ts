@@ -3,7 +3,6 @@ import type { SetsShown } from "@aether/core/internal/storage/backup/sets/shapes
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { followedFault } from "@aether/core/internal/storage/job/limits";
 import { clientOf } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -30,7 +29,6 @@ export interface Target extends Session {
 
 export const withTarget = (use: (target: Target) => Promise<void>): Run =>
   withBackups(async (session) => {
-    await requireFeature(session.api, "backupSets", "the backup of an application");
     const given = (session.call.args["app"] ?? session.call.arg("name")).toLowerCase();
     const [first] = servicesNamed(await readServices(session.api), given);
     if (first === undefined || first.application === given)

@@ -1,5 +1,4 @@
 import type { Route } from "@aether/core/internal/delivery/routing/spec";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import {
@@ -11,7 +10,6 @@ import {
 import { listStoredVolumes } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { orNew } from "../../workloads/tenancy/change.ts";
@@ -19,15 +17,14 @@ import { orNew } from "../../workloads/tenancy/change.ts";
 const servicesRoute = listRoute("applications", "list", "services", ({ name }) => name);
 
 export async function readClusterState(api: Api, application: Application, ownTenant: string | undefined): Promise<ClusterState> {
-  const featureLevel = await readFeatureLevel(api);
+  const { featureLevel, isNetworkEnforced } = await clientOf(api).cluster.level();
   const isTenant = (application.tenant ?? ownTenant) !== undefined;
-  const grants = !isTenant && levelSupports(featureLevel, "hostAccess") ? (await clientOf(api).hostGrants.list()).grants : [];
+  const grants = isTenant ? [] : (await clientOf(api).hostGrants.list()).grants;
   const names = listApplicationNames(application);
   return {
     featureLevel,
     isTenant,
-    isEnforcing:
-      levelSupports(featureLevel, "privateNetwork") && (await clientOf(api).cluster.level()).isNetworkEnforced === true,
+    isEnforcing: isNetworkEnforced === true,
     hasHostNetworkGrant: grants.some((grant) => names.includes(grant.application) && grant.access.includes("host-network")),
     volumes: listStoredVolumes(application.name, (await allItems(api, volumesRoute, {})).items, application.renames),
     ...(await readRunning(api, application)),

@@ -1,12 +1,9 @@
 /** What `aether deploy` and `aether apply` do with a Compose file, besides deploying a blueprint. */
 import { networkSectionIn } from "@aether/core/internal/config/network-settings";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
-import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
-import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -20,14 +17,14 @@ import { warn } from "../../workloads/workload/warnings.ts";
 import { readClusterState } from "./cluster-state.ts";
 import { readSecretVariables } from "./cluster-secrets.ts";
 import { thisComputer } from "./computer.ts";
-import { readImages, unreadImages } from "./images.ts";
+import { readImages } from "./images.ts";
 import { warnOfNew } from "./known-warnings.ts";
 import { findingText, locateBlueprint, nameFiles, orRefuse, readInput, refuseUnset } from "./load.ts";
 
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
   readonly storeSecrets: (api: Api, options: StoreOptions) => Promise<readonly StoredSecret[]>;
-  /** Asks before a service starts without its host name, or without the files of a bound folder. Call it after `forCluster`. */
+  /** Asks before a service starts under another host name than its data, or without the files of a bound folder. Call it after `forCluster`. */
   readonly confirmEmptyStart: () => Promise<void>;
   /** Asks before a host loses a route that its labels no longer give. Call it after `forCluster`. */
   readonly confirmClosedRoutes: (isAgreed: boolean) => Promise<void>;
@@ -57,13 +54,13 @@ export function readComposeBlueprint(
 ): ComposeBlueprint {
   const computer = thisComputer(shell.env);
   const input = readInput({ ...nameFiles(call, computer), secretVariables }, computer, choices);
-  return prepareProject(input, shell, (flag) => call.switched(flag), findImages);
+  return prepareProject(input, shell, () => call.switched("start-empty"), findImages);
 }
 
 export function prepareProject(
   input: ComposeInput,
   shell: Shell,
-  isSwitched: (flag: "start-empty" | "force") => boolean,
+  mayStartEmpty: () => boolean,
   findImages = readImages,
 ): ComposeBlueprint {
   let imported = orRefuse(() => convertDraft(input));
@@ -73,22 +70,20 @@ export function prepareProject(
     const cluster = await readClusterState(api, draft, ownTenant);
     refuseUnset([...input.project.unset, ...findDroppedVariables(input, cluster)]);
     isNew = cluster.specs.size === 0;
-    const target = { input, draft: imported, cluster, restartsAll: isSwitched("force") };
-    // A cluster of 0.6.0 gets the file as that release converted it, so that nothing restarts.
-    const images = levelSupports(cluster.featureLevel, "processors")
-      ? await findImages(locateBlueprint(target.draft), shell, { api, tenant: draft.tenant ?? ownTenant })
-      : unreadImages(target.draft.blueprint, `the cluster is below feature level ${levelFor("processors")}`);
-    const converted = orRefuse(() => convertForCluster(target, images));
+    const images = await findImages(locateBlueprint(imported), shell, { api, tenant: draft.tenant ?? ownTenant });
+    const converted = orRefuse(() => convertForCluster({ input, draft: imported, cluster }, images));
     if (converted.limitsNote !== undefined) shell.err(`note: ${converted.limitsNote}\n`);
     imported = converted;
-    return fitToCluster(completeBlueprint(imported), api, shell);
+    const blueprint = completeBlueprint(imported);
+    if (hasPrivateKey(blueprint)) await warnOfClearTraffic(api, shell);
+    return blueprint;
   };
   let remember: (() => Promise<void>) | undefined;
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...draft,
     storeSecrets: (api, options) => storeSecrets(imported, api, shell, options),
-    confirmEmptyStart: async () => (isSwitched("start-empty") ? undefined : confirmEmptyStart(imported, shell)),
+    confirmEmptyStart: async () => (mayStartEmpty() ? undefined : confirmEmptyStart(imported, shell)),
     confirmClosedRoutes: async (isAgreed) => {
       const closed = imported.routeChanges.filter(({ kind }) => kind === "closed");
       if (closed.length > 0) await confirm(shell, printable(closed.map(({ text }) => text).join("; ")), isAgreed);
@@ -107,21 +102,8 @@ function completeBlueprint(imported: Imported): Blueprint {
   return { ...locateBlueprint(imported), warnings: [...notes, ...imported.blueprint.warnings] };
 }
 
-/** A cluster below feature level 7 knows no private ports. It took Compose files before, so it goes on doing that, with a warning. */
-async function fitToCluster(blueprint: Blueprint, api: Api, shell: Shell): Promise<Blueprint> {
-  const ports = blueprint.services.flatMap(({ workload }) => workload.file.ports ?? []);
-  if (ports.every((port) => port.private === undefined)) return blueprint;
-  if (await clusterSupports(api, "privatePorts")) {
-    await warnOfClearTraffic(api, shell);
-    return blueprint;
-  }
-  if (ports.some((port) => port.private === true))
-    shell.err(
-      `warning: this cluster is below feature level ${levelFor("privatePorts")}, so the ports that are not published stay OPEN at their nodes' ` +
-        "addresses, also behind ufw or firewalld; upgrade it, then deploy again: aether cluster upgrade --help\n",
-    );
-  return { ...blueprint, services: blueprint.services.map((each) => ({ ...each, workload: withoutPrivateKey(each.workload) })) };
-}
+const hasPrivateKey = ({ services }: Blueprint): boolean =>
+  services.some(({ workload }) => workload.file.ports?.some((port) => port.private !== undefined));
 
 /** A tenant's people may not read the cluster's configuration, and could not change it. */
 async function warnOfClearTraffic(api: Api, shell: Shell): Promise<void> {
@@ -131,9 +113,4 @@ async function warnOfClearTraffic(api: Api, shell: Shell): Promise<void> {
   if (cluster?.configuration === undefined || cluster.provider === "local") return;
   if (networkSectionIn(cluster.configuration).mode === undefined)
     warn(shell, ["traffic between nodes is not encrypted; turn on the private network: aether cluster protect"]);
-}
-
-function withoutPrivateKey(workload: ParsedWorkload): ParsedWorkload {
-  const ports = workload.file.ports?.map(({ private: _private, ...port }) => port);
-  return { ...workload, file: { ...workload.file, ...(ports && { ports }) } };
 }

@@ -12,7 +12,7 @@ export async function confirmEmptyStart(
   shell: Shell,
 ): Promise<void> {
   for (const service of hostNameDoubts)
-    await confirm(shell, `This starts ${name}/${service} without its hostname, so it may not find its data`, false, flag);
+    await confirm(shell, `This starts ${name}/${service} under a new host name, so it may not find its data`, false, flag);
   if (emptied.length === 0) return;
   const lines = emptied.map(({ folder, why }) => printable(`  ${folder}: ${why}`));
   const finding = ["these have files that are not uploaded, so their services will find them empty:", ...lines].join("\n");

@@ -1,6 +1,5 @@
 /** Brings a Compose project's values and secret files into the cluster: docs/handbook/compose.md#when-a-value-changes. */
 import type { ProjectValues } from "@aether/core/internal/delivery/application/commands";
-import { levelFor } from "@aether/core/internal/kernel/features";
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
 import { otherVariablesName, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { OfferAnswer } from "@aether/core/internal/workloads/secret/routes";
@@ -64,7 +63,7 @@ export async function storeSecrets(
   }
   if (offers.length === 0) return [];
   const report = (line: string): void => (isQuiet ? undefined : shell.err(`${printable(line)}\n`));
-  const stored = hasProjectValues ? await offerAll(api, offers, dryRun) : await offerEach(api, offers, dryRun, report);
+  const stored = hasProjectValues ? await offerAll(api, offers, dryRun) : await offerEach(api, offers, dryRun);
   const shown = stored.filter(({ name }) => !holdsOtherVariables(name));
   const created = shown.flatMap(({ name, outcome }) => (outcome === "created" ? name : []));
   if (created.length === 1) report(`the secret ${created[0]} ${dryRun ? "would be" : "is"} set`);
@@ -100,19 +99,11 @@ async function offerEach(
   api: Api,
   offers: readonly Offer[],
   dryRun: boolean,
-  report: (line: string) => void,
 ): Promise<readonly StoredSecret[]> {
-  const canOffer = await clusterSupports(api, "offeredSecrets");
   const stored: StoredSecret[] = [];
   for (const { name, base64 } of offers) {
-    if (!canOffer && (await exists(api, name))) {
-      const line = `the secret ${name} keeps the value that the cluster has, below feature level ${levelFor("offeredSecrets")}`;
-      report(`${line}; to change it: aether secret set ${name} -`);
-      continue;
-    }
-    if (!canOffer && !dryRun) await clientOf(api).secrets.set(name, once({ body: { base64 } }));
-    const offer = canOffer ? await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun } })) : undefined;
-    stored.push({ name, outcome: "created", ...offer?.answer });
+    const offer = await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun } }));
+    stored.push({ name, outcome: "created", ...offer.answer });
   }
   return stored;
 }

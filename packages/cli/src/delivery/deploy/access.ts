@@ -1,6 +1,6 @@
 import { hostAccessKinds } from "@aether/core/internal/workloads/spec/privileges";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -17,13 +17,9 @@ interface Grant {
 /** `aether app access grant`, `revoke` and `list`. */
 export const run: Run = (call, shell) => {
   const verb = { grant, revoke, list }[call.command.path.at(-1) as "grant" | "revoke" | "list"];
-  return withFeature(
-    "grants of host access",
-    call,
+  return withConnection(call,
     shell,
-    ({ api }) => verb(api, call, shell).then(() => exit.done),
-    "hostAccess",
-  );
+    ({ api }) => verb(api, call, shell).then(() => exit.done));
 };
 
 const chosenAccess = (call: Invocation) => hostAccessKinds.filter((kind) => call.switched(kind));

@@ -1,5 +1,6 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { routeText } from "@aether/core/internal/delivery/routing/plan";
+import { withConnection } from "../../base/context/connection.ts";
 import { changeLines, poll } from "../../base/context/poll.ts";
 import { formatLastLines } from "../../base/placement/last-lines.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -10,14 +11,14 @@ import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { jobsTable } from "./jobs.ts";
-import { readServices, servicesNamed, withApplications } from "./targets.ts";
+import { readServices, servicesNamed } from "./targets.ts";
 import { paintState, releaseText } from "./text.ts";
 import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
 import { shownServiceState, describeProblem } from "@aether/core/internal/monitoring/finding/shown-state";
 
 /** `aether app list` and `aether app show NAME`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     // The released `apps list` has "list" as its NAME, and shows all.
     const name = call.args["name"] === "list" && call.command.path[1] === "list" ? undefined : call.args["name"];
     const read = async () =>

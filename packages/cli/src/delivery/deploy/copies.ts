@@ -5,8 +5,6 @@ import type { CopyDeclaration } from "@aether/core/internal/delivery/copies/comm
 import { formatConfirmFlags } from "@aether/core/internal/delivery/copies/questions";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
-import type { Api } from "../../base/context/api.ts";
-import { clusterSupports, requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -38,22 +36,6 @@ export function readCopyFields(call: Invocation, { name, copy }: Blueprint): Cop
   if (copy?.isPreview !== true)
     throw usage(`${name} is no preview, so it cannot have a lifetime`, "add a --name that neither the blueprint nor a stage has");
   return { ...fields, lifetimeMs };
-}
-
-/** Fails if the cluster is too old for what these declare. An older leader would drop the fields from a plan. */
-export function requireCopies(api: Api, all: readonly CopyDeclaration[]): Promise<void> {
-  const used = [
-    ...(all.some(({ isPreview }) => isPreview) ? ["--name"] : []),
-    ...(all.some(({ generatedSecrets }) => generatedSecrets) ? ["generated_secrets"] : []),
-  ];
-  return requireFeature(api, "applicationCopies", ...used);
-}
-
-/** A member of 0.6.0 refuses these fields, and deploys a stage without them. */
-export async function fitCopyFields(api: Api, fields: CopyFields): Promise<CopyFields> {
-  if (Object.keys(fields).length === 0 || (await clusterSupports(api, "applicationCopies"))) return fields;
-  await requireCopies(api, [fields]);
-  return {};
 }
 
 /** Asks the plan's questions on the terminal, and fails without one. A dry run only shows them. Resolves with the keys that are agreed to. */

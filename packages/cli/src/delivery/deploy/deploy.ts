@@ -6,15 +6,12 @@ import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/b
 import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
-import { listReleaseControls } from "@aether/core/internal/delivery/release/route-ports";
-import { listPreflightKeys, listRouteOptions } from "@aether/core/internal/delivery/routing/features";
 import { artifactsIn } from "@aether/core/internal/sources/object/artifacts";
 import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import { hasStakes } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import { composeFlags } from "../compose/commands.ts";
 import type { ComposeBlueprint } from "../compose/deploy.ts";
@@ -35,12 +32,11 @@ import { listBackupWarnings, listFitWarnings, listWaiting } from "../../workload
 import { checkLocalArtifact, pinnedSpec, readClusterFacts, type Pins } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
-import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
+import { answerQuestions, chosenName, lifetimeLines, readCopyFields } from "./copies.ts";
 import { checkRoutePasswords, followUndeployedRoutes, warnOfUnconfirmedProtection } from "./follow-routes.ts";
 import { followToConclusion, type Following } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
-import { withApplications } from "./targets.ts";
 import { planLines } from "./text.ts";
 import { checkAgents } from "./unrunnable.ts";
 import { ownTenant } from "../../base/pki/person.ts";
@@ -55,7 +51,7 @@ export const run: Run = async (call, shell) => {
   // What a Compose file becomes depends on the cluster, so its warnings come later.
   const earlyWarnings = "forCluster" in blueprint && !isOffline ? undefined : warn(shell, fileWarnings(blueprint));
   if (isOffline) return previewOffline(blueprint, call, shell, earlyWarnings);
-  return withApplications(call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     const fitted =
       "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
     const warningsOfFile =
@@ -63,11 +59,10 @@ export const run: Run = async (call, shell) => {
         ? await blueprint.warnOfNew(fileWarnings(fitted), connection.context.cluster.id)
         : (earlyWarnings ?? warn(shell, fileWarnings(fitted)));
     // What would be refused is refused before anything is uploaded.
-    const copy = await fitCopyFields(connection.api, copyFields);
     const requests = prepareRequests(fitted, { connection, call, shell });
     const compared =
       "storeSecrets" in blueprint ? await blueprint.storeSecrets(connection.api, { dryRun: true, isQuiet: !isDry }) : undefined;
-    const unanswered = { ...(await requests.forPlan()), ...copy, ...toProjectValues(compared ?? []) };
+    const unanswered = { ...(await requests.forPlan()), ...copyFields, ...toProjectValues(compared ?? []) };
     const planned = await submit(connection, name, unanswered);
     const answers = await answerQuestions(shell, name, planned, isDry);
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
@@ -155,7 +150,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
   const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   const choices = { name: chosenName(call), stage, strategy };
-  // A bare word in place of the file may be a mistyped verb: earlier releases had `aether deploy status` and the like.
+  // A bare word in place of the file may be a mistyped verb, as in `aether deploy status`.
   const verb = /[./]/.test(path)
     ? undefined
     : suggest(path, ["status", "promote", "rollback", "complete", "pause", "resume", "list", "show", "history"]);
@@ -206,16 +201,6 @@ async function buildRequest(blueprint: Blueprint, { connection, call, shell }: F
   }
   const jobs = [];
   for (const job of parsedJobs) jobs.push(declaredJob(job, await pinPart(job)));
-  const routes = services.flatMap(({ content }) => content.routes);
-  await requireFeature(connection.api, "routeOptions", ...listRouteOptions({ routes }));
-  await requireFeature(connection.api, "preflights", ...listPreflightKeys({ routes }));
-  if (jobs.length > 0) await requireFeature(connection.api, "applicationJobs", "[[jobs]]");
-  if (blueprint.renames !== undefined) await requireFeature(connection.api, "renames", "renamed_from");
-  await requireFeature(
-    connection.api,
-    "routeControls",
-    ...new Set(services.flatMap(({ content }) => listReleaseControls(content))),
-  );
   return {
     ...(tenant !== undefined && { tenant }),
     ...(stage !== undefined && { stage }),

@@ -1,22 +1,21 @@
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
-import { readServices, withApplications } from "./targets.ts";
+import { readServices } from "./targets.ts";
 
 const patienceMs = 600_000;
 
 /** `aether app expire NAME`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const { api } = connection;
     const name = call.arg("name");
-    await requireFeature(api, "applicationCopies", "the lifetime of a preview");
     const readOwn = async () => (await readServices(api)).filter(({ application }) => application === name);
     // Anything but a preview with a lifetime gets the cluster's refusal, and no question before it.
     if ((await readOwn()).some(({ expiresAt }) => expiresAt !== undefined))

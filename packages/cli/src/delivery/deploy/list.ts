@@ -1,4 +1,5 @@
 import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
+import { withConnection } from "../../base/context/connection.ts";
 import type { Api } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -6,13 +7,13 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { readDeployments, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { readDeployments, readServices, servicesNamed } from "./targets.ts";
 import { paintState, percent } from "./text.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 /** `aether app deployment list` and `aether app history [NAME]`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const deployments = await chosen(api, call);
     if (call.output === "json") shell.out(`${JSON.stringify({ deployments })}\n`);
     else if (deployments.length === 0) shell.out("there are no deployments; see: aether deploy --help\n");

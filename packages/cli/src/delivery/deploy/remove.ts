@@ -1,3 +1,4 @@
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { readAllStakes, readStakes } from "../../base/placement/stakes.ts";
 import { typedArgument, type Run } from "../../base/terminal/command.ts";
@@ -6,7 +7,7 @@ import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
-import { readServices, serviceOf, servicesNamed, withApplications } from "./targets.ts";
+import { readServices, serviceOf, servicesNamed } from "./targets.ts";
 import { RemoveService } from "@aether/core/internal/delivery/application/commands";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
@@ -17,7 +18,7 @@ const patienceMs = 600_000;
 
 /** `aether app remove NAME [--service NAME]`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const { api } = connection;
     const only = call.text("service");
     const name = only ?? typedArgument(call, "name");

@@ -1,8 +1,8 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { nameInApplication, withoutApplication } from "@aether/core/internal/workloads/names/words";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -20,9 +20,7 @@ export const run: Run = (call, shell) => {
   const given = call.arg("new");
   const to = withoutApplication(given);
   if (!isName(to)) throw usage(`the new name must be ${nameValue.rule}`, "for example: aether app rename shop/db postgres");
-  return withFeature(
-    "renames",
-    call,
+  return withConnection(call,
     shell,
     async ({ api }) => {
       const all = await readServices(api);
@@ -45,9 +43,7 @@ export const run: Run = (call, shell) => {
         : `before you deploy its file again, write there: name = "${to}" and renamed_from = "${name}"`;
       shell.err(`note: ${advice}\n`);
       return exit.done;
-    },
-    "renames",
-  );
+    });
 };
 
 function findTarget(all: readonly ServiceShown[], given: string): Target {

@@ -2,6 +2,7 @@ import type { ServiceShown } from "@aether/core/internal/delivery/application/sh
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { RevertService } from "@aether/core/internal/delivery/application/commands";
 import { RollBackDeployment } from "@aether/core/internal/delivery/deployment/commands";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import { readAllStakes, sendWithConsent } from "../../base/placement/stakes.ts";
@@ -10,12 +11,12 @@ import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-sta
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { followToConclusion } from "./follow.ts";
-import { ofOneApplication, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { ofOneApplication, readServices, servicesNamed } from "./targets.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 /** `aether app rollback [NAME]`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const { api } = connection;
     const following = { connection, call, shell };
     const to = call.integer("to");

@@ -1,6 +1,7 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { totalMax } from "@aether/core/internal/delivery/release/release";
 import { ScaleService } from "@aether/core/internal/delivery/application/commands";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
@@ -11,14 +12,14 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
-import { readService, readServices, oneServiceNamed, withApplications } from "./targets.ts";
+import { readService, readServices, oneServiceNamed } from "./targets.ts";
 import { scaledText } from "./text.ts";
 
 const patienceMs = 600_000;
 
 /** `aether app scale SERVICE --instances N`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const { api } = connection;
     const total = call.integer("instances") ?? 0;
     if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");

@@ -1,6 +1,7 @@
 import type { DeploymentShown } from "@aether/core/internal/delivery/application/shapes";
 import type { Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { formatLastLines } from "../../base/placement/last-lines.ts";
@@ -12,7 +13,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { deploymentsNamed, readDeployment, readServices, withApplications } from "./targets.ts";
+import { deploymentsNamed, readDeployment, readServices } from "./targets.ts";
 import { countsText, nextText, stateText, statusText, stuckText } from "./text.ts";
 
 /** `live` is the comparison of the two releases' traffic right now, which is newer than the one in the log. */
@@ -20,7 +21,7 @@ type Status = DeploymentShown & { readonly live: Judgement | null };
 
 /** `aether app status` and `aether app deployment show`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const isShow = call.command.path.at(-1) === "show";
     const named = await deploymentsNamed(api, call.args["name"]);
     const read = () => Promise.all(named.map(({ id }) => readStatus(api, id)));

@@ -1,17 +1,18 @@
 import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
 import { RollBackDeployment } from "@aether/core/internal/delivery/deployment/commands";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import { readAllStakes } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { followToConclusion, type Goal } from "./follow.ts";
-import { deploymentsNamed, ofOneApplication, withApplications } from "./targets.ts";
+import { deploymentsNamed, ofOneApplication } from "./targets.ts";
 
 type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
 
 /** `aether app promote|cancel|complete|pause|resume [NAME]`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const { api } = connection;
     const verb = call.command.path[1] === "cancel" ? "rollback" : (call.command.path[1] as Verb);
     const all = ofOneApplication(await deploymentsNamed(api, call.args["name"]), call);

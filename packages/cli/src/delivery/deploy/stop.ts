@@ -1,12 +1,13 @@
 import type { OrderKind } from "@aether/core/internal/delivery/application/events";
+import { withConnection } from "../../base/context/connection.ts";
 import { typedArgument, type Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { orderServices } from "../../workloads/workload/service-order.ts";
-import { readServices, servicesNamed, withApplications } from "./targets.ts";
+import { readServices, servicesNamed } from "./targets.ts";
 
 /** `aether app stop|start|restart NAME`. */
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const kind = call.command.path[1] as OrderKind;
     const given = call.arg("name").toLowerCase();
     if (given.includes(".")) {

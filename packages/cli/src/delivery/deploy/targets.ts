@@ -3,9 +3,8 @@ import type { DeploymentShown, DeploymentSummary, ServiceShown } from "@aether/c
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection } from "../../base/context/connection.ts";
 import { allItems, listRoute, type ListQuery } from "../../base/context/list-items.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -15,9 +14,6 @@ import { nameCell, nameInApplication } from "@aether/core/internal/workloads/nam
 const servicesRoute = listRoute("applications", "list", "services", ({ name }) => name);
 const deploymentsRoute = listRoute("deployments", "list", "deployments", ({ id }) => id);
 const routingsRoute = listRoute("routings", "list", "routings", ({ service }) => service);
-
-export const withApplications = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
-  withFeature("applications", call, shell, use, "applications");
 
 export const readServices = async (api: Api, query: ListQuery = {}): Promise<readonly ServiceShown[]> =>
   (await allItems(api, servicesRoute, query)).items;
@@ -84,11 +80,10 @@ export function offeredNames(all: readonly { readonly name: string; readonly ful
   return [...new Set([...single, ...all.map(({ name, fullName = name }) => fullName)])];
 }
 
-/** A member before 0.7.0 gives none, and its ids are names. */
 export const fullNameOfService = ({ application, name, fullName }: ServiceShown): string => fullName ?? `${application}/${name}`;
 
 export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
-  withApplications(call, shell, async ({ api }) => namesOf(await readServices(api, { stale: true, timeoutMs })));
+  withConnection(call, shell, async ({ api }) => namesOf(await readServices(api, { stale: true, timeoutMs })));
 
 /** The named deployment; else those under way; else those that were requested last. */
 export async function deploymentsNamed(api: Api, name: string | undefined): Promise<readonly DeploymentSummary[]> {

@@ -6,9 +6,8 @@ import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { tarEnd } from "@aether/node/internal/host/tar";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
@@ -21,7 +20,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { openStream } from "../../workloads/exec/stream.ts";
 import { toName } from "@aether/core/internal/workloads/names/to-name";
-import { readService, readServices, servicesNamed, withApplications } from "../deploy/targets.ts";
+import { readService, readServices, servicesNamed } from "../deploy/targets.ts";
 import { DockerHost, projectLabel, type DockerContainer } from "./docker-host.ts";
 import { pairVolumes, type Pair, type Service, type Source } from "./pairs.ts";
 
@@ -48,14 +47,13 @@ const hasDataCode = 4;
 const emptyBytesMax = 64 * 1024;
 
 export const run: Run = (call, shell) =>
-  withApplications(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     await importData({ connection, call, shell, docker: new DockerHost(shell.env, call.text("docker-host")), openStream });
     return exit.done;
   });
 
 export async function importData(session: Session): Promise<void> {
   const { connection, call, shell } = session;
-  await requireFeature(connection.api, "dataImports", "an import of data");
   const shown = servicesNamed(await readServices(connection.api), call.arg("application"));
   const application = shown[0]?.application ?? "";
   const containers = await findProject(session, application);

@@ -1,13 +1,14 @@
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { readEntrances, withEntrances } from "./entrances.ts";
+import { readEntrances } from "./entrances.ts";
 
 /** `aether ingress close NODE`. */
 export const run: Run = (call, shell) =>
-  withEntrances(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const node = call.arg("node");
     const closed = !call.switched("detach");
     const { index } = await clientOf(api).entrances.close(node, once());

@@ -1,8 +1,7 @@
 import { hostDefaults } from "@aether/core/internal/delivery/ingress/defaults";
-import { listEntranceOptions } from "@aether/core/internal/delivery/ingress/limits";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -10,13 +9,13 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { localDefaults, withFlags } from "./entrance-settings.ts";
-import { entranceTable, readEntrances, warnOf, withEntrances } from "./entrances.ts";
+import { entranceTable, readEntrances, warnOf } from "./entrances.ts";
 
 /** `aether ingress open NODE…`. */
 export const run: Run = (call, shell) => {
   const named = [...new Set(call.texts("node"))];
   if (named.length > 0 === call.switched("all")) throw usage("name nodes, or give --all", "see: aether node list");
-  return withEntrances(call, shell, async ({ api }) => {
+  return withConnection(call, shell, async ({ api }) => {
     const nodes = named.length > 0 ? named : (await readActiveAgents(api)).map(({ name }) => name);
     await open(api, call, nodes);
     const own = async () => (await readEntrances(api)).entrances.filter(({ node }) => nodes.includes(node));
@@ -38,7 +37,6 @@ async function open(api: Api, call: Invocation, nodes: readonly string[]): Promi
   const all = new Map((await readEntrances(api)).entrances.map(({ node, settings }) => [node, settings]));
   for (const node of nodes) {
     const settings = withFlags(call, all.get(node) ?? (isLocal ? await localDefaults([...all.values()]) : hostDefaults));
-    await requireFeature(api, "entranceOptions", ...listEntranceOptions(settings));
     await clientOf(api).entrances.open(node, once({ body: settings }));
     all.set(node, settings);
   }

@@ -1,8 +1,6 @@
 /** What the `aether ingress` commands share. */
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -11,12 +9,6 @@ import { describeAddressChange } from "@aether/core/internal/delivery/ingress/ad
 import { findingColumn } from "../../base/placement/text.ts";
 
 export const noEntrance = "no node is an entrance; to make one: aether ingress open NODE";
-
-export const withEntrances = (
-  call: Invocation,
-  shell: Shell,
-  use: (connection: Connection) => Promise<number>,
-): Promise<number> => withFeature("entrances", call, shell, use, "entrances");
 
 export const readEntrances = (api: Api) => clientOf(api).entrances.list();
 

@@ -1,11 +1,12 @@
 import { guardTexts } from "@aether/core/internal/delivery/routing/guards";
 import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
+import { withConnection } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readRoutings } from "../deploy/targets.ts";
-import { noEntrance, readEntrances, warnOf, withEntrances } from "./entrances.ts";
+import { noEntrance, readEntrances, warnOf } from "./entrances.ts";
 import { routeUrl } from "./url.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 import { findingColumn } from "../../base/placement/text.ts";
@@ -44,7 +45,7 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
 
 /** `aether ingress route list`. */
 export const run: Run = (call, shell) =>
-  withEntrances(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const [{ index, items }, { entrances }] = await Promise.all([readRoutings(api), readEntrances(api)]);
     const routings = items.map((routing) => ({ ...routing, urls: routing.routes.map((route) => routeUrl(route, entrances)) }));
     const table = renderTable(columns(routings), routings, call.output === "wide", shell.columns).trimEnd();

@@ -1,8 +1,8 @@
 /** `aether ingress maintenance on|off NAME`. */
 import { isNetwork } from "@aether/core/internal/delivery/ingress/settings";
 import type { Maintenance } from "@aether/core/internal/delivery/routing/spec";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -13,7 +13,6 @@ import { waitFor } from "../../base/terminal/wait.ts";
 import { listLostEntrances } from "../deploy/follow-routes.ts";
 import type { Following } from "../deploy/follow.ts";
 import { readRoutings, readServices, servicesNamed } from "../deploy/targets.ts";
-import { withEntrances } from "./entrances.ts";
 
 export const on: Run = (call, shell) => {
   const retryAfterMs = call.duration("retry-after") ?? 300_000;
@@ -29,14 +28,13 @@ export const on: Run = (call, shell) => {
 export const off: Run = (call, shell) => change(call, shell, null);
 
 const change = (call: Invocation, shell: Shell, maintenance: Maintenance | null): Promise<number> =>
-  withEntrances(call, shell, (connection) => orderMaintenance({ connection, call, shell }, maintenance));
+  withConnection(call, shell, (connection) => orderMaintenance({ connection, call, shell }, maintenance));
 
 /** Null ends the maintenance. */
 export async function orderMaintenance(
   { connection: { api }, call, shell }: Following,
   maintenance: Maintenance | null,
 ): Promise<number> {
-  await requireFeature(api, "routeControls", "maintenance");
   const given = call.arg("name");
   const named = servicesNamed(await readServices(api), given).map(({ name }) => name);
   const own = async () => (await readRoutings(api)).items.filter(({ service }) => named.includes(service));

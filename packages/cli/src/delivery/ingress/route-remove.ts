@@ -1,7 +1,6 @@
 import { routingPrefix } from "@aether/core/internal/delivery/vm-route/state";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -24,5 +23,5 @@ export const run: Run = (call, shell) => {
     printResult(call, shell, { name, port, index }, `the route of port ${port} is removed`);
     return exit.done;
   };
-  return withFeature("VM routes", call, shell, remove, "vmRoutes");
+  return withConnection(call, shell, remove);
 };

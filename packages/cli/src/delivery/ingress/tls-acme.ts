@@ -1,11 +1,11 @@
 import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { withEntrances } from "./entrances.ts";
 
 /** `aether ingress tls acme DIRECTORY`. */
 export const run: Run = async (call, shell) => {
@@ -16,7 +16,7 @@ export const run: Run = async (call, shell) => {
   const file = call.text("ca");
   if (!directory.startsWith("https://")) throw usage("the directory must be an https URL", "see: aether ingress tls acme --help");
   const ca = file === undefined ? null : await authoritiesIn(file);
-  return withEntrances(call, shell, async ({ api }) => {
+  return withConnection(call, shell, async ({ api }) => {
     await clientOf(api).tls.setAcme(once({ body: { directory, email, ca } }));
     printResult(call, shell, { directory, email }, `routes with tls = "acme" get their certificates from ${directory}`);
     return exit.done;

@@ -1,11 +1,12 @@
 import type { HostCertificate } from "@aether/core/internal/delivery/certificate/routes";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { readEntrances, warnOf, withEntrances } from "./entrances.ts";
+import { readEntrances, warnOf } from "./entrances.ts";
 
 export const readCertificates = (api: Api) => clientOf(api).tls.list();
 export const dayOf = (time: number | null): string => (time === null ? "-" : new Date(time).toISOString().slice(0, 10));
@@ -21,7 +22,7 @@ const columns: readonly Column<HostCertificate>[] = [
 
 /** `aether ingress tls list`. */
 export const run: Run = (call, shell) =>
-  withEntrances(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const [found, { entrances }] = await Promise.all([readCertificates(api), readEntrances(api)]);
     const table = renderTable(columns, found.certificates, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, found, found.certificates.length === 0 ? "no route has TLS" : table);

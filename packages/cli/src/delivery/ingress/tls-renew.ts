@@ -1,15 +1,15 @@
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { withEntrances } from "./entrances.ts";
 import { dayOf, readCertificates } from "./tls-list.ts";
 
 /** `aether ingress tls renew HOST`. */
 export const run: Run = (call, shell) =>
-  withEntrances(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const host = call.arg("host").toLowerCase();
     await clientOf(api).tls.renew(host, once());
     const waiting = { what: `${host} has a new certificate`, withinMs: call.duration("timeout") ?? 240_000, everyMs: 200 };

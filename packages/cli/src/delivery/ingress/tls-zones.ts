@@ -1,8 +1,8 @@
 /** `aether ingress tls zone set|list|remove`. */
 import type { AcmeZoneShown, HostedZoneShown } from "@aether/core/internal/delivery/certificate/routes";
 import { AcmeZone, HostedZone, type AnyZone } from "@aether/core/internal/delivery/certificate/zone-events";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -12,7 +12,6 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { parseList, withFlags, type FieldFlags } from "../../workloads/tenancy/change.ts";
 import { domainName, parseReference, withDnsPort } from "../discovery/feeds.ts";
-import { withEntrances } from "./entrances.ts";
 
 const help = "see: aether ingress tls zone set --help";
 const defaults = { algorithm: "hmac-sha256", delegated: [], allHosts: false, nameServers: [], propagationMs: 120_000 } as const;
@@ -41,8 +40,7 @@ const columns: readonly Column<AcmeZoneShown | HostedZoneShown>[] = [
 const withZones =
   (use: (api: Api, call: Invocation, shell: Shell) => Promise<void>): Run =>
   (call, shell) =>
-    withEntrances(call, shell, async ({ api }) => {
-      await requireFeature(api, "dnsChallenge", "the DNS challenge");
+    withConnection(call, shell, async ({ api }) => {
       await use(api, call, shell);
       return exit.done;
     });
@@ -69,7 +67,6 @@ export const set = withZones(async (api, call, shell) => {
   const earlier: ZoneFields = { ...before, allHosts: allHosts === "on", propagationMs };
   const zone = completeZone(call, name, withFlags(call, earlier, { ...AcmeZone.fields, ...HostedZone.fields }, flags));
   if ("provider" in zone) {
-    await requireFeature(api, "hostedZones", "--provider");
     // The earlier secret would be sent to a company that it is not meant for.
     if (zone.provider !== earlier.provider && call.text("secret") === undefined)
       throw usage("another provider needs its own --secret", help);

@@ -1,7 +1,7 @@
 import type { ScalingShown } from "@aether/core/internal/delivery/scaling/routes";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -11,9 +11,7 @@ import { lookUpNames } from "../../base/names/lookup.ts";
 
 /** `aether app autoscale SERVICE`. */
 export const run: Run = (call, shell) =>
-  withFeature(
-    "applications",
-    call,
+  withConnection(call,
     shell,
     async ({ api }) => {
       const given = call.arg("service").toLowerCase();
@@ -33,6 +31,4 @@ export const run: Run = (call, shell) =>
           shell.out(call.output === "json" ? text(now) : `${momentText(Date.now())}  ${headline(now)}\n`);
       }
       return exit.done;
-    },
-    "applications",
-  );
+    });

@@ -1,7 +1,6 @@
 /** Chooses the instance for each forwarded connection, and opens the stream to it. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
-import { levelFor } from "@aether/core/internal/kernel/features";
 import type { ForwardRequest } from "@aether/core/internal/workloads/exec/routes";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { primaryRole, roleNamesOf } from "@aether/core/internal/workloads/spec/roles";
@@ -57,12 +56,7 @@ export class ForwardTarget {
   async check(remote: PortMapping["remote"]): Promise<{ instance: InstanceShown; port: DeclaredPort }> {
     const choice = await this.#choose();
     const port = this.#portOf(choice, remote);
-    await openStream(choice.context, choice.instance, { ...requestOf(choice, port), dryRun: true }).catch((error: unknown) => {
-      // An older member does not know the request. Asking for the cluster's level instead would need a leader.
-      if (!(error instanceof Failure) || error.reason !== "invalid") throw error;
-      const message = `aether forward needs feature level ${levelFor("forwarding")}, and the member is older than 0.7.0`;
-      throw new Failure(exit.rejected, message, "see: aether cluster upgrade --help", "feature_level");
-    });
+    await openStream(choice.context, choice.instance, { ...requestOf(choice, port), dryRun: true });
     return { instance: choice.instance, port };
   }
 

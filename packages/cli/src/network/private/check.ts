@@ -1,12 +1,12 @@
 /** `aether network check CALLER CALLEE`. */
 import type { CheckStep } from "@aether/core/internal/network/status/shapes";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { withNetwork } from "./with-network.ts";
 
 /** The member waits for a read barrier, and then for the connection. */
 const timeoutMs = 15_000;
@@ -18,7 +18,7 @@ const columns: readonly Column<CheckStep>[] = [
 ];
 
 export const run: Run = (call, shell) =>
-  withNetwork(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const port = call.text("port");
     const body = {
       from: call.arg("caller"),

@@ -1,8 +1,8 @@
 /** `aether network count` and `aether network enforce`: they set `[network] mode` in a running cluster, without its file. */
 import { networkSectionIn, type NetworkMode } from "@aether/core/internal/config/network-settings";
 import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { formatRefusals } from "../../base/placement/refusals.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -10,10 +10,9 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { changeKeys } from "../../base/members/change-keys.ts";
-import { withNetwork } from "./with-network.ts";
 
 export const count: Run = (call, shell) =>
-  withNetwork(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const result = await setMode(api, shell, "counting", ({ mode, range, port }) => {
       const effect =
         mode === "enforcing"
@@ -27,7 +26,7 @@ export const count: Run = (call, shell) =>
   });
 
 export const enforce: Run = (call, shell) =>
-  withNetwork(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     let olderWorkloads: readonly string[] = [];
     const result = await setMode(api, shell, "enforcing", async (status) => {
       olderWorkloads = status.olderWorkloads;
@@ -47,7 +46,6 @@ export const enforce: Run = (call, shell) =>
 
 /** `approve` throws to leave the mode as it is. It is not called for a cluster that has the mode. */
 async function setMode(api: Api, shell: Shell, mode: NetworkMode, approve: (status: NetworkStatus) => Promise<void>) {
-  await requireFeature(api, "privateNetwork", "the private network");
   const client = clientOf(api);
   const cluster = await client.cluster.get();
   const { name, configuration, configurationIndex = 0 } = cluster;

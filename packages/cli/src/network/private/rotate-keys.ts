@@ -1,16 +1,16 @@
 /** `aether network rotate-keys [NODE...]`. One node at a time, since two peers that change keys together lose each other for seconds. */
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { withNetwork } from "./with-network.ts";
 
 const defaultTimeoutMs = 120_000;
 
 export const run: Run = (call, shell) =>
-  withNetwork(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const { mode, nodes } = await clientOf(api).privateNetwork.status();
     if (mode === "off")
       throw new Failure(exit.rejected, "the private network is off, so no node has keys", "see: aether network");

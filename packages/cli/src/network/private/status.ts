@@ -3,6 +3,7 @@ import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { PeerStatus } from "@aether/core/internal/network/protocol/report";
 import type { NetworkNodeShown, NetworkStatus } from "@aether/core/internal/network/status/shapes";
 import { formatBrokenPath } from "@aether/core/internal/network/status/wording";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf } from "../../base/context/api.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
 import { formatRefusals } from "../../base/placement/refusals.ts";
@@ -12,13 +13,12 @@ import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
-import { withNetwork } from "./with-network.ts";
 
 /** Beyond this, the tunnels of several nodes would bury the rest. */
 const tunnelsShownMax = 30;
 
 export const run: Run = (call, shell) =>
-  withNetwork(call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const node = call.text("node");
     const query = node === undefined ? {} : { node };
     const status = await clientOf(withStaleReads(api, shell)).privateNetwork.status({ query });

@@ -3,7 +3,7 @@ import { restoreReasonStart } from "@aether/core/internal/sources/git-source/sta
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
-/** Lines for standard error. Errors are ignored: the restore is done, and a member of an older release has no route for sources. */
+/** Lines for standard error. Errors are ignored, because the restore is done. */
 export async function askForSuspendedSources(api: Api): Promise<string> {
   const listed = await clientOf(api)
     .git.list()

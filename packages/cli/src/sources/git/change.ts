@@ -4,7 +4,6 @@ import { movedTokenRefusal } from "@aether/core/internal/sources/git-source/deci
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -56,8 +55,6 @@ async function store(
   call: Invocation,
   shell: Shell,
 ) {
-  if (spec.appName !== undefined) await requireFeature(api, "applicationCopies", "--app-name");
-  if (spec.pruneServing === true) await requireFeature(api, "pruneServing", "--prune-serving");
   let isChanged = false;
   for (const [path, value] of secrets) {
     const { changed } = await clientOf(api).secrets.set(path, once({ body: { base64: Buffer.from(value).toString("base64") } }));

@@ -1,12 +1,12 @@
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 export const withGit = <A>(call: Invocation, shell: Shell, use: (api: Api) => Promise<A>): Promise<A> =>
-  withFeature("git sources", call, shell, ({ api }) => use(api), "gitSources");
+  withConnection(call, shell, ({ api }) => use(api));
 
 /** The source that the command names, or the only one. */
 export const withSource = <A>(

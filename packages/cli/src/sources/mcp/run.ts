@@ -1,11 +1,10 @@
 /** `aether mcp`. */
 import { runToEnd } from "@aether/system/internal/run-to-end";
-import { resolveContext } from "../../base/context/connection.ts";
+import { withConnection, resolveContext } from "../../base/context/connection.ts";
 import { readPerson } from "../../base/pki/person.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { withProposals } from "../proposal/requests.ts";
 import type { Answer } from "./answer.ts";
 import { serveTools } from "./server.ts";
 import { makeTools } from "./tools.ts";
@@ -29,7 +28,7 @@ export const run: Run = async (call, shell) => {
   const globalFlags = endpoint === undefined ? [] : [`--endpoint=${endpoint}`];
   const tools = makeTools({
     runCommand: (words, signal) => runCommand([...words, ...globalFlags], fixed, signal),
-    withApi: (use) => withProposals(call, fixed, ({ api }) => use(api)),
+    withApi: (use) => withConnection(call, fixed, ({ api }) => use(api)),
   });
   if (shell.inIsTerminal) shell.err("note: this waits for an assistant's requests on standard input; Ctrl-D ends it\n");
   await serveTools(tools, process.stdin, (text) => shell.out(text));

@@ -1,5 +1,6 @@
 /** `aether proposal create FILE…`. */
 import { withChangedSpecs } from "@aether/core/internal/sources/apply/shapes";
+import { withConnection } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -7,7 +8,7 @@ import { readAllFiles } from "../files.ts";
 import { hasUploads } from "../pin.ts";
 import { makePlan, type MadePlan } from "../plan.ts";
 import { requireFreePorts } from "../plan-checks.ts";
-import { submitProposal, withProposals } from "./requests.ts";
+import { submitProposal } from "./requests.ts";
 import { formatSubmission } from "./text.ts";
 
 const uploadHint = "a proposal uploads nothing; name an image, or an artifact that the cluster has: aether artifact list";
@@ -15,7 +16,7 @@ const uploadHint = "a proposal uploads nothing; name an image, or an artifact th
 export const run: Run = async (call, shell) => {
   const files = await readAllFiles(call, shell);
   if (files.clusters.length > 0) throw usage("a cluster's own file cannot be proposed", "name the other files");
-  return withProposals(call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     const made = await makePlan(files, { connection, call, shell });
     const { request, plan, projects } = made;
     await requireProposable(made);

@@ -2,16 +2,9 @@
 import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands";
 import type { ProposalShown } from "@aether/core/internal/sources/proposal/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
-import type { Invocation } from "../../base/terminal/command.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 
 /** A plan waits for the nodes' bids, and for registries. */
 export const planTimeoutMs = 60_000;
-
-export const withProposals = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
-  withFeature("proposals", call, shell, use, "proposals");
 
 export const readProposal = (api: Api, id: string): Promise<ProposalShown> =>
   clientOf(api).proposals.get(id, { timeoutMs: planTimeoutMs });

@@ -1,6 +1,7 @@
 /** `aether proposal list|show|approve|reject`. */
 import { idOf } from "@aether/core/internal/sources/object/object";
 import type { ProposalSummary } from "@aether/core/internal/sources/proposal/routes";
+import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -12,7 +13,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { followChanges } from "../plan.ts";
 import { requireAnswers } from "../plan-checks.ts";
-import { planTimeoutMs, readProposal, withProposals } from "./requests.ts";
+import { planTimeoutMs, readProposal } from "./requests.ts";
 import { formatProposal } from "./text.ts";
 
 const columns: readonly Column<ProposalSummary>[] = [
@@ -26,7 +27,7 @@ const columns: readonly Column<ProposalSummary>[] = [
 ];
 
 export const list: Run = async (call, shell) => {
-  const { index, proposals: all } = await withProposals(call, shell, ({ api }) => clientOf(api).proposals.list());
+  const { index, proposals: all } = await withConnection(call, shell, ({ api }) => clientOf(api).proposals.list());
   const proposals = all.filter(({ state }) => state === "open" || call.switched("all"));
   const table = renderTable(columns, proposals, call.output === "wide", shell.columns).trimEnd();
   printResult(call, shell, { index, proposals }, proposals.length === 0 ? "no proposal is open" : table);
@@ -34,7 +35,7 @@ export const list: Run = async (call, shell) => {
 };
 
 export const show: Run = async (call, shell) => {
-  const proposal = await withProposals(call, shell, ({ api }) => readProposal(api, call.arg("id")));
+  const proposal = await withConnection(call, shell, ({ api }) => readProposal(api, call.arg("id")));
   printResult(call, shell, proposal, formatProposal(proposal));
   const { refusal } = proposal;
   if (refusal !== null) shell.err(`note: ${printable(`${refusal.message}; ${refusal.hint}`)}\n`);
@@ -42,7 +43,7 @@ export const show: Run = async (call, shell) => {
 };
 
 export const approve: Run = (call, shell) =>
-  withProposals(call, shell, async (connection) => {
+  withConnection(call, shell, async (connection) => {
     const proposal = await readProposal(connection.api, call.arg("id"));
     const { id, author, revision, plan, refusal, state } = proposal;
     // With -o json the standard output has the result alone. Whoever is asked must still see what they agree to.
@@ -63,7 +64,7 @@ export const approve: Run = (call, shell) =>
 export const reject: Run = async (call, shell) => {
   const id = call.arg("id");
   const body = { reason: call.text("reason") ?? "" };
-  const { index } = await withProposals(call, shell, ({ api }) => clientOf(api).proposals.reject(id, once({ body })));
+  const { index } = await withConnection(call, shell, ({ api }) => clientOf(api).proposals.reject(id, once({ body })));
   printResult(call, shell, { id, index }, `proposal ${id} is rejected, and nothing was applied`);
   return exit.done;
 };

@@ -1,9 +1,6 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
-import { listEntranceOptions } from "@aether/core/internal/delivery/ingress/limits";
-import { listPreflightKeys, listRouteOptions } from "@aether/core/internal/delivery/routing/features";
-import { levelFor, levelSupports } from "@aether/core/internal/kernel/features";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { exchange } from "../control-socket.ts";
-import { hasHashes } from "../gates.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
 import type { ProxyFolder } from "../proxy-folder.ts";
@@ -37,8 +34,7 @@ export class BuiltinProxy implements ProxyProgram {
   /** A proxy that 0.5.0 started does not know the order `level`, and any would ignore what a later level has added to a table. */
   async isOutdated(table: ProxyTable): Promise<boolean> {
     if (table.settings.proxyProtocol === true) return true;
-    const level = levelOf(table);
-    return levelSupports(level, "routeOptions") && (await this.#readLevel()) < level;
+    return !levelSupports(await this.#readLevel(), "passwordHashes");
   }
 
   /** A source address is no reason for a restart, which would lose requests. The kernel gives an older proxy that address. */
@@ -58,13 +54,4 @@ export class BuiltinProxy implements ProxyProgram {
     if (fault !== undefined) throw new Error(fault);
     return result;
   }
-}
-
-function levelOf({ settings, routings, gates }: ProxyTable): number {
-  const all = Object.values(routings);
-  if (hasHashes(gates)) return levelFor("passwordHashes");
-  if (all.some((one) => listPreflightKeys(one).length > 0)) return levelFor("preflights");
-  if (gates !== undefined || all.some(({ sides }) => sides.some(({ https }) => https === true))) return levelFor("routeControls");
-  if (listEntranceOptions(settings).length > 0) return levelFor("entranceOptions");
-  return levelFor(all.some((one) => listRouteOptions(one).length > 0) ? "routeOptions" : "entrances");
 }
