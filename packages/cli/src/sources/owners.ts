@@ -40,9 +40,7 @@ export const remove: Run = async (call, shell) => {
   if (!Schema.is(ObjectId)(object)) throw usage(`${JSON.stringify(object)} is not KIND/NAME`, "see: aether fleet owner list");
   await confirm(shell, `anybody may then change ${object}, until its owner applies it again`, call.switched("yes"));
   const { kind, name } = parseId(object);
-  const { index } = await withConnection(call,
-    shell,
-    ({ api }) => clientOf(api).owners.remove(kind, name, once()));
+  const { index } = await withConnection(call, shell, ({ api }) => clientOf(api).owners.remove(kind, name, once()));
   printResult(call, shell, { object, index }, `${object} has no owner any more`);
   return exit.done;
 };

@@ -95,11 +95,7 @@ async function offerAll(api: Api, offers: readonly Offer[], dryRun: boolean): Pr
 }
 
 /** For a cluster below feature level 9. */
-async function offerEach(
-  api: Api,
-  offers: readonly Offer[],
-  dryRun: boolean,
-): Promise<readonly StoredSecret[]> {
+async function offerEach(api: Api, offers: readonly Offer[], dryRun: boolean): Promise<readonly StoredSecret[]> {
   const stored: StoredSecret[] = [];
   for (const { name, base64 } of offers) {
     const offer = await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun } }));

@@ -17,9 +17,7 @@ interface Grant {
 /** `aether app access grant`, `revoke` and `list`. */
 export const run: Run = (call, shell) => {
   const verb = { grant, revoke, list }[call.command.path.at(-1) as "grant" | "revoke" | "list"];
-  return withConnection(call,
-    shell,
-    ({ api }) => verb(api, call, shell).then(() => exit.done));
+  return withConnection(call, shell, ({ api }) => verb(api, call, shell).then(() => exit.done));
 };
 
 const chosenAccess = (call: Invocation) => hostAccessKinds.filter((kind) => call.switched(kind));

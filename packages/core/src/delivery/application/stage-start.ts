@@ -31,11 +31,7 @@ export function awaitsInstances(world: World, { id, row }: Deployment): boolean 
 }
 
 /** Drops the stage's baseline when an order has left the candidate without instances. Undefined if the stage goes on as it is. */
-export function interruptStage(
-  service: Service,
-  { id, row }: Deployment,
-  candidate: Side,
-): readonly DomainEvent[] | undefined {
+export function interruptStage(service: Service, { id, row }: Deployment, candidate: Side): readonly DomainEvent[] | undefined {
   if (row.stage?.interruptedAt !== undefined || !mayBeInterrupted(service, row)) return undefined;
   const isDownByOrder = candidate.ready.length === 0 && (candidate.size === 0 || candidate.placements.some(obeysOrder));
   return isDownByOrder ? [DeploymentStageInterrupted.of(id, {})] : undefined;

@@ -117,9 +117,7 @@ function pagesRefusal(world: World, id: string, { tenant, routes }: Routes): Rej
 
 /** A side can ask for HTTP/2 while the routes stay the same, and not every entrance can serve that. So that counts too. */
 const hasSameRoutes = (before: Routing, after: Routing): boolean =>
-  before.tenant === after.tenant &&
-  isSameJson(before.routes, after.routes) &&
-  usesHttp2(before) === usesHttp2(after);
+  before.tenant === after.tenant && isSameJson(before.routes, after.routes) && usesHttp2(before) === usesHttp2(after);
 
 /** What is wrong with the sides, or with the rules that send requests to a side. A routing may have no sides at all. */
 function sidesFault({ sides, rules }: Routing): string | undefined {

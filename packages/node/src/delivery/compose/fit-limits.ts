@@ -16,7 +16,8 @@ export interface Limited {
 }
 
 const resources = ["cpu", "memory"] as const;
-const explanation = "a tenant's service reserves all that it may use, by default 1GiB and 0.5 cores; to change that, set mem_limit and cpus";
+const explanation =
+  "a tenant's service reserves all that it may use, by default 1GiB and 0.5 cores; to change that, set mem_limit and cpus";
 
 export function fitLimitsToTenant(blueprint: Blueprint): Limited {
   const limited: string[] = [];

@@ -19,5 +19,7 @@ export const listGainedSettings = ({ services }: Blueprint, { specs }: Pick<Clus
   services.flatMap(({ name, workload }) => {
     const running = specs.get(name)?.template;
     if (running === undefined) return [];
-    return Object.entries(gains).flatMap(([what, isGained]) => (isGained(workload.file, running) ? `${name} restarts ${what}` : []));
+    return Object.entries(gains).flatMap(([what, isGained]) =>
+      isGained(workload.file, running) ? `${name} restarts ${what}` : [],
+    );
   });

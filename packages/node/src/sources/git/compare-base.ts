@@ -55,7 +55,10 @@ export async function withUnaskedChanges({ spec, base, next }: ComparedCommits):
   const files = await unlessUnreadable(new FileReader(base.tree, spec, base.pinner.projectPorts).readAll());
   return next.reading.projects.map((project) => {
     const before = files?.projects.find(({ application }) => application === project.application);
-    return { ...project, sensitiveChanges: project.sensitiveChanges.filter((line) => before?.sensitiveChanges.includes(line) !== false) };
+    return {
+      ...project,
+      sensitiveChanges: project.sensitiveChanges.filter((line) => before?.sensitiveChanges.includes(line) !== false),
+    };
   });
 }
 

@@ -22,7 +22,8 @@ export function convertHostName(c: Conversion, service: Node, name: string, dest
 /** RabbitMQ and others keep their data under the host name, and would start empty with a new one. */
 function mayHaveDataUnderOtherName(name: string, destination: Destination): boolean {
   const running = destination.running?.get(name);
-  if (running !== undefined) return running.container?.hostname === undefined && running.volumes.length + running.mounts.length > 0;
+  if (running !== undefined)
+    return running.container?.hostname === undefined && running.volumes.length + running.mounts.length > 0;
   const kept = destination.volumes.find(({ writerNames }) => writerNames?.includes(name));
   return kept !== undefined && typeof kept.lastHostName !== "string";
 }

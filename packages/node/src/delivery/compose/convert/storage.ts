@@ -363,8 +363,7 @@ export class Storage {
 
   /** A service lists a volume once, at a path where it writes if there is one. */
   #mountAgain(first: VolumeUse, again: VolumeUse): void {
-    if (!this.#mayMountTwice())
-      return this.#refuse(again, "a tenant's service has a volume at one path", "use two volumes");
+    if (!this.#mayMountTwice()) return this.#refuse(again, "a tenant's service has a volume at one path", "use two volumes");
     if (again.isReadOnly || !first.isReadOnly) return addPart(first, again);
     addPart(first, first);
     Object.assign(first.table, again.table);

@@ -89,7 +89,10 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
     mergedFiles: request.files.slice(1).map((path) => relative(top, path)),
     emptyStarts: [
       ...imported.emptied.map(({ folder, why }) => `${file}: ${folder} starts empty, because ${why}`),
-      ...Array.from(imported.hostNameDoubts, (service) => `${file}: ${service} gets its hostname, under which it may not find its data`),
+      ...Array.from(
+        imported.hostNameDoubts,
+        (service) => `${file}: ${service} gets its hostname, under which it may not find its data`,
+      ),
     ],
   };
 }
