@@ -75,7 +75,7 @@ describe("a folder of all kinds", { timeout: 400_000 }, () => {
     expect(await aether(`diff ${exported}`)).toBe("no changes in 6 objects\n");
     expect(readFileSync(join(exported, "passwords/workload-web.env"), "utf8")).toBe('TOKEN="hush"\n');
     expect(await aether("export application/shop")).toBe(readFileSync(join(exported, "application-shop.toml"), "utf8"));
-    expect(await aether("export"), "as in 0.5.0").toBe("[pools.batch]\n");
+    expect(await aether("export")).toBe("[pools.batch]\n");
     await aether(`export --to ${exported}`, exit.rejected);
     writeFileSync(join(exported, "cluster.toml"), `${readFileSync(operator.file, "utf8")}[backup]\ninterval = "7m"\n`);
     expect(await aether(`diff ${exported}`, exit.differs)).toMatch(/^~ cluster files\n {4}backup.interval: .* -> 7m/);

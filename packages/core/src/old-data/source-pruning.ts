@@ -3,8 +3,9 @@ import { theCluster } from "../cluster/cluster/state.ts";
 import { isRecord } from "../kernel/json.ts";
 import type { Migration } from "../kernel/migration.ts";
 import type { World } from "../kernel/world.ts";
-import type { SourceSpec } from "../sources/git-source/spec.ts";
 import { gitSources, type GitSourceRow } from "../sources/git-source/state.ts";
+
+type SourceSpec = GitSourceRow["spec"];
 
 const firstLevelWithApproval = 7;
 

@@ -26,12 +26,6 @@ it.each([
   expect(open(bench, "a")).toBe(outcome);
 });
 
-it("an entrance is not opened on an agent that knows no private network", async () => {
-  const bench = await new NetworkBench(new Market("a")).start();
-  bench.market.reportAgent("a", { version: "0.6.0", level: 6 });
-  expect(open(bench, "a")).toContain("its agent has version 0.6.0");
-});
-
 it("an entrance whose node loses its router raises a critical alert, and may still be changed", async () => {
   const bench = await new NetworkBench(new Market("a")).start();
   expect(open(bench, "a")).toBe("accepted");

@@ -24,7 +24,7 @@ import { Views } from "../cluster/agent-sessions/views.ts";
 import { routerReport } from "./testing/network-bench.ts";
 
 const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 1 };
-const agentState = { version: "0.7.0", level: 7, running: 0, strays: [], refused: [], obeys: null, host: "192.0.2.7" };
+const agentState = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null, host: "192.0.2.7" };
 
 /** One member with a session for each node. The rules of the network are the real ones; the rest is written as events. */
 class Fleet {
@@ -53,7 +53,7 @@ class Fleet {
   connect(): void {
     for (const { id: name } of this.world.all(networkNodes)) {
       const link = { send: (frame: string) => this.#frames.set(name, [...(this.#frames.get(name) ?? []), frame]) };
-      const session = { name, link, level: 7, sent: new Map(), unanswered: new Set() } as unknown as Session;
+      const session = { name, link, level: 8, sent: new Map(), unanswered: new Set() } as unknown as Session;
       this.sessions.set(name, session);
       this.views.sendWhole(session, stamp.epoch);
       this.broadcast.add(session);

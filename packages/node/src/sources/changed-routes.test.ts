@@ -6,7 +6,6 @@ import { serviceText, Site } from "../delivery/deployments/testing/site.ts";
 
 it("a commit that protects a public route is healthy once the entrances have confirmed that", async () => {
   const site = new Site();
-  site.reportAgent("edge", { version: "0.7.0", level: 7 });
   const commit = (subject: string, keys: string) => {
     const text = `name = "shop"\n${serviceText(1).replace('.com" }', `.com"${keys} }`)}`;
     return site.try(...commitCommand(site.world, subject, { "shop.toml": text }));

@@ -1,4 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { bidVersion } from "@aether/core/internal/workloads/bid/protocol";
 import { expect, it } from "vitest";
 import type { Question } from "../cluster/agent-sessions/questions.ts";
@@ -8,7 +7,6 @@ import { planDrain, type PlanParts } from "./plan-handlers.ts";
 /** The singleton `lock` and the service `web` run on a1. Each takes 4 GiB, and a node has room for 9. */
 async function cluster(): Promise<Market> {
   const m = new Market("a1");
-  m.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
   await m.run("lock", { priority: 10 }, { singleton: true, ...memory(4) });
   await m.run("web", {}, memory(4));
   return m;

@@ -1,7 +1,7 @@
 import { RaiseFeatureLevel } from "@aether/core/internal/cluster/cluster/commands";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { SetGitSource } from "@aether/core/internal/sources/git-source/commands";
-import { prunesServing } from "@aether/core/internal/sources/git-source/prune-serving";
+import { prunesServing } from "@aether/core/internal/old-data/source-pruning";
 import { gitSources } from "@aether/core/internal/sources/git-source/state";
 import { plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { StakesBench } from "@aether/core/internal/sources/testing/stakes-bench";

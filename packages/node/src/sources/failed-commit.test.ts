@@ -1,6 +1,5 @@
 /** What a commit whose release fails shows, and what becomes of its secrets, under the real controllers. */
-import { ClusterConfigured, FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { showService } from "@aether/core/internal/delivery/application/show";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { services } from "@aether/core/internal/delivery/application/state";
@@ -29,8 +28,6 @@ const migrate = (release: number) =>
 class Fleet extends Site {
   constructor(settings: object = {}) {
     super();
-    this.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(this.world), level: 7 })]);
-    for (const node of ["a1", "a2"]) this.reportAgent(node, { version: "0.7.0", level: 7 });
     this.must("SetGitSource", "fleet", { spec: { ...plainSpec, ...settings } });
   }
 
@@ -90,7 +87,7 @@ describe("the last lines of a release that crashes", () => {
     expect(fleet.newestStatus).toBe("worker-r2.0 failed: starting | no queue");
   });
 
-  it("stay out of the status of a source from before 0.7.0", async () => {
+  it("stay out of the status of a source without --forge-logs", async () => {
     expect((await crashed({ forge })).newestStatus).toBe("Applied, but not healthy or rolled back; see aether git status");
   });
 

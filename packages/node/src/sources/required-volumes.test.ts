@@ -17,7 +17,7 @@ const blueprint = (keys = ""): string => `name = "shop"\n[[services]]\nname = "d
 
 function clusterAt(level: number): ApplyBench {
   const bench = new ApplyBench();
-  bench.apply([FeatureLevelRaised.of("home", { from: 6, level })]);
+  bench.apply([FeatureLevelRaised.of("home", { from: 8, level })]);
   return bench;
 }
 

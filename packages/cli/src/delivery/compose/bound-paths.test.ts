@@ -66,7 +66,7 @@ it("a shared folder gets another name where a second one has the same path", () 
   expect(declared).toEqual([{ name: "bind-a", size: "5GiB" }]);
 });
 
-it("the volumes of 0.6.0 keep their names and sizes, also one inside another", () => {
+it("stored volumes keep their names and sizes, also one inside another", () => {
   const volumes = [stored("web", "app-data"), stored("db", "var-lib-mysql")];
   const { declared, services } = convert(
     { web: "./data:/app/data", db: "./data/db:/var/lib/mysql" },
@@ -80,12 +80,9 @@ it("the volumes of 0.6.0 keep their names and sizes, also one inside another", (
   ]);
 });
 
-it("an older cluster gets read-only copies, and a tenant gets them of single files", () => {
+it("a tenant gets read-only copies of single files", () => {
   const files = { "conf/a": "1", "b.ini": "2" };
   const binds = { web: "./conf:/conf, ./b.ini:/b.ini, ./new:/new" };
-  expect(convert(binds, files, { volumes: [], lacksMountOptions: true }).services).toMatchObject([
-    { assets: [{ path: "/conf" }, { path: "/b.ini" }], volumes: [{ name: "new" }] },
-  ]);
   expect(convert(binds, files, { volumes: [], isTenant: true }).services).toMatchObject([
     { assets: [{ path: "/b.ini" }], volumes: [{ seed: "./conf" }, { name: "new" }] },
   ]);
@@ -99,7 +96,7 @@ it("a volume gets the image's files, unless it has nocopy", () => {
   ]);
 });
 
-it("a volume of 0.6.0 with a reader keeps its name beside a namesake", () => {
+it("a stored volume with a reader keeps its name beside a namesake", () => {
   const binds = { web: "./a:/data", nginx: "./a:/www:ro", cache: "./b:/data" };
   const { services } = convert(binds, { "a/page": "1" }, { volumes: [stored("web", "data"), stored("cache", "data")] });
   expect(services.flatMap((service) => service.volumes)).toMatchObject([
@@ -112,5 +109,4 @@ it("a volume of 0.6.0 with a reader keeps its name beside a namesake", () => {
 it.each([{}, { "certs/.gitkeep": "" }])("a :ro folder without files is empty and read-only: %j", (files) => {
   const binds = { web: "./certs:/certs:ro" };
   expect(convert(binds, files).services).toMatchObject([{ tmpfs: [{ path: "/certs", read_only: true }] }]);
-  expect(JSON.stringify(convert(binds, files, { volumes: [], lacksMountOptions: true }).services)).not.toContain("read_only");
 });

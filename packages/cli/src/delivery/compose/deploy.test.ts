@@ -5,14 +5,14 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { readComposeBlueprint } from "./deploy.ts";
 import { projectWith } from "./testing/folder.ts";
 
-async function deployAt(featureLevel: number) {
+async function deploy() {
   const folder = projectWith({ "compose.yaml": "services:\n  db: { image: postgres, mem_limit: 1g, cpus: 1 }\n" });
   const call = { args: { file: folder }, texts: () => [], switched: () => false } as unknown as Invocation;
   const warnings: string[] = [];
   const shell = { env: {}, err: (text: string) => warnings.push(text) } as unknown as Shell;
   const noVolumes = Buffer.from(`${JSON.stringify({ index: 1, volumes: [], services: [] })}\n`);
   const api = {
-    call: async () => ({ featureLevel, grants: [], ...(featureLevel >= 7 && { isNetworkEnforced: true }) }),
+    call: async () => ({ featureLevel: 9, grants: [], isNetworkEnforced: true }),
     bytes: async () => [noVolumes],
   } as unknown as Api;
   const blueprint = readComposeBlueprint(call, shell, {}, async () => new Map());
@@ -23,13 +23,7 @@ async function deployAt(featureLevel: number) {
 }
 
 it("a database that Compose does not publish is deployed with a private port", async () => {
-  expect(await deployAt(7)).toEqual({ ports: [{ name: "tcp-5432", protocol: "tcp", to: 5432, private: true }], warnings: [] });
-});
-
-it("a cluster of 0.6.0 takes the file as before, and the command says once that the port is open", async () => {
-  const { ports, warnings } = await deployAt(6);
-  expect(ports).toEqual([{ name: "tcp-5432", protocol: "tcp", to: 5432 }]);
-  expect(warnings.filter((warning) => warning.includes("stay OPEN"))).toHaveLength(1);
+  expect(await deploy()).toEqual({ ports: [{ name: "tcp-5432", protocol: "tcp", to: 5432, private: true }], warnings: [] });
 });
 
 it("a project under another name is a preview, with secrets and a peer group of its own", () => {

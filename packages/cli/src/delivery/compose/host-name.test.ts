@@ -8,18 +8,21 @@ import { projectWith } from "./testing/folder.ts";
 function convert(keys: string, running?: Template) {
   const file = projectWith({ "compose.yaml": `services: { queue: { image: queue, ${keys} } }` });
   const destination = { volumes: [], running: new Map(running && [["queue", running]]) };
-  const { blueprint } = importProject(
+  const { blueprint, hostNameDoubts } = importProject(
     { args: { file }, texts: () => [] } as unknown as Invocation,
     {},
     {},
     undefined,
     destination,
   );
-  return blueprint.services.map(({ workload }) => toSpec(workload.file, {}).template)[0];
+  return { template: blueprint.services.map(({ workload }) => toSpec(workload.file, {}).template)[0], asks: hostNameDoubts.size > 0 };
 }
 
-it("a service with data that runs under its instance's name keeps that, until its file asks below x-aether", () => {
-  expect(convert("hostname: two", convert("hostname: one"))?.container?.hostname).toBe("two");
-  expect(convert("hostname: two", convert("volumes: [/data]"))?.container?.hostname).toBeUndefined();
-  expect(convert("hostname: two, x-aether: { hostname: two }", convert("volumes: [/data]"))?.container?.hostname).toBe("two");
+it.each([
+  ["hostname: one", "hostname: two", false],
+  ["", "hostname: two", false],
+  ["volumes: [/data]", "hostname: two", true],
+  ["volumes: [/data]", "hostname: two, x-aether: { hostname: two }", false],
+])("a service that runs with { %s } gets { %s }, and a person is asked first: %s", (before, keys, asks) => {
+  expect(convert(keys, convert(before).template)).toMatchObject({ template: { container: { hostname: "two" } }, asks });
 });

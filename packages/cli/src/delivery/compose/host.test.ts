@@ -1,9 +1,9 @@
 /** What a Compose service gets of its node: memory, CPU and host access. */
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
-import { limitsOf, type Sized } from "@aether/core/internal/workloads/spec/limits";
+import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { fitLimits } from "@aether/node/internal/delivery/compose/fit-limits";
+import { fitLimitsToTenant } from "@aether/node/internal/delivery/compose/fit-limits";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 import { findGrantCommand } from "@aether/node/internal/delivery/compose/convert/host-access";
@@ -16,9 +16,9 @@ function importWeb(keys: string) {
 }
 
 /** "reserved/limit" of MiB, and of thousandths of a core. */
-function deployWeb(keys: string, { level = 7, running = undefined as Sized | undefined, tenant = "" } = {}) {
-  const cluster = { isTenant: tenant !== "", featureLevel: level };
-  const { services } = fitLimits(importWeb(keys).blueprint, cluster, new Map(running && [["web", running]])).blueprint;
+function deployWeb(keys: string, { isTenant = false } = {}) {
+  const { blueprint } = importWeb(keys);
+  const { services } = isTenant ? fitLimitsToTenant(blueprint).blueprint : blueprint;
   const { template } = toSpec(services[0]!.workload.file, {});
   const limits = limitsOf(template);
   return `${template.resources.memoryBytes / MiB}/${limits.memoryBytes / MiB} ${template.resources.cpuMillis}/${limits.cpuMillis}`;
@@ -38,15 +38,9 @@ describe("resources", () => {
     expect(deployWeb(keys)).toBe(expected);
   });
 
-  it("stay as 0.6.0 has deployed them, until the file states a reservation", () => {
-    const running = { resources: { cpuMillis: 500, memoryBytes: 1_024 * MiB, diskBytes: 0 } };
-    expect(deployWeb("", { running })).toBe("1024/1024 500/500");
-    expect(deployWeb("mem_reservation: 256m", { running })).toBe("256/0 500/500");
-  });
-
-  it("are reserved in full for a tenant, and in a cluster of 0.6.0", () => {
-    expect(deployWeb("", { level: 6 })).toBe("1024/1024 500/500");
-    expect(deployWeb("mem_reservation: 256m, mem_limit: 2g", { tenant: "acme" })).toBe("2048/2048 500/500");
+  it("are reserved in full for a tenant", () => {
+    expect(deployWeb("", { isTenant: true })).toBe("1024/1024 500/500");
+    expect(deployWeb("mem_reservation: 256m, mem_limit: 2g", { isTenant: true })).toBe("2048/2048 500/500");
   });
 });
 

@@ -91,7 +91,7 @@ describe("VOLUME", () => {
     expect(template.container?.volumeMounts).toMatchObject([{ volume: "data", subpath: "db/files", path: "/srv/db/files" }]);
   });
 
-  it("keeps the name that 0.6.0 gave it, also under another image", () => {
+  it("keeps the name that it is stored under, also under another image", () => {
     const config = declaring("/var/lib/mysql");
     const known = convert("", config, {}, "mariadb");
     expect(listed(known)).toEqual(["var-lib-mysql /var/lib/mysql"]);

@@ -1,4 +1,4 @@
-/** Compose files that 0.6.0 has deployed go on working when they are deployed again. */
+/** What a Compose file becomes in a cluster where its project runs already. */
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { describe, expect, it } from "vitest";
 import type { Api } from "../../base/context/api.ts";
@@ -8,11 +8,9 @@ import { readComposeBlueprint } from "./deploy.ts";
 import { projectWith } from "./testing/folder.ts";
 
 interface Cluster {
-  readonly featureLevel?: number;
   readonly tenant?: string;
   readonly granted?: readonly string[];
   readonly routes?: readonly { readonly host: string; readonly path: string }[];
-  readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly memoryLimitBytes?: number;
   /** What `web` runs with: the paths of its read-only copies, and the bytes that each of its volumes holds. */
   readonly copies?: readonly string[];
@@ -25,12 +23,10 @@ interface Cluster {
 }
 
 function playCluster({
-  featureLevel = 7,
   granted = [],
   copies = [],
   volumes = {},
   routes = [],
-  labels = {},
   memoryLimitBytes,
   hostname,
   environment,
@@ -44,6 +40,7 @@ function playCluster({
     memoryLimitBytes,
     volumes: Object.keys(volumes).map((name) => ({ name, path: `/${name}` })),
     container: { assets: copies.map((path) => ({ path })) },
+    mounts: [],
   };
   const page = {
     index: 1,
@@ -58,7 +55,7 @@ function playCluster({
       lastHostName: state === "removed" ? (hostname ?? null) : undefined,
     })),
   };
-  const answer = { featureLevel, grants: [{ application: "shop", access: granted }], spec: { template, labels } };
+  const answer = { featureLevel: 8, grants: [{ application: "shop", access: granted }], spec: { template } };
   return { call: async () => answer, bytes: async () => [Buffer.from(`${JSON.stringify(page)}\n`)] } as unknown as Api;
 }
 
@@ -88,7 +85,6 @@ describe("network_mode: host", () => {
     [{}, "aether app access grant shop --host-network"],
     [{ granted: ["privileged"] }, "aether app access grant shop --host-network"],
     [{ tenant: "acme", granted: ["host-network"] }, "no tenant"],
-    [{ featureLevel: 6 }, "upgrade"],
   ])("keeps a network of its own in the cluster %j", async (cluster, remedy) => {
     const { web, told } = await deployWeb(keys, cluster);
     expect(web.host_network).toBeUndefined();
@@ -256,21 +252,10 @@ it("--strategy takes a filled bind as a copy, and skips a database", () => {
   });
 });
 
-it("ulimits restart no service that runs without them, and are left out for a tenant and in an older cluster", async () => {
+it("ulimits are taken also by a service that runs without them, and are left out for a tenant", async () => {
   const keys = "ulimits: { nofile: 4096 }";
-  const earlier = await deployWeb(keys, { featureLevel: 8 });
-  expect([earlier.web.ulimits, earlier.web.labels, earlier.told]).toEqual([
-    undefined,
-    undefined,
-    expect.stringContaining("--force"),
-  ]);
-  const { labels } = (await deployWeb(keys, { featureLevel: 8 }, {}, "force")).web;
-  expect((await deployWeb(keys, { featureLevel: 8, labels })).web.ulimits).toEqual({ nofile: 4096 });
-  for (const cluster of [
-    { featureLevel: 8, labels, tenant: "acme" },
-    { featureLevel: 7, labels },
-  ])
-    expect((await deployWeb(keys, cluster)).told).toContain("ulimits is left out");
+  expect((await deployWeb(keys, {})).web.ulimits).toEqual({ nofile: 4096 });
+  expect((await deployWeb(keys, { tenant: "acme" })).told).toContain("ulimits is left out");
 });
 
 describe.each([
@@ -278,22 +263,21 @@ describe.each([
   ["global", "a1"],
 ])("hostname, over the volume of a removed %s service,", (mode, slot) => {
   const keys = `hostname: rabbit, volumes: [conf:/conf], deploy: { mode: ${mode} }`;
-  const removed = { featureLevel: 8, volumes: { conf: 100 }, slot, state: "removed" } as const;
+  const removed = { volumes: { conf: 100 }, slot, state: "removed" } as const;
 
-  it("is taken only if that service had one", async () => {
-    const { web, told } = await deployWeb(keys, removed);
-    expect([web.hostname, told]).toEqual([undefined, expect.stringContaining("hostname is left out")]);
-    expect((await deployWeb(keys, { ...removed, hostname: "rabbit" })).web.hostname).toBe("rabbit");
+  it("is taken without a question if that service had one", async () => {
+    const { web, confirm } = await deployWeb(keys, { ...removed, hostname: "rabbit" });
+    expect(web.hostname).toBe("rabbit");
+    await confirm(false);
   });
 
-  it("is left out only with consent, if nothing is known of that service", async () => {
-    const purged = { ...removed, state: "purged" } as const;
-    const { web, told, confirm } = await deployWeb(keys, purged);
-    expect(web.hostname).toBeUndefined();
-    expect(told).toContain("under another host name");
+  it.each(["removed", "purged"] as const)("needs consent if no host name is known of the %s service", async (state) => {
+    const { web, told, confirm } = await deployWeb(keys, { ...removed, state });
+    expect(web.hostname).toBe("rabbit");
+    expect(told).toContain("its data may be stored under another");
     await expect(confirm(false)).rejects.toMatchObject({ code: 4, hint: expect.stringContaining("--start-empty") });
     await expect(confirm(true)).rejects.toThrow("not confirmed");
-    expect((await deployWeb(`${keys}, x-aether: { hostname: rabbit }`, purged)).web.hostname).toBe("rabbit");
+    await (await deployWeb(`${keys}, x-aether: { hostname: rabbit }`, { ...removed, state })).confirm(false);
   });
 });
 

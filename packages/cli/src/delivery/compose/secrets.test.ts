@@ -7,7 +7,7 @@ import { readComposeBlueprint } from "./deploy.ts";
 import { projectWith } from "./testing/folder.ts";
 
 /** The lines about secrets, where the cluster answers each offer with `outcome`. */
-async function deploy(service: string, outcome: OfferOutcome, featureLevel = 7, more = {}): Promise<string> {
+async function deploy(service: string, outcome: OfferOutcome, featureLevel = 8, more = {}): Promise<string> {
   const folder = projectWith({
     "compose.yaml": `services:\n  db: ${service}\nsecrets: { key: { file: key } }`,
     ".env": "DB_PASS=hunter22",
@@ -51,5 +51,4 @@ it("a password that came back with restored data is named, with the way to the p
 
 it("a value that the cluster keeps is warned of, with the command that changes it", async () => {
   expect(await deploy(client, "kept")).toMatch(/^warning: .*aether secret set shop\/DB_PASS -/);
-  expect(await deploy(client, "changed", 6)).toContain("keeps the value that the cluster has, below feature level 7");
 });

@@ -99,7 +99,7 @@ async function offerEach(api: Api, offers: readonly Offer[], dryRun: boolean): P
   const stored: StoredSecret[] = [];
   for (const { name, base64 } of offers) {
     const offer = await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun } }));
-    stored.push({ name, outcome: "created", ...offer.answer });
+    stored.push({ name, ...offer.answer });
   }
   return stored;
 }

@@ -24,7 +24,7 @@ const writes = "volumes: [media:/media]";
 const reads = "volumes: [media:/srv:ro]";
 const media = { name: "media", size: "5GiB" };
 
-it("a volume with one writer stays that service's, as in 0.6.0", () => {
+it("a volume with one writer stays that service's", () => {
   expect(convert({ web: writes, nginx: reads }, { "web.0.media": "shop/web.0.media" })).toEqual({
     declared: undefined,
     mounts: [

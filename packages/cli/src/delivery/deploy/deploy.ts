@@ -46,7 +46,7 @@ export const run: Run = async (call, shell) => {
   const blueprint = await readBlueprint(call, shell);
   const { name } = blueprint;
   const isDry = call.switched("dry-run");
-  const copyFields = readCopyFields(call, blueprint);
+  const copy = readCopyFields(call, blueprint);
   const isOffline = isDry && (await readContexts(shell.home)).contexts.length === 0;
   // What a Compose file becomes depends on the cluster, so its warnings come later.
   const earlyWarnings = "forCluster" in blueprint && !isOffline ? undefined : warn(shell, fileWarnings(blueprint));
@@ -62,7 +62,7 @@ export const run: Run = async (call, shell) => {
     const requests = prepareRequests(fitted, { connection, call, shell });
     const compared =
       "storeSecrets" in blueprint ? await blueprint.storeSecrets(connection.api, { dryRun: true, isQuiet: !isDry }) : undefined;
-    const unanswered = { ...(await requests.forPlan()), ...copyFields, ...toProjectValues(compared ?? []) };
+    const unanswered = { ...(await requests.forPlan()), ...copy, ...toProjectValues(compared ?? []) };
     const planned = await submit(connection, name, unanswered);
     const answers = await answerQuestions(shell, name, planned, isDry);
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };

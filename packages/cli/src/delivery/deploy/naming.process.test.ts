@@ -68,16 +68,3 @@ describe("two applications that have a db", { timeout: 120_000 }, () => {
     expect(logs.stderr).not.toContain("there is no blog/postgres");
   });
 });
-
-describe(`a cluster of version ${sixthFixture.version}`, { timeout: 120_000 }, () => {
-  const { operator, before, today, written } = earlierCluster(sixthFixture);
-
-  it("takes short and full names, and refuses a rename by its reason", async () => {
-    await before(`cluster bootstrap --config ${operator.file}`);
-    await before(`deploy ${written("blueprint.toml", blueprint("shop", 'name = "shop"'))}`);
-    for (const name of ["db", "shop/db.0"]) expect(await today(`exec ${name} -- cat data/starts`)).toBe("shop\n");
-    expect(await today("app show shop/db")).toMatch(/shop +db +running/);
-    expect(await today("volume remove blog/db.0.data --yes", exit.notFound)).toContain("there is no blog/db.0.data");
-    expect(await today("app rename shop store", exit.rejected)).toContain("renames need release 0.7.0");
-  });
-});

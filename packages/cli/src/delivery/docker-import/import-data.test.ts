@@ -23,7 +23,7 @@ const api = {
       steps.push(kind);
       played.state = state;
     }
-    return { featureLevel: 7, ...service(), spec: { template: template() } };
+    return { ...service(), spec: { template: template() } };
   },
   async bytes() {
     const page = { index: 1, services: [service()], volumes: [{ id: "shop-db.0.data", node: "a1" }] };

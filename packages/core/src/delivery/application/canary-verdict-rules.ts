@@ -33,7 +33,7 @@ export const verdictRules = [
     const stage = deployment?.row.stage;
     if (deployment === undefined || stage?.id !== measured) return { events: [] };
     const evaluation = evaluateStage(world, deployment, traffic, at);
-    const next = consequence(world, deployment, stage, evaluation, at);
+    const next = consequence(deployment, stage, evaluation, at);
     const isChanged =
       next !== undefined || evaluation.verdict !== stage.judged?.verdict || evaluation.unconfirmed !== stage.judged.unconfirmed;
     return { events: [...(isChanged ? [DeploymentJudged.of(id, evaluation)] : []), ...(next === undefined ? [] : [next])] };
@@ -78,7 +78,6 @@ export const stageEnd = (row: DeploymentRow): number =>
   row.state === "observing" && row.stage !== null ? row.stage.since + (stepOf(row).observeMs ?? Infinity) : Infinity;
 
 function consequence(
-  world: World,
   deployment: Deployment,
   stage: Stage,
   judgement: Judgement,

@@ -27,7 +27,7 @@ it.each<[string, string, Partial<ClusterFacts>]>([
   ["folder", "store/desk", { existing }],
 ])("a machine's disk gets %s where %s has a raw one (%#)", async (driver, name, facts) => {
   const { file } = await fitPart(blueprint, service, (asked) => ({
-    featureLevel: 7,
+    featureLevel: 8,
     existing: undefined,
     ...(asked === name && facts),
   }));

@@ -156,13 +156,6 @@ describe("renamed_from", () => {
     );
   });
 
-  it("is refused below feature level 7", () => {
-    const [object] = objectsIn(renamed, new StakesBench(6).world, operator);
-    expect(new StakesBench(6).try(DeployApplication.unparsed("store", object!.spec as never))).toMatchObject({
-      reason: "feature_level",
-    });
-  });
-
   it("is not inherited by a stage with a name of its own or a preview, and renames a service that is named after the application", () => {
     const stages = `[stages.test]\nname = "store-test"\n[stages.qa]\n${named("store-qa", "shop-qa")}[stages.live]\n`;
     const text = `${named("store", "shop")}[[services]]\ncommand = ["serve"]\n${stages}`;

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { certificateController } from "../certificate/decide.ts";
 import { certificates } from "../certificate/state.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
+import { EntranceOpened } from "../ingress/events.ts";
 import { shownEntrances } from "../ingress/routes.ts";
 import { defaultSettings, type EntranceSettings } from "../ingress/settings.ts";
 import type { Command } from "../../kernel/command.ts";
@@ -36,11 +36,11 @@ function report(node: string, type: string, state: object): void {
 beforeEach(() => {
   bench = readyCluster(1);
   bench.try({ type: "BeginGeneration", id: "current" }, leader);
-  for (const [name, level] of Object.entries({ old: 5, new: 6 })) {
-    const hash = String(level).repeat(64);
+  for (const [at, name] of ["old", "new"].entries()) {
+    const hash = String(at + 1).repeat(64);
     bench.try({ type: "CreateAgentToken", id: hash.slice(0, 12), hash });
     bench.try({ type: "JoinAgent", id: name, hash, key: hash, address: "192.0.2.7" }, leader);
-    report(name, "ReportAgent", { version: `0.${level}.0`, level, running: 0, strays: [], refused: [], obeys: null });
+    report(name, "ReportAgent", { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null });
   }
 });
 
@@ -78,49 +78,6 @@ describe("a wildcard host", () => {
 });
 
 describe("what an entrance cannot do is refused by name", () => {
-  it.each([
-    [{ host: "*.shop.test" }, "a wildcard host"],
-    [{ redirectHttps: true }, "redirect_https"],
-    [{ redirectHost: "www.shop.test" }, "redirect_host"],
-    [{ stripPrefix: true }, "strip_prefix"],
-    [{ protocol: "grpc" }, "gRPC or HTTP/2 to instances"],
-  ] as const)("an agent of 0.5.0 and the route %j, whichever comes first", (route, name) => {
-    expect([routed("shop", null, route), open("new")]).toEqual(["done", "done"]);
-    expect(open("old")).toMatch(/^feature_level: .*0\.5\.0.*the routes of shop/);
-    expect([routed("shop", null, {}), open("old")]).toEqual(["done", "done"]);
-    expect(routed("shop", null, route)).toBe(
-      `feature_level: the agent of old has version 0.5.0, whose entrance cannot serve ${name}`,
-    );
-  });
-
-  it.each([
-    [{ allow: ["10.0.0.0/8"] }, "allow"],
-    [{ passwordSecret: "visitors" }, "password_secret"],
-    [{ errorPage: "<p>" }, "error_page"],
-    [{ to: "admin" }, "a route with to"],
-  ] as const)("an agent of 0.6.0 and the route %j, whichever comes first", (route, name) => {
-    expect(routed("shop", null, route)).toBe("done");
-    expect(open("new")).toMatch(/^feature_level: .*0\.6\.0.*the routes of shop/);
-    expect([routed("shop", null, {}), open("new")]).toEqual(["done", "done"]);
-    expect(routed("shop", null, route)).toBe(
-      `feature_level: the agent of new has version 0.6.0, whose entrance cannot serve ${name}`,
-    );
-  });
-
-  it("an agent of 0.7.0 and preflights, whichever comes first", () => {
-    report("new", "ReportAgent", { version: "0.7.0", level: 7, running: 0, strays: [], refused: [], obeys: null });
-    const route = { passwordSecret: "visitors", preflightOrigins: ["https://app.test"] };
-    expect(routed("shop", null, route)).toBe("done");
-    expect(open("new")).toMatch(/^feature_level: .*the routes of shop/);
-    expect([routed("shop", null, { passwordSecret: "visitors" }), open("new")]).toEqual(["done", "done"]);
-    expect(routed("shop", null, route)).toMatch(/^feature_level: .*cannot serve preflight_origins/);
-  });
-
-  it("an agent of 0.5.0 and new settings", () => {
-    expect(open("old", { trustedProxies: [] })).toMatch(/^feature_level: .*--trusted-proxy/);
-    expect(open("old", { limits: { headerBytes: 65_536 } })).toMatch(/^feature_level: .*a limit/);
-  });
-
   it("the built-in proxy and gRPC, also where `auto` has chosen it", () => {
     open("new");
     report("new", "ReportEntrance", { phase: "serving", proxy: "builtin", host: "192.0.2.7", message: "" });
@@ -139,12 +96,9 @@ describe("what an entrance cannot do is refused by name", () => {
   });
 });
 
-it("an upgrade gives no entrance IPv6, but one that is opened on all addresses afterwards has it", () => {
-  const setLevel = (from: number, level: number) => bench.world.apply([FeatureLevelRaised.of("home", { from, level })]);
+it("an entrance that is stored without IPv6 stays so, but one that is opened on all addresses has it", () => {
   const withIpv6 = () => shownEntrances(bench.world).flatMap(({ node, ipv6 }) => (ipv6 ? node : []));
-  setLevel(7, 6);
-  open("old");
-  setLevel(6, 7);
+  bench.world.apply([EntranceOpened.of("old", { settings: defaultSettings })]);
   expect([open("old", { httpPort: 81 }), open("new"), open("new", { httpPort: 81 })]).toEqual(["done", "done", "done"]);
   expect(withIpv6()).toEqual(["new"]);
   open("new", { address: "192.0.2.7" });

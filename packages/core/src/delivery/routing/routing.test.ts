@@ -40,7 +40,7 @@ function receipt(node: string, type: string, id: string, state: object, boot = "
   const stamp = { epoch: { generation: 1, index: 1_000 + ++sequence }, boot, sequence };
   return bench.outcome({ type, id, stamp, state }, { name: node, role: "agent" });
 }
-const hello = (node: string, boot?: string, level = 4) =>
+const hello = (node: string, boot?: string, level = 8) =>
   receipt(node, "ReportAgent", node, { version: `0.${level}.0`, level, running: 0, strays: [], refused: [], obeys: null }, boot);
 const confirm = (node: string, revision: number, draining: string[] = [], boot?: string) =>
   receipt(node, "ReportRouting", "shop", { revision, draining }, boot);
@@ -55,7 +55,7 @@ beforeEach(() => {
     const hash = String(at + 1).repeat(64);
     bench.try({ type: "CreateAgentToken", id: hash.slice(0, 12), hash });
     bench.try({ type: "JoinAgent", id: name, hash, key: hash, address: "192.0.2.7" }, leader);
-    hello(name, "boot", name === "inner" ? 3 : 4);
+    hello(name, "boot");
   }
   for (const name of ["e1", "e2"]) open(name);
 });
@@ -106,12 +106,11 @@ describe("an old instance", () => {
 
 describe("stale routes", () => {
   it("are served only once no agent is left that holds no ports back", () => {
-    const lasts = (level = 6) =>
-      "lasting" in Object(entranceNoun.view?.render(bench.world.get(entrances, "e1")?.row, level, bench.world));
-    for (const node of ["e1", "e2"]) hello(node, "boot", 6);
+    const lasts = () => "lasting" in Object(entranceNoun.view?.render(bench.world.get(entrances, "e1")?.row, 8, bench.world));
+    hello("inner", "boot", 5);
     expect(lasts()).toBe(false);
-    hello("inner", "boot", 6);
-    expect([lasts(), lasts(5)]).toEqual([true, false]);
+    hello("inner", "boot");
+    expect(lasts()).toBe(true);
   });
 
   it("hold ports for any lost node, until it returns or an operator says that it is gone", () => {
@@ -171,9 +170,8 @@ describe("a route", () => {
   });
 });
 
-it("an entrance needs an agent that has a proxy, and one router id for each virtual address", () => {
-  expect([open("inner"), open("nobody"), open("e1", { loadBalancers: ["front"] })]).toEqual([
-    "feature_level",
+it("an entrance needs an agent, and one router id for each virtual address", () => {
+  expect([open("nobody"), open("e1", { loadBalancers: ["front"] })]).toEqual([
     "not_found",
     "conflict",
   ]);

@@ -1,6 +1,5 @@
 /** Stages and previews of one blueprint, through a deployment, a plan of files and a git source. */
 import { describe, expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { services } from "../../delivery/application/state.ts";
 import { GenerateSecret } from "../../delivery/copies/commands.ts";
 import { listMissingSecrets } from "../../delivery/copies/generated-secrets.ts";
@@ -109,19 +108,6 @@ describe("what two copies would share", () => {
     const text = shopText().replace("${env:app.name}.example", "www.example");
     const refusal = withProduction(text).refusal(text, { ...staging, fields: { confirm: ["host:www.example.com"] } });
     expect(refusal).toBe("shop has the route www.example.com/, so shop-staging cannot have it");
-  });
-
-  it("is only a warning for a stage that was deployed before the upgrade", () => {
-    const text = `${blueprintText("shop", mail, "web")}[stages.staging]\nname = "shop-staging"\nservices.web.name = "web-staging"`;
-    const bench = new CopiesBench(6);
-    bench.deploy(text);
-    bench.deploy(text, staging);
-    expect(bench.refusal(text, { name: "shop-pr-12" })).toBe("--name needs feature level 7");
-    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
-    const { services: planned, warnings } = bench.deploy(text, staging);
-    expect(planned.map(({ action }) => action)).toEqual(["none"]);
-    expect(warnings).toEqual([expect.stringContaining("shares the secret mail/token")]);
-    expect(bench.refusal(text)).toBe("accepted");
   });
 
   it("tells a tenant nothing of another's application", () => {

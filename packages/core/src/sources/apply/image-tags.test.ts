@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { parseDocument } from "../../metal/fleet-file/read.ts";
 import { registry } from "../../registry.ts";
 import { operator } from "../../testing/rules-bench.ts";
@@ -48,7 +47,6 @@ it.each([
   [":1.4", `@${digest}`],
 ])("a tag that only one side has is no change: from %s to %s", (...endings) => {
   const bench = new ApplyBench();
-  bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 8 })]);
   const counts = endings.map((ending) => {
     const context = { actor: operator, at: bench.now, bits: "0".repeat(32) };
     const planned = planObjects(registry, bench.world, { objects: objectsWith(ending), replace: true }, context);

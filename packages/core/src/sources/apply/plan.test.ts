@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { services } from "../../delivery/application/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Identity } from "../../kernel/event.ts";
@@ -132,7 +131,7 @@ describe("an apply", () => {
     expect(bench.planned({ "fleet.toml": text }).plan.revision).toBe(planFleet(bench.world, fleetIn(text), false).revision);
   });
 
-  it("refuses a spec that is none, an object that is named twice, and a cluster below level 6", () => {
+  it("refuses a spec that is none, and an object that is named twice", () => {
     const kinds = ["pool", "tenant", "entrance", "fencing", "workload", "application", "alert-rule", "receiver"];
     for (const spec of [null, 7, "x", [], { services: 1, levels: 1, type: "StopWorkload" }]) {
       const objects = kinds.map((kind) => ({ kind, name: "a1", spec }));
@@ -141,9 +140,6 @@ describe("an apply", () => {
       );
     }
     expect(() => bench.plan({}, { objects: [1, 2].map(() => ({ kind: "pool", name: "a" })) })).toThrow("pool a is there twice");
-    const context = { actor: operator, at: 1, bits: "" };
-    bench.world.apply([FeatureLevelRaised.of("home", { from: 4, level: 5 })]);
-    expect(planObjects(registry, bench.world, { objects: [] }, context)).toMatchObject({ reason: "feature_level" });
   });
 });
 

@@ -61,7 +61,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   const refusal =
     actorRefusal(world, context) ??
     planRefusal(world, context.actor, request) ??
-    validateRequest(world, request) ??
+    validateRequest(request) ??
     renamedTwiceRefusal(request.objects);
   if (refusal !== null) return refusal;
   const attempt = new Attempt(registry, world, context);
@@ -111,7 +111,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   return { plan, events, after: attempt.draft };
 }
 
-function validateRequest(world: World, { objects, owner, prune, onDrift, takeOver }: PlanRequest): Rejection | null {
+function validateRequest({ objects, owner, prune, onDrift, takeOver }: PlanRequest): Rejection | null {
   const unknown = objects.find(({ kind }) => kindNamed(kind) === undefined);
   if (unknown !== undefined)
     return reject(

@@ -1,29 +1,26 @@
 /** Outside a cloud no event erases a disk. The machines of a cloud are in node/src/maintenance/provisioning/volumes.test.ts. */
 import { expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { ShutDownNode } from "../../cluster/member/commands.ts";
 import { VolumeBound, VolumeUsed } from "../../storage/volume/events.ts";
 import { operator, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 
 const forced = { force: true, reason: "old" };
 
-function withVolumeOnMember(level: number): RulesBench {
+function withVolumeOnMember(): RulesBench {
   const bench = readyCluster(3);
   const bound = VolumeBound.of("db.0.data", { node: "n3", driver: "folder", sizeBytes: 2 ** 30, tenant: null });
-  const raised = FeatureLevelRaised.of("home", { from: 1, level });
-  bench.world.apply([raised, bound, VolumeUsed.of("db.0.data", {})], { actor: operator });
+  bench.world.apply([bound, VolumeUsed.of("db.0.data", {})], { actor: operator });
   return bench;
 }
 
 it("a member, which can never return, is shut down by force only if the request names its volume", () => {
-  const bench = withVolumeOnMember(7);
+  const bench = withVolumeOnMember();
   expect(bench.try(ShutDownNode.of("n3", forced))).toMatchObject({
     message: "data is at stake: volume db.0.data stays on its disk, out of the cluster's reach (1 GiB on n3, no backup)",
   });
   expect(bench.outcome(ShutDownNode.of("n3", { ...forced, confirmVolumes: ["db.0.data"] }))).toEqual(["NodeShutdownStarted"]);
 });
 
-it("a member without volumes needs only force, and so does any below feature level 7", () => {
-  expect(withVolumeOnMember(7).outcome(ShutDownNode.of("n2", forced))).toEqual(["NodeShutdownStarted"]);
-  expect(withVolumeOnMember(6).outcome(ShutDownNode.of("n3", forced))).toEqual(["NodeShutdownStarted"]);
+it("a member without volumes needs only force", () => {
+  expect(withVolumeOnMember().outcome(ShutDownNode.of("n2", forced))).toEqual(["NodeShutdownStarted"]);
 });

@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { RestoreApplied } from "../../cluster/restoration/events.ts";
 import { ApplyRestore, BeginRestore, StageRestorePart } from "../../cluster/restoration/commands.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { DeployApplication, RemoveService, RevertService, ScaleService } from "../../delivery/application/commands.ts";
 import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
@@ -56,8 +55,8 @@ function withWorkload(): Bench {
   return bench;
 }
 
-function withApplication(level = 7): Bench {
-  const bench = new Bench(level);
+function withApplication(): Bench {
+  const bench = new Bench();
   bench.ask(bench.deploy("one"));
   return bench;
 }
@@ -78,11 +77,6 @@ describe("a renamed volume", () => {
     expect(bench.ask(bench.deploy("one", "pgdata"), confirmed)).toBe("ok");
     expect(bench.ask(RevertService.of("db", {}))).toContain("volume db.0.pgdata is left unused");
     expect(bench.ask(RevertService.of("db", { confirmVolumes: ["db.0.pgdata"] }))).toBe("ok");
-  });
-
-  it("is refused below level 7 too", () => {
-    const bench = withApplication(6);
-    expect(bench.ask(bench.deploy("one", "pgdata"))).toBe(leftUnused);
   });
 
   it("passes in a restore of the cluster, which keeps the data", () => {
@@ -137,8 +131,8 @@ describe("pruning", () => {
 });
 
 describe("the data of a removed application", () => {
-  function withRemoved(level = 7): Bench {
-    const bench = withApplication(level);
+  function withRemoved(): Bench {
+    const bench = withApplication();
     bench.ask(RemoveService.of("db", {}));
     return bench;
   }
@@ -185,16 +179,6 @@ describe("the data of a removed application", () => {
     const restored = new Bench();
     restored.apply(volumeBackup.restore("db.0.data", undefined, wanted) as never);
     expect(restored.ask(restored.declare("data"))).toContain(toWorkload);
-  });
-
-  it("has no recorded owner below level 7: the plan says so, and after the upgrade it asks", () => {
-    const bench = withRemoved(6);
-    const line = "volume db.0.data goes with its data from a removed application to application one";
-    expect(bench.preview(bench.deploy("one"))).toEqual([expect.stringContaining(line)]);
-    expect(bench.ask(bench.deploy("one"))).toBe("ok");
-    bench.ask(RemoveService.of("db", {}));
-    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
-    expect(bench.ask(bench.deploy("one"))).toContain(line);
   });
 });
 

@@ -12,6 +12,7 @@ import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-be
 import { ApproveGitCommit, SetGitSource } from "./commands.ts";
 import { showSource } from "./show.ts";
 import { commitCommand, outcomeOf, plainSpec, sourceIn } from "./testing/source-bench.ts";
+import { GitCommitGated } from "./events.ts";
 import { explainWait, putsDataAtStake } from "./volume-reasons.ts";
 
 const idle = { "a.toml": workloadText(), "b.toml": workloadText() };
@@ -19,7 +20,7 @@ const database = (volume = "data", more = ""): Texts => ({ "db.toml": workloadTe
 const leftUnused = "volume db.0.data is left unused, with its data (1 GiB on a1, no backup)";
 
 /** A source whose first commit runs, and has written to its volumes. */
-function following(texts: Texts, prune = true, level = 7) {
+function following(texts: Texts, prune = true, level = 8) {
   const bench = new StakesBench(level);
   const send = (subject: string, next: Texts) => bench.try(...commitCommand(bench.world, subject, { ...idle, ...next }));
   const commit = (subject: string, next: Texts): string => outcomeOf(send(subject, next));
@@ -52,13 +53,6 @@ describe("a commit that renames a volume", () => {
     expect(commit("rename", database("pgdata"))).toBe("nothing");
   });
 
-  it("is approved by the digest alone below feature level 7", () => {
-    const { bench, commit, approval } = following(database(), true, 6);
-    commit("rename", database("pgdata"));
-    bench.must(approval({}));
-    expect(commit("rename", database("pgdata"))).toBe("GitCommitApplied");
-  });
-
   it("waits again if the list has changed since the approval", () => {
     const { bench, commit, shown, approve } = following(database());
     commit("rename", database("pgdata"));
@@ -69,13 +63,15 @@ describe("a commit that renames a volume", () => {
     expect(shown().waiting).toMatchObject({ approvedBy: null, reasons: [expect.stringContaining("backup 2026-11-21 02:30")] });
   });
 
-  it("waits again if it was approved by the digest alone, and the feature level has risen since", () => {
-    const { bench, commit, shown, approval } = following(database(), true, 6);
+  it("waits again if its stored gate has no ids, and was approved by the digest alone", () => {
+    const { bench, commit, shown, approval } = following(database());
     commit("rename", database("pgdata"));
+    const { digest, reasons } = shown().waiting!;
+    const { commit: gated, plan } = sourceIn(bench.world).row.blocked!;
+    bench.apply([GitCommitGated.of("fleet", { commit: gated, pins: [], plan: plan!, reasons, digest })]);
     expect(shown().waiting).not.toHaveProperty("volumes");
     expect(putsDataAtStake(shown().waiting!)).toBe(true);
     bench.must(approval({}));
-    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
     expect(commit("rename", database("pgdata"))).toBe("GitCommitGated");
     expect(shown().waiting).toMatchObject({ approvedBy: null, volumes: ["db.0.data"] });
   });
@@ -124,7 +120,7 @@ describe("pruning waits", () => {
   });
 });
 
-it("a commit that puts no volume at stake is approved by its digest alone, as clients of 0.6.0 do it", () => {
+it("a commit that puts no volume at stake is approved by its digest alone", () => {
   const { bench, commit, approval } = following({ ...database(), "entrances.toml": "[entrances.a1]" });
   expect(commit("prune", database())).toBe("GitCommitGated");
   bench.must(approval({}));
@@ -140,11 +136,10 @@ describe("a source of 0.6.0", () => {
     return source;
   }
 
-  it("prunes what serves without approval, before and after the upgrade is finalized", () => {
-    for (const { commit, shown } of [following(web, true, 6), upgraded(web)]) {
-      expect(commit("prune", {})).toBe("GitCommitApplied");
-      expect(shown().applied?.plan.notes).toContain("web stops serving");
-    }
+  it("prunes what serves without approval", () => {
+    const { commit, shown } = upgraded(web);
+    expect(commit("prune", {})).toBe("GitCommitApplied");
+    expect(shown().applied?.plan.notes).toContain("web stops serving");
   });
 
   it("keeps that when another setting changes", () => {

@@ -1,4 +1,4 @@
-/** A cluster of rows at level 6 with the agents a1 and a2, to which files are applied. */
+/** A cluster of rows with the agents a1 and a2, to which files are applied. */
 import type { Choices } from "../../delivery/blueprint/parse.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";

@@ -1,4 +1,4 @@
-/** A cluster of rows at level 7 whose workloads and services have written to their volumes. */
+/** A cluster of rows whose workloads and services have written to their volumes. */
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { GenerationBegun } from "../../cluster/generation/events.ts";
 import { generationId } from "../../cluster/generation/state.ts";
@@ -22,7 +22,7 @@ export const volumeText = (name = "data", more = ""): string => `[[volumes]]\n${
 export const serviceVolumeText = (name = "data", more = ""): string => `[[services.volumes]]\n${volumeKeys(name, more)}`;
 
 export class StakesBench extends ApplyBench {
-  constructor(level = 7) {
+  constructor(level = 8) {
     super();
     this.apply([GenerationBegun.of(generationId, { generation: 1, clusterId })]);
     if (level > 6) this.apply([FeatureLevelRaised.of("home", { from: 6, level })]);

@@ -1,5 +1,4 @@
 /** Updates, drains and reboots of a service with volumes. */
-import { agents } from "@aether/core/internal/cluster/agent/state";
 import { nodeReboots } from "@aether/core/internal/maintenance/reboot/state";
 import { rebootRoutes } from "@aether/core/internal/maintenance/reboot/routes";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
@@ -35,7 +34,6 @@ class Database extends Site {
   static async serving(more = "", instances = 3): Promise<Database> {
     const site = new Database();
     site.join("a3");
-    for (const { id } of site.world.all(agents)) site.reportAgent(id, { level: 7 });
     site.reportOf = ({ row }) => {
       const release = templateOf(site.world, row)?.environment["RELEASE"];
       return site.faults.get(`${row.slot}@${release}`) ?? site.faults.get(row.slot) ?? {};

@@ -1,8 +1,6 @@
 /** What releases make of a route's port and guards, and what entrances get of them. */
 import { expect, it } from "vitest";
 import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { RevertService } from "@aether/core/internal/delivery/application/commands";
 import { showService } from "@aether/core/internal/delivery/application/show";
 import { services } from "@aether/core/internal/delivery/application/state";
@@ -22,24 +20,10 @@ import { serviceText, servingSite, Site } from "./testing/site.ts";
 const routed = (release: number, routes: string, more = ""): string =>
   serviceText(release, more).replace(/routes = .*/, `routes = [${routes}]`);
 const web = 'host = "web.example.com"';
-const viewOf = ({ world }: Site) => routing.view?.render(world.get(routings, "web")?.row, 6, world) as RoutingView;
-
-async function upgradedSite(): Promise<Site> {
-  const site = await servingSite();
-  site.reportAgent("edge", { version: "0.7.0", level: 7 });
-  return site;
-}
-
-it("a cluster below level 7 refuses a guard, HTTPS to instances and a wildcard from ACME by name", () => {
-  const site = new Site();
-  site.apply([FeatureLevelRaised.of(theCluster(site.world)?.id ?? "", { from: 7, level: 6 })]);
-  expect(site.refusal(site.command(routed(1, '{ allow = ["::1"] }')))).toMatch(/below feature level 7.*allow/);
-  expect(site.refusal(site.command(routed(1, "{}", 'ports = [{ protocol = "https" }]')))).toMatch(/level 7.*HTTPS to instances/);
-  expect(site.refusal(site.command(routed(1, '{ host = "*.a.test", tls = "acme" }')))).toMatch(/level 7.*DNS challenge/);
-});
+const viewOf = ({ world }: Site) => routing.view?.render(world.get(routings, "web")?.row, 8, world) as RoutingView;
 
 it("each release serves a route at its own port", async () => {
-  const site = await upgradedSite();
+  const site = await servingSite();
   const numbers = ["old", "ssh", "web"].map((name, at) => ({ name, port: 21_000 + at }));
   for (const node of ["a1", "a2"]) site.box(node).reports = { ports: numbers };
   const ports = 'ports = [{ name = "old" }, { name = "ssh", protocol = "tcp" }, { name = "web", protocol = "https" }]';
@@ -55,16 +39,16 @@ it("each release serves a route at its own port", async () => {
   ]);
 });
 
-it("a candidate's guard counts from its start, and an agent that does not know guards finds no instance", async () => {
-  const site = await upgradedSite();
+it("a candidate's guard counts from its start", async () => {
+  const site = await servingSite();
   expect(viewOf(site).sides).toHaveLength(1);
   await site.deploy(routed(2, `{ ${web}, password_secret = "visitors" }`), "canary");
-  expect(viewOf(site)).toMatchObject({ routes: [{ passwordSecret: "visitors" }], sides: [], level7Sides: [{}, {}] });
+  expect(viewOf(site)).toMatchObject({ routes: [{ passwordSecret: "visitors" }], sides: [{}, {}] });
   expect(["edge", "a1"].map((node) => routePasswordGrant.pathsFor(site.world, node))).toEqual([["visitors"], []]);
 });
 
 it("going back to an earlier release keeps the guards, and so does not end a maintenance", async () => {
-  const site = await upgradedSite();
+  const site = await servingSite();
   await site.deploy(routed(2, `{ ${web}, allow = ["::1"] }, { ${web}, path = "/admin", password_secret = "staff" }`));
   await site.pass(20_000);
   expect(site.refusal(SetRoutingMaintenance.of("web", { maintenance: { retryAfterMs: 60_000 } }))).toBe("accepted");
@@ -79,7 +63,7 @@ it("going back to an earlier release keeps the guards, and so does not end a mai
 });
 
 it("going back opens no port that the earlier release did not route to", async () => {
-  const site = await upgradedSite();
+  const site = await servingSite();
   await site.deploy(routed(2, `{ ${web}, to = "site" }`, 'ports = [{ name = "debug" }, { name = "site" }]'));
   await site.pass(20_000);
   const routes = `{ ${web} }, { ${web}, path = "/admin", password_secret = "staff" }`;
@@ -91,13 +75,13 @@ it("going back opens no port that the earlier release did not route to", async (
 });
 
 it("a tenant cannot put another's service into maintenance", async () => {
-  const site = await upgradedSite();
+  const site = await servingSite();
   const command = SetRoutingMaintenance.of("web", { maintenance: { retryAfterMs: 60_000 } });
   expect(site.refusal(command, { name: "ann@bank", role: "operator" })).toMatch(/^not_found/);
 });
 
 it("warns of a password that is missing or unencrypted, and of a route around a guard", async () => {
-  const site = await upgradedSite();
+  const site = await servingSite();
   const routes = `{ ${web} }, { ${web}, path = "/admin", password_secret = "staff" }, { host = "other.example.com" }`;
   expect((await site.deploy(routed(1, routes))).warnings).toEqual([
     expect.stringMatching(/answers 503.*secret set staff/),
@@ -107,7 +91,7 @@ it("warns of a password that is missing or unencrypted, and of a route around a 
 });
 
 it("refuses pages that would overfill the entrances' views", async () => {
-  const site = await upgradedSite();
+  const site = await servingSite();
   const routes = Array.from({ length: 12 }, (_, at) => `{ path = "/${at}", error_html = "${"x".repeat(12_000)}" }`);
   expect(site.refusal(site.command(routed(1, routes.join(", "))))).toMatch(/^too_large: .*pages of a service/);
 });
@@ -116,7 +100,7 @@ it.for([
   { what: "the same release", release: 1, earlierPasswords: [] },
   { what: "an earlier release and earlier passwords", release: 2, earlierPasswords: ["A"] },
 ])("a restore to $what keeps the routes' guards and passwords, and its plan says so", async ({ release, earlierPasswords }) => {
-  const site = await upgradedSite();
+  const site = await servingSite();
   site.apply(earlierPasswords.map((value) => SecretSet.of("staff", { sealed: sealedSample(value) })));
   const nouns = [services.name, secrets.name];
   const backup = nouns.flatMap((noun) =>

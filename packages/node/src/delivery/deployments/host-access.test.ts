@@ -68,7 +68,6 @@ describe("host access", () => {
   });
 
   it("stops also an instance whose hook leave never passes", async () => {
-    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 7 });
     site.reportOf = () => ({ peerData: "none" });
     grant("shop", "engine-socket");
     await site.deploy(blueprint(`${socket}\ninstances = 2\npeers = { leave = "false" }`));

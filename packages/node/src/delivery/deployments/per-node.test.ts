@@ -116,10 +116,9 @@ it("a service keeps its name and size when a change to per_node is taken back", 
   expect(site.world.get(services, "blog-web")?.row).toMatchObject({ shortName: "web", total: 3 });
 });
 
-it("it cannot be scaled, and needs its feature level", async () => {
+it("it cannot be scaled", async () => {
   const site = await deployed();
   expect(site.refusal({ type: "ScaleService", id: "web", total: 3, cause: "by hand" })).toContain("on each node");
-  expect(siteAtLevel(7).refusal(site.command(blueprint(1)))).toContain("feature level 8");
 });
 
 it("a service that is replaced in place cannot lose per_node", async () => {

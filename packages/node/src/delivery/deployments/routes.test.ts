@@ -1,26 +1,17 @@
-/** What a release makes of the keys that feature level 6 added to routes. */
+/** What a release makes of the options of routes. */
 import { expect, it } from "vitest";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { routing } from "@aether/core/internal/delivery/routing/routing";
 import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { noTraffic, type SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { routings } from "@aether/core/internal/delivery/routing/state";
 import { StageMeter } from "./stage-meter.ts";
-import { serviceText, servingSite, Site } from "./testing/site.ts";
+import { serviceText, servingSite } from "./testing/site.ts";
 
 const routed = (release: number, keys: string): string => serviceText(release).replace('.com" }', `.com", ${keys} }`);
 
-it("a cluster below level 6 refuses them by name", () => {
-  const site = new Site();
-  site.apply([FeatureLevelRaised.of(theCluster(site.world)?.id ?? "", { from: 6, level: 5 })]);
-  expect(site.refusal(site.command(routed(1, "redirect_https = true")))).toMatch(/below feature level 6.*redirect_https/);
-});
-
 it("a candidate that speaks gRPC runs beside a stable side that does not", async () => {
   const site = await servingSite();
-  site.reportAgent("edge", { version: "0.6.0", level: 6 });
   await site.deploy(routed(2, 'protocol = "grpc"'), "canary");
   expect(site.routing()?.sides.map(({ http2 }) => http2)).toEqual([undefined, true]);
 });

@@ -1,5 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { findOutage } from "@aether/core/internal/delivery/application/outage";
 import { wantedAddress } from "@aether/core/internal/delivery/discovery/wanted-address";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -16,9 +14,6 @@ const blueprint = (keys: string, release = 1): string =>
 
 async function deployEnding(code: number, keys: string, hasRun = false): Promise<Site> {
   const site = new Site();
-  const { id = "", row } = theCluster(site.world) ?? {};
-  site.apply([FeatureLevelRaised.of(id, { from: row?.featureLevel ?? 1, level: 8 })]);
-  for (const node of ["a1", "a2"]) site.reportAgent(node, { version: "0.8.0", level: 8 });
   if (hasRun) {
     await site.deploy(blueprint(keys, 0));
     await site.pass(60_000);

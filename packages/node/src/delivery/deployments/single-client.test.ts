@@ -9,7 +9,7 @@ import { showService } from "@aether/core/internal/delivery/application/show";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { evaluateCommit } from "@aether/core/internal/sources/git-source/progress";
 import { commitCommand, plainSpec, sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
-import { serviceText, servingSite, Site, siteAtLevel } from "./testing/site.ts";
+import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 async function deployForOneVisitor(fault: string, probedErrors: number, strategy: Strategy = "canary", keys = "") {
   const site = await servingSite();
@@ -141,12 +141,6 @@ it("with ignore_single_client, a step still needs min_requests", async () => {
   await site.deploy(serviceText(2, keys, "1"), "canary");
   await site.pass(7 * 60_000);
   expect(site.deployment("web.2")).toMatchObject({ step: 1, waitsFor: "little-traffic" });
-});
-
-it("ignore_single_client needs feature level 8", () => {
-  const site = siteAtLevel(7);
-  expect(site.refusal(site.command(serviceText(1)))).toBe("accepted");
-  expect(site.refusal(site.command(serviceText(1, ignoring)))).toMatch(/level 8/);
 });
 
 /** `web` fails its only visitor. `api` is healthy, and is released together with it. */

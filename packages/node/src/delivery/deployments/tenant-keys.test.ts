@@ -150,7 +150,6 @@ describe("the keys of files", () => {
 describe("a grant", () => {
   it("gives a name, or all below a domain, and nothing beside it", () => {
     grant({ hosts: ["shop.test", "*.shop.example.com"] });
-    site.reportAgent("edge", { version: "0.6.0", level: 6 });
     const isGiven = (host: string) => deploy(service(http(host))) === "accepted";
     const given = ["shop.test", "a.shop.example.com", "a.b.shop.example.com", "*.shop.example.com", "*.b.shop.example.com"];
     const others = ["a.shop.test", "*.shop.test", "shop.example.com", "myshop.example.com", "*.example.com", "*"];

@@ -21,8 +21,8 @@ async function started() {
   const directory = new Directory(() => undefined);
   const box = await joinBox(lab, "a1");
   lab.append(listed(10, 2));
-  const restart = async (level = 4): Promise<void> => {
-    box.restart({ level, onBroadcast: (frame) => directory.take(frame) });
+  const restart = async (): Promise<void> => {
+    box.restart({ onBroadcast: (frame) => directory.take(frame) });
     await lab.clock.advance(2_000);
   };
   await restart();
@@ -45,13 +45,11 @@ it("endpoints arrive whole and as changes, make variables, and never touch the s
   expect(box.view).toBe(stored);
 });
 
-it("a new session drops what went meanwhile, and an agent of 0.3.0 gets nothing", async () => {
+it("a new session drops what went meanwhile", async () => {
   const { lab, box, directory, restart } = await started();
-  await restart(3);
-  box.frames.length = 0;
+  box.restart({});
+  await lab.clock.advance(2_000);
   lab.append([EndpointUnlisted.of(idOf(10), {})]);
-  await restart(3);
-  expect(JSON.stringify(box.frames)).not.toMatch(/broadcast|endpoint/);
   await restart();
   expect(slotsIn(directory)).toEqual([2]);
 });
@@ -63,7 +61,7 @@ it("in a storm of sessions the whole waits its turn, but changes do not", async 
   const sent = { whole: 0, changes: 0 };
   lab.leader.onApplied((changed) => broadcast.applied(changed));
   const link = { send: (text: string) => void sent[text.length > 1_000 ? "whole" : "changes"]++, close: () => undefined };
-  for (let n = 0; n < 500; n++) broadcast.add({ level: 4, link });
+  for (let n = 0; n < 500; n++) broadcast.add({ level: 8, link });
   lab.append([EndpointUnlisted.of(idOf(0), {})]);
   expect(sent).toEqual({ whole: 3, changes: 500 });
   await lab.clock.advance(5_000);

@@ -7,7 +7,7 @@ import { trafficReader } from "./read-traffic.ts";
 it("reads many routings in parts, and leaves out an entrance that is lost, misses a part or talks nonsense", async () => {
   const m = new Market("whole", "partial", "odd", "lost", "inner");
   for (const node of ["whole", "partial", "odd", "lost"]) {
-    m.reportAgent(node, { version: "0.4.0", level: 4 });
+    m.reportAgent(node, { version: "0.8.0", level: 8 });
     m.must("OpenEntrance", node, { settings: defaultSettings });
   }
   await m.contact("lost", "lost");

@@ -38,7 +38,6 @@ export class NetworkBench<M extends Market = Market> {
   readonly market: M;
   readonly liveness = { hasSilentNode: false };
 
-  /** All agents of the market are upgraded. */
   constructor(market: M) {
     this.market = market;
     const { store, clock } = market;
@@ -48,7 +47,6 @@ export class NetworkBench<M extends Market = Market> {
     );
     void new Runner([networkController, holdController(this)], { node: "n1", store, timers: clock, clock, log });
     market.apply([ClusterConfigured.of("home", { configuration: this.#configurationWith({}) })]);
-    for (const name of this.#nodeNames) market.reportAgent(name, { version: "0.7.0", level: 7 });
   }
 
   /** Turns the network on, and all nodes report routers. */

@@ -15,7 +15,7 @@ function patchFor(committed: string, changed: string, level?: number) {
   bench.set({ drift: "record" });
   bench.commit("first", { "web.toml": workloadText('artifact = "app:1"') });
   bench.applyFiles({ "web.toml": workloadText(changed) });
-  if (level !== undefined) bench.apply([FeatureLevelRaised.of("home", { from: 6, level })]);
+  if (level !== undefined) bench.apply([FeatureLevelRaised.of("home", { from: 8, level })]);
   const entries = [".", "web.toml", "app.jar"].map((path): TreeEntry => ({
     path,
     type: path === "." ? "folder" : "file",

@@ -2,7 +2,6 @@
 import type { AddOperator } from "../../../identity/operator/commands.ts";
 import type { Rejection } from "../../../kernel/command.ts";
 import type { Identity } from "../../../kernel/event.ts";
-import { levelFor } from "../../../kernel/features.ts";
 import { operator, type Done } from "../../../testing/rules-bench.ts";
 import type { Options } from "../../testing/apply-bench.ts";
 import { objectsIn, type Texts } from "../../testing/files.ts";
@@ -13,7 +12,7 @@ export const assistant: Identity = { name: "assistant", role: "viewer" };
 
 export class ProposalBench extends StakesBench {
   constructor() {
-    super(levelFor("proposals"));
+    super();
     this.must({ type: "RecordCertificate", id: operator.name, role: "operator", issue: 0, until: 1e13 });
     this.add(assistant.name, { role: "viewer", proposes: true });
   }

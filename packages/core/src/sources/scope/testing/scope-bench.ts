@@ -25,10 +25,13 @@ export const backupKeys = (password: string): string =>
   `${volumeKeys()}\nbackup = { repository = "/srv/backups", password = "\${secrets:${password}}" }`;
 
 export class ScopeBench extends StakesBench {
+  /** With `beforeUpgrade`, the cluster has rows from before it recorded the backups' keys. */
   constructor(beforeUpgrade?: (bench: StakesBench) => void) {
-    super(7);
-    beforeUpgrade?.(this);
-    this.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
+    super();
+    if (beforeUpgrade !== undefined) {
+      beforeUpgrade(this);
+      this.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
+    }
     this.must(AddOperator.of(ci.name, { role: "operator", scope: ciScope }));
   }
 

@@ -22,14 +22,10 @@ const web = (keys = "", tag = "1"): string => `services:\n  web:\n    image: exa
 const specOf = ({ world }: Leader, name = "fleet") => applicationKind.read(world, name)?.services[0]?.content.spec;
 const paths = ["compose.yaml"];
 
-function startLeader(settings: Partial<SourceSpec> = {}): Leader {
-  const leader = new Leader(settings);
-  leader.apply([FeatureLevelRaised.of("home", { from: 6, level: 8 })]);
-  return leader;
-}
+const startLeader = (settings: Partial<SourceSpec> = {}): Leader => new Leader(settings);
 
 describe("a Compose file in git", { timeout: 300_000 }, () => {
-  it("is read only if a path names it, and only at its feature level", async () => {
+  it("is read only if a path names it", async () => {
     const leader = startLeader({ paths: ["."] });
     expect(await leader.push("alone", { "compose.yaml": web() })).toContain("refused");
     expect(JSON.stringify(leader.shown)).toContain("--path compose.yaml");
@@ -38,9 +34,6 @@ describe("a Compose file in git", { timeout: 300_000 }, () => {
     leader.configure({ paths: ["*"] });
     await leader.sync();
     expect(specOf(leader)).toBeUndefined();
-    leader.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
-    leader.configure({ paths: [".", ...paths] });
-    expect(await leader.sync()).toContain("feature level 8");
   });
 
   it("follows its image's settings and a new tag, and stays as it is while the registry does not answer", async () => {
@@ -149,6 +142,24 @@ ${web(`expose: [80]
         expect(routesOf(leader)).toHaveLength(count);
       },
     );
+  });
+
+  it.each([
+    ["", "ulimits: { nofile: 4096 }", "web restarts to get its ulimits"],
+    ["", "hostname: rabbit", "web restarts to get its hostname"],
+    ["mem_limit: 1g", "", "web restarts without a limit of memory"],
+  ])("waits for approval if the applied commit would restart a service that runs with { %s } for { %s }", async (then, now, reason) => {
+    const leader = startLeader({ paths: ["then/compose.yaml"] });
+    await leader.push("first", { "then/compose.yaml": `name: fleet\n${web(then)}`, "compose.yaml": web(now) });
+    leader.configure({ paths });
+    await leader.push("unrelated");
+    expect(leader.shown.waiting?.reasons).toEqual([`fleet: ${reason}`]);
+  });
+
+  it("restarts a service for the ulimits that a commit adds", async () => {
+    const leader = startLeader({ paths });
+    await leader.push("first", { "compose.yaml": web() });
+    expect(await leader.push("limits", { "compose.yaml": web("ulimits: { nofile: 4096 }") })).toBe("applied limits");
   });
 
   it("waits for approval before a database starts without its committed folder", async () => {
