@@ -15,7 +15,10 @@ function convert(keys: string, running?: Template) {
     undefined,
     destination,
   );
-  return { template: blueprint.services.map(({ workload }) => toSpec(workload.file, {}).template)[0], asks: hostNameDoubts.size > 0 };
+  return {
+    template: blueprint.services.map(({ workload }) => toSpec(workload.file, {}).template)[0],
+    asks: hostNameDoubts.size > 0,
+  };
 }
 
 it.each([

@@ -77,12 +77,7 @@ export function evaluationLimits({ release, split, rollout, stage }: DeploymentR
 export const stageEnd = (row: DeploymentRow): number =>
   row.state === "observing" && row.stage !== null ? row.stage.since + (stepOf(row).observeMs ?? Infinity) : Infinity;
 
-function consequence(
-  deployment: Deployment,
-  stage: Stage,
-  judgement: Judgement,
-  now: number,
-): DomainEvent | undefined {
+function consequence(deployment: Deployment, stage: Stage, judgement: Judgement, now: number): DomainEvent | undefined {
   const { verdict, why, unconfirmed } = judgement;
   const { row } = deployment;
   const { evaluateMs } = row.rollout;

@@ -171,10 +171,7 @@ describe("a route", () => {
 });
 
 it("an entrance needs an agent, and one router id for each virtual address", () => {
-  expect([open("nobody"), open("e1", { loadBalancers: ["front"] })]).toEqual([
-    "not_found",
-    "conflict",
-  ]);
+  expect([open("nobody"), open("e1", { loadBalancers: ["front"] })]).toEqual(["not_found", "conflict"]);
   open("e1", { virtual: { address: "192.0.2.10", routerId: 10 } });
   expect(open("e2", { virtual: { address: "192.0.2.11", routerId: 10 } })).toBe("conflict");
 });

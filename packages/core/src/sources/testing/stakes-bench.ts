@@ -1,5 +1,6 @@
 /** A cluster of rows whose workloads and services have written to their volumes. */
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { GenerationBegun } from "../../cluster/generation/events.ts";
 import { generationId } from "../../cluster/generation/state.ts";
 import { ReconcileService } from "../../delivery/application/commands.ts";
@@ -25,7 +26,8 @@ export class StakesBench extends ApplyBench {
   constructor(level = 8) {
     super();
     this.apply([GenerationBegun.of(generationId, { generation: 1, clusterId })]);
-    if (level > 6) this.apply([FeatureLevelRaised.of("home", { from: 6, level })]);
+    const from = featureLevelOf(this.world);
+    if (level !== from) this.apply([FeatureLevelRaised.of("home", { from, level })]);
   }
 
   /** Applies the files, and lets all of it run. */

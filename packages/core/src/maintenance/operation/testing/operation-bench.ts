@@ -2,7 +2,6 @@
 import { agentController } from "../../../cluster/agent/controller.ts";
 import { AgentAdmitted, AgentEvacuated, AgentJoined } from "../../../cluster/agent/events.ts";
 import { agents, type AgentRow } from "../../../cluster/agent/state.ts";
-import { FeatureLevelRaised } from "../../../cluster/cluster/events.ts";
 import { members } from "../../../cluster/member/state.ts";
 import { clusterDomain } from "../../../cluster/nouns.ts";
 import type { Command, Decision, Rejection } from "../../../kernel/command.ts";
@@ -64,7 +63,6 @@ export class OperationBench {
     this.controllers = [...own.flatMap(({ controller }) => controller ?? []), agentController, disruptionController];
     this.world = makePlainWorld(this.#registry);
     for (const entry of readyCluster(memberCount).entries) this.apply(entry);
-    this.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 })]);
     for (const name of names) this.join(name);
   }
 
@@ -179,7 +177,7 @@ export class OperationBench {
   report(name: string, more: object = {}): void {
     const { duty, since } = this.agent(name);
     const obeys = duty === "draining" && !this.stuck.has(name) ? since.index : null;
-    const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys, ...more };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys, ...more };
     this.try({ type: "ReportAgent", id: name, stamp: this.stamp(name), state }, { name, role: "agent" });
     const { handover } = this.agent(name);
     if (handover !== null) this.must({ type: "CompleteHandover", id: name, since: handover }, n1);

@@ -79,7 +79,7 @@ export class Site extends Market {
       clock,
       log,
     });
-    this.reportAgent("edge", { version: "0.4.0", level: 4 });
+    this.reportAgent("edge", { version: "0.8.0", level: 8 });
     this.must("OpenEntrance", "edge", { settings: defaultSettings });
     this.box("edge").lacks = { process: "it only routes" };
     this.onEntry = () => this.#checkRouted();

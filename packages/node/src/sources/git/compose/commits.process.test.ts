@@ -148,13 +148,16 @@ ${web(`expose: [80]
     ["", "ulimits: { nofile: 4096 }", "web restarts to get its ulimits"],
     ["", "hostname: rabbit", "web restarts to get its hostname"],
     ["mem_limit: 1g", "", "web restarts without a limit of memory"],
-  ])("waits for approval if the applied commit would restart a service that runs with { %s } for { %s }", async (then, now, reason) => {
-    const leader = startLeader({ paths: ["then/compose.yaml"] });
-    await leader.push("first", { "then/compose.yaml": `name: fleet\n${web(then)}`, "compose.yaml": web(now) });
-    leader.configure({ paths });
-    await leader.push("unrelated");
-    expect(leader.shown.waiting?.reasons).toEqual([`fleet: ${reason}`]);
-  });
+  ])(
+    "waits for approval if the applied commit would restart a service that runs with { %s } for { %s }",
+    async (then, now, reason) => {
+      const leader = startLeader({ paths: ["then/compose.yaml"] });
+      await leader.push("first", { "then/compose.yaml": `name: fleet\n${web(then)}`, "compose.yaml": web(now) });
+      leader.configure({ paths });
+      await leader.push("unrelated");
+      expect(leader.shown.waiting?.reasons).toEqual([`fleet: ${reason}`]);
+    },
+  );
 
   it("restarts a service for the ulimits that a commit adds", async () => {
     const leader = startLeader({ paths });
