@@ -1,4 +1,3 @@
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
@@ -43,10 +42,6 @@ networks: { front: , back_end: { internal: true } }`;
     const { templates, notes } = convert(project, { isEnforcing: false });
     expect([templates["db"]?.internet, templates["proxy"]?.uses]).toEqual([undefined, ["db"]]);
     expect(notes).toMatch(/web declares no port[^]*db reaches the internet/);
-    expect(
-      convert(project, { isEnforcing: false, supports: (feature) => levelSupports(6, feature) }).templates["db"]?.container
-        ?.networks,
-    ).toBeUndefined();
   });
 
   it("with names that differ only in what a blueprint cannot write stay two", () => {

@@ -56,7 +56,7 @@ export function advanceDeployment(s: Situation): readonly DomainEvent[] {
     return hasOnly(s.world, s.service.id, s.sides.running) ? [advance(s.deployment, "old-instances-gone", "completed")] : [];
   if (candidate === undefined) return [];
   // This comes first, because the interruption extends the deadline of a candidate without instances.
-  const interruption = interruptStage(s.world, s.service, s.deployment, candidate);
+  const interruption = interruptStage(s.service, s.deployment, candidate);
   if (interruption !== undefined) return interruption;
   const rollback = allows(state, "rollback-requested") ? rollbackIfFailed(s, candidate) : undefined;
   return rollback ?? byState[state]?.(s, candidate) ?? [];

@@ -6,6 +6,7 @@ import { routings } from "./state.ts";
 // An agent sends a recorded state again only when its thing changes.
 it("renders a routing that was made anew differently, also at the same revision", () => {
   const { view } = registry.nouns.find(({ name }) => name === routings.name)!;
-  const rendered = (created: number) => view!.render({ routing: { routes: [] }, revision: 3, created }, 4, {} as World);
+  const rendered = (created: number) =>
+    view!.render({ routing: { routes: [], sides: [] }, revision: 3, created }, 8, {} as World);
   expect(rendered(181)).not.toEqual(rendered(31));
 });

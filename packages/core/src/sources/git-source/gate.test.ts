@@ -66,9 +66,9 @@ describe("a commit that renames a volume", () => {
   it("waits again if its stored gate has no ids, and was approved by the digest alone", () => {
     const { bench, commit, shown, approval } = following(database());
     commit("rename", database("pgdata"));
-    const { digest, reasons } = shown().waiting!;
-    const { commit: gated, plan } = sourceIn(bench.world).row.blocked!;
-    bench.apply([GitCommitGated.of("fleet", { commit: gated, pins: [], plan: plan!, reasons, digest })]);
+    const { commit: gated, gate } = sourceIn(bench.world).row.blocked!;
+    const { pins, plan, reasons, digest } = gate!;
+    bench.apply([GitCommitGated.of("fleet", { commit: gated, pins, plan, reasons, digest })]);
     expect(shown().waiting).not.toHaveProperty("volumes");
     expect(putsDataAtStake(shown().waiting!)).toBe(true);
     bench.must(approval({}));

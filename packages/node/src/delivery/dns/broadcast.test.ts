@@ -70,7 +70,6 @@ it("in a storm of sessions the whole waits its turn, but changes do not", async 
 
 it("a cluster that does not know yet what runs takes no endpoint away", async () => {
   const { lab, box, directory, restart } = await started();
-  await restart(3);
   box.agent.stop();
   const absent = await joinBox(lab, "a2");
   absent.agent.stop();

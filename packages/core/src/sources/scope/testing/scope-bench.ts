@@ -27,7 +27,7 @@ export const backupKeys = (password: string): string =>
 export class ScopeBench extends StakesBench {
   /** With `beforeUpgrade`, the cluster has rows from before it recorded the backups' keys. */
   constructor(beforeUpgrade?: (bench: StakesBench) => void) {
-    super();
+    super(beforeUpgrade === undefined ? 8 : 7);
     if (beforeUpgrade !== undefined) {
       beforeUpgrade(this);
       this.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
