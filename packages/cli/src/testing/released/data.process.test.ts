@@ -100,7 +100,9 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
       const lasting = (answer: Fields) =>
         settled(isAged && command.startsWith("backup restore") ? withoutPurged(answer) : answer);
       const then = recordedOf(command);
-      const expected = typeof then["unchanged"] === "number" ? { ...then, unchanged: then["unchanged"] + recordedKeys } : then;
+      const expected = command.startsWith("backup restore")
+        ? { ...then, unchanged: Number(then["unchanged"]) + recordedKeys }
+        : then;
       expect(lasting(await now(command)), command).toMatchObject(withoutUsage(lasting(expected)));
     }
   });
