@@ -118,7 +118,8 @@ export function deploymentRefusal(world: World, service: Service, scope: "alone"
   if (deployment === undefined) return null;
   const { id, row } = deployment;
   const name = fullNameOf(world, id.slice(0, id.indexOf("."))) + id.slice(id.indexOf("."));
-  const hint = row.state === "holding" ? `end it now: aether app complete ${name}` : `take it back: aether deploy rollback ${name}`;
+  const hint =
+    row.state === "holding" ? `end it now: aether app complete ${name}` : `take it back: aether deploy rollback ${name}`;
   return reject("conflict", `deployment ${name} is ${row.state}`, `wait for it, or ${hint}`);
 }
 

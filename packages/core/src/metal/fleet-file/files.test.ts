@@ -11,9 +11,9 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { fileKeyOf, type Value } from "../objects/keys.ts";
 import { parseJsonText } from "./json-text.ts";
 import { allKinds, FleetSpec, kinds } from "./kinds.ts";
-import { parseDocument, readFleet, type Document } from "./read.ts";
+import { parseDocument, type Document } from "./read.ts";
 import { fleetJsonSchema, renderReference } from "./reference.ts";
-import { faultsIn, fleetIn } from "./testing/files.ts";
+import { faultsIn, fleetIn, readFleet } from "./testing/files.ts";
 import { exportFleet, inlineToml } from "./write.ts";
 
 const root = join(import.meta.dirname, "../../../../..");

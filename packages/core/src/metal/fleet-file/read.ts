@@ -7,7 +7,7 @@ import { fileKeyOf, type Fault, type Key, type Value } from "../objects/keys.ts"
 import { nearest } from "../../kernel/nearest.ts";
 import { unquoted } from "../../kernel/text/parse-amount.ts";
 import { parseJsonText } from "./json-text.ts";
-import { buildFleetSpec, kinds, type FleetSpec, type TableKind } from "./kinds.ts";
+import type { TableKind } from "./kinds.ts";
 
 export interface PlacedFault extends Position, Omit<Fault, "path"> {
   readonly file: string;
@@ -33,17 +33,6 @@ export function parseDocument(file: string, text: string): Document | PlacedFaul
   if (!("error" in parsed)) return { file, ...parsed };
   const { line, column, message, expected: hint } = parsed.error;
   return { file, line, column, message, hint };
-}
-
-export function readFleet(documents: readonly Document[]): {
-  readonly fleet: FleetSpec;
-  readonly faults: readonly PlacedFault[];
-} {
-  const { found, faults } = readTables(documents, kinds);
-  return {
-    fleet: buildFleetSpec((kind) => Array.from(found.get(kind) ?? [], ([name, { spec }]) => [name, spec] as const)),
-    faults,
-  };
 }
 
 type Tables = Readonly<Record<string, TableKind>>;
@@ -79,12 +68,6 @@ export function readDocument<A>({ file, tree, positions }: Document, table: Valu
   const value = reader.value(table, tree, []) as A | undefined;
   const faults: readonly PlacedFault[] = reader.faults.map(({ path, ...fault }) => ({ file, ...positions.of(path), ...fault }));
   return { value, faults: faults.toSorted((a, b) => a.line - b.line) };
-}
-
-/** Finds the file and line of a fault that the cluster has found. Null when no file has the object. */
-export function placeFault(documents: readonly Document[], { path, ...fault }: Fault): PlacedFault | null {
-  const document = documents.find(({ positions }) => positions.has(path.slice(0, 2)));
-  return document === undefined ? null : { file: document.file, ...document.positions.of(path), ...fault };
 }
 
 /** What other tools, and commands, call our keys. */

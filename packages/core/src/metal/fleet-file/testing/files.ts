@@ -4,9 +4,15 @@ import type { Rejection } from "../../../kernel/command.ts";
 import type { Identity } from "../../../kernel/event.ts";
 import { operator, type Done, type RulesBench } from "../../../testing/rules-bench.ts";
 import { ApplyFleet } from "../commands.ts";
-import type { FleetSpec } from "../kinds.ts";
+import { buildFleetSpec, kinds, type FleetSpec } from "../kinds.ts";
 import { planFleet } from "../plan.ts";
-import { parseDocument, readFleet } from "../read.ts";
+import { parseDocument, readTables, type Document } from "../read.ts";
+
+export function readFleet(documents: readonly Document[]) {
+  const { found, faults } = readTables(documents, kinds);
+  const fleet = buildFleetSpec((kind) => Array.from(found.get(kind) ?? [], ([name, { spec }]) => [name, spec] as const));
+  return { fleet, faults };
+}
 
 /** "LINE: message". */
 export function faultsIn(text: string): readonly string[] {
