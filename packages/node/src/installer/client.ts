@@ -150,6 +150,6 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
 
 async function readRefusal(response: IncomingMessage): Promise<CallRefusal> {
   const problem = (await readJson(response).catch(() => null)) as Partial<CallRefusal> | null;
-  if (typeof problem?.reason !== "string") throw new Error(`it answers ${response.statusCode}; it may be older than 0.5.0`);
+  if (typeof problem?.reason !== "string") throw new Error(`it answers ${response.statusCode}`);
   return { rejected: true, reason: problem.reason, message: problem.message ?? "", hint: problem.hint ?? "" };
 }

@@ -13,7 +13,6 @@ import { ReplaceInstance } from "@aether/core/internal/cluster/cloud-instance/co
 import { DrainNode } from "@aether/core/internal/cluster/member/commands";
 import { quorumShortfall } from "@aether/core/internal/fencing/fence/guards";
 import { fences } from "@aether/core/internal/fencing/fence/state";
-import { recordsDeletions } from "@aether/core/internal/maintenance/provisioning/silent-nodes";
 import type { SimNode } from "./node.ts";
 
 /** Lets time pass until `met`, or breaks the rule. */
@@ -46,7 +45,7 @@ async function checkInstances(cluster: Cluster, must: Must): Promise<void> {
   const canLose = rowOf()?.duty === "on-duty" && quorumWithout(world, node.name).holds && cluster.sparesQuorum(new Set([node]));
   if (!chance.chance(replacementShare) || !canLose) return;
   const way = chance.pick(["vanishes", "hangs"] as const);
-  const isOrdered = chance.chance(0.5) && recordsDeletions(world) && quorumShortfall(world, node.name, "stop") === null;
+  const isOrdered = chance.chance(0.5) && quorumShortfall(world, node.name, "stop") === null;
   if (isOrdered) await orderReplacement(cluster, must, node, way === "vanishes");
   else {
     node.wipe("loses its machine");

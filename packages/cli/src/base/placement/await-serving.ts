@@ -16,8 +16,6 @@ export interface Awaiting {
   readonly withinMs?: number | undefined;
   /** Printed if there was something to wait for, and nothing is down any more. */
   readonly closingLine?: string;
-  /** How to wait instead, if the member is older than 0.8.0. */
-  readonly withoutOutages?: () => Promise<void>;
 }
 
 const defaultWaitMs = 120_000;
@@ -58,12 +56,7 @@ export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): 
     return down;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    if (error.reason === "not_found" && awaiting.withoutOutages !== undefined) {
-      await awaiting.withoutOutages();
-      return [];
-    }
-    const why = error.reason === "not_found" ? "its members are older than 0.8.0" : error.message;
-    shell.err(`warning: the cluster does not say whether all serves again (${why}); see: aether health\n`);
+    shell.err(`warning: the cluster does not say whether all serves again (${error.message}); see: aether health\n`);
     return [];
   }
 }

@@ -14,7 +14,6 @@ export function formatRemoval({ node, role, state, why, kept }: RoleRemovalAnswe
   return [`${sentences[state]}${why === "" ? "" : `: ${why}`}`, ...staying].map((line) => printable(line)).join("\n");
 }
 
-/** Also for a member of 0.6.0, which does not know the route. */
 export const unlessMissing = <A>(answer: Promise<A>): Promise<A | undefined> =>
   answer.catch((error: unknown) => {
     if (error instanceof Failure && error.reason === "not_found") return undefined;

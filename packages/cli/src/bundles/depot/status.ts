@@ -56,7 +56,7 @@ export async function awaitRole(api: Api, node: string, shell: Shell): Promise<N
 
 async function printList(api: Api, call: Invocation, shell: Shell): Promise<void> {
   const { index, items: nodes } = await allItems(api, route, { where: { role: call.text("role") } });
-  const all = (await unlessMissing(allItems(api, removalsRoute, {})))?.items ?? [];
+  const all = (await allItems(api, removalsRoute, {})).items;
   const removals = all.filter((one) => isOpen(one) && one.role === (call.text("role") ?? one.role));
   if (call.output !== "json") for (const removal of removals) shell.err(`note: ${formatRemoval(removal)}\n`);
   if (call.output === "json") shell.out(`${JSON.stringify({ index, nodes, removals })}\n`);

@@ -1,8 +1,7 @@
 import type { RoleRemovalAnswer } from "@aether/core/internal/bundles/role-removal/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { poll } from "../../base/context/poll.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -27,7 +26,7 @@ export const run: Run = async (call, shell) => {
     const hint = `remove the cause; its agent tries again by itself. To keep the role: aether node label ${node} role-bundle=${role}`;
     throw new Failure(exit.failed, `${node} has not removed its role`, printable(hint));
   };
-  await withFeature("removals of roles", call, shell, uninstall, "roleRemoval");
+  await withConnection(call, shell, uninstall);
   return exit.done;
 };
 

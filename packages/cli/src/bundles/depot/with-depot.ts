@@ -1,12 +1,11 @@
 /** What the depot's commands share. */
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 export async function withDepot(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<void>) {
-  await withFeature("role bundles", call, shell, use, "roleBundles");
+  await withConnection(call, shell, use);
   return exit.done;
 }
 

@@ -1,4 +1,4 @@
-import { consentToSet, repeatPlan, type LossConsent } from "@aether/core/internal/storage/backup/restore-consent";
+import { repeatPlan, type LossConsent } from "@aether/core/internal/storage/backup/restore-consent";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
@@ -94,7 +94,7 @@ async function chooseBackup(target: Target, sets: SetsShown): Promise<Choice> {
     what: `backup ${found.id} of ${momentText(found.at)} (${holds}${origin})`,
     volumes,
     plan: formatSetRestorePlan(known.volumes, volumes, dataAt) + leftOutText(known, "the restore does not change"),
-    consent: consentToSet(known, volumes),
+    consent: repeatPlan(known.volumes, volumes),
   };
 }
 
@@ -112,7 +112,7 @@ function chooseUndo({ name }: Target, sets: SetsShown): Choice {
     what: `what they held until ${momentText(undo.at)}`,
     volumes,
     plan,
-    consent: consentToSet(sets, volumes),
+    consent: repeatPlan(sets.volumes, volumes),
   };
 }
 

@@ -9,7 +9,6 @@ import { Manager, Slot, Vlan, Vlans } from "@aether/core/internal/fencing/chassi
 import { parseRanges, rangesText } from "@aether/core/internal/fencing/chassis/ranges";
 import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { plainFingerprint, readCertificates } from "../../base/pki/device-trust.ts";
 import { refuseMovedCredential } from "../../workloads/secret/moved-credential.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -19,6 +18,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { checked, parseName, orNew, parseList, withFlags, type FieldFlags } from "../../workloads/tenancy/change.ts";
 import { formatFaults, readChassis, slotTable } from "./show.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const managerFlags: FieldFlags<Partial<Manager>> = {
   vendor: ["vendor", String],
@@ -32,7 +32,7 @@ const managerFlags: FieldFlags<Partial<Manager>> = {
 };
 
 export const set: Run = (call, shell) =>
-  withFeature("chassis", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const name = parseName(call, GroupName);
     const before = (await readChassis(api, name).catch(orNew))?.manager;
     const defaults = { password: "${secrets:chassis/password}", enclosure: name, ports: [] };
@@ -46,7 +46,7 @@ export const set: Run = (call, shell) =>
   });
 
 export const remove: Run = (call, shell) =>
-  withFeature("chassis", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const name = parseName(call, GroupName);
     const { index } = await clientOf(api).chassis.remove(name, {
       query: { force: `${call.switched("force")}` },
@@ -59,7 +59,7 @@ export const remove: Run = (call, shell) =>
 export const changeVlans =
   (verb: "add" | "remove"): Run =>
   (call, shell) =>
-    withFeature("chassis", call, shell, async ({ api }) => {
+    withConnection(call, shell, async ({ api }) => {
       const name = parseName(call, GroupName);
       const slots = parseNumbers(call, "--slots", Slot, call.text("slots") ?? "");
       const lists = await Promise.all(call.texts("vlans").map((word) => resolveVlans(api, call, word)));

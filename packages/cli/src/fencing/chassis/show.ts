@@ -3,7 +3,6 @@ import { GroupName } from "@aether/core/internal/kernel/labels";
 import { rangesText } from "@aether/core/internal/fencing/chassis/ranges";
 import type { ChassisShown } from "@aether/core/internal/fencing/chassis/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -12,6 +11,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { parseName } from "../../workloads/tenancy/change.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const columns: readonly Column<ChassisShown>[] = [
   { title: "NAME", cell: ({ name }) => name },
@@ -33,7 +33,7 @@ const slotColumns: readonly Column<ChassisShown["slots"][number]>[] = [
 export const readChassis = (api: Api, name: string): Promise<ChassisShown> => clientOf(api).chassis.get(name);
 
 export const list: Run = (call, shell) =>
-  withFeature("chassis", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const answer = await clientOf(api).chassis.list();
     const table = renderTable(columns, answer.chassis, call.output === "wide", shell.columns).trimEnd();
     printResult(
@@ -46,7 +46,7 @@ export const list: Run = (call, shell) =>
   });
 
 export const show: Run = (call, shell) =>
-  withFeature("chassis", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const chassis = await readChassis(api, parseName(call, GroupName));
     const { vendor, url, user, password, enclosure, ports, fingerprint, ca } = chassis.manager;
     const facts = factLines({

@@ -5,11 +5,11 @@ import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { isOutage } from "../../base/context/https-api.ts";
 import { listRoute } from "../../base/context/list-items.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export const fencesRoute = listRoute("fences", "list", "fences", ({ node }) => node);
 
@@ -19,7 +19,7 @@ export const readPower = (api: Api, node: string): Promise<PowerStatus> =>
   clientOf(api).power.status(node, { timeoutMs: 30_000 });
 
 export async function withFences(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withFeature(call.command.path[0] === "node" ? "fence devices" : "fences", call, shell, ({ api }) => use(api));
+  await withConnection(call, shell, ({ api }) => use(api));
   return exit.done;
 }
 

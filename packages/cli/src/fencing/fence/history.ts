@@ -3,7 +3,7 @@ import { fenceStepText } from "../../base/history/fence-text.ts";
 import { newestEntries } from "../../base/history/newest-entries.ts";
 import { renderSteps } from "../../base/history/steps-table.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { Failure, usage } from "../../base/terminal/failure.ts";
+import { usage } from "../../base/terminal/failure.ts";
 import { readFence, withNode } from "./api.ts";
 
 /** `aether fence history NODE`, also of a node that is gone. With `-o json`, one entry a line. */
@@ -11,7 +11,7 @@ export const run: Run = (call, shell) =>
   withNode(call, shell, async (api, node) => {
     const count = call.integer("limit") ?? 100;
     if (count < 1) throw usage("--limit must be at least 1", "for example --limit 20");
-    const read = (noun: string) => newestEntries(api, noun, node, count).catch(unknownNoun);
+    const read = (noun: string) => newestEntries(api, noun, node, count);
     const own = (entry: EntryAnswer): EntryAnswer => ({ ...entry, events: entry.events.filter(({ id }) => id === node) });
     const entries = (await Promise.all(["fence", "fencing", "power"].map(read)))
       .flat()
@@ -30,9 +30,3 @@ export const run: Run = (call, shell) =>
       call.output === "json" ? entries.map((entry) => `${JSON.stringify(entry)}\n`).join("") : renderSteps(steps, shell.columns),
     );
   });
-
-/** A member of an earlier release does not know these nouns. The caller then reads the fence, which reports that properly. */
-function unknownNoun(error: unknown): readonly EntryAnswer[] {
-  if (error instanceof Failure && error.reason === "not_found") return [];
-  throw error;
-}

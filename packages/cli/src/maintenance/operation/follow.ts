@@ -3,7 +3,6 @@ import { stripVTControlCharacters } from "node:util";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { untilInterrupted } from "../../base/terminal/interrupt.ts";
@@ -21,6 +20,7 @@ import {
   statusText,
   summaryText,
 } from "./picture.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 type Output = Pick<Invocation, "output">;
 
@@ -29,7 +29,7 @@ const listedMax = 30;
 const evidenceLinesMax = 15;
 
 export async function withOperations(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withFeature("operations", call, shell, ({ api }) => use(api), "operations");
+  await withConnection(call, shell, ({ api }) => use(api));
   return exit.done;
 }
 

@@ -1,7 +1,6 @@
 /** Reads reboots, and follows one to its end. */
 import type { RebootAnswer, RebootSummary } from "@aether/core/internal/maintenance/reboot/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -10,11 +9,12 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { watchToEnd } from "../operation/follow.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export type RebootNode = RebootAnswer["nodes"][number];
 
 export async function withReboots(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withFeature("reboots", call, shell, ({ api }) => use(api), "reboots");
+  await withConnection(call, shell, ({ api }) => use(api));
   return exit.done;
 }
 
@@ -71,7 +71,7 @@ export async function followReboot(api: Api, id: string, call: Invocation, shell
   );
 }
 
-/** These lines are released, and a cluster of 0.5.0 does not show a reboot as an operation. */
+/** Prints a line for each change of a node. */
 function changeLines(shell: Shell): (reboot: RebootAnswer) => void {
   const told = new Map<string, string>();
   return ({ nodes }) => {

@@ -2,10 +2,10 @@
 
 import type { RolloutAnswer, RolloutPlanAnswer } from "@aether/core/internal/maintenance/rollout/show";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export interface PlanOptions {
   readonly direction?: "back";
@@ -16,7 +16,7 @@ export interface PlanOptions {
 export type Verb = (api: Api, call: Invocation, shell: Shell) => Promise<void>;
 
 export async function withRollouts(call: Invocation, shell: Shell, use: Verb): Promise<number> {
-  await withFeature("rollouts", call, shell, ({ api }) => use(api, call, shell), "rollouts");
+  await withConnection(call, shell, ({ api }) => use(api, call, shell));
   return exit.done;
 }
 

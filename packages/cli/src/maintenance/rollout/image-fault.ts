@@ -24,7 +24,7 @@ async function readImageFault(api: Reader, digest: string): Promise<string | nul
   return typeof manifest === "string" ? manifest : null;
 }
 
-/** Only a warning, and one that asks no question: 0.5.0 stored such deployments, also for scripts. */
+/** Only a warning, and one that asks no question: such a deployment may be stored, also by a script. */
 export async function warnOfImages(api: Reader, changes: readonly Change[], shell: Pick<Shell, "err">): Promise<void> {
   for (const { kind, name, after } of changes) {
     const system = kind === "hostDeployments" ? (after as HostDeployment | null)?.system : undefined;
@@ -38,7 +38,7 @@ export async function warnOfImages(api: Reader, changes: readonly Change[], shel
 export async function checkImage(api: Reader, plan: RolloutPlanAnswer): Promise<RolloutPlanAnswer> {
   const { id, label } = plan.system;
   const fault = plan.blocker === null && plan.driver === "image" && digestPattern.test(id) ? await readImageFault(api, id) : null;
-  // A system of 0.5.0 can be installed, though not sent in blocks. That is no fault while no node lacks it.
+  // A system without an index can be installed, though not sent in blocks. That is no fault while no node lacks it.
   if (fault === null || (fault !== notASystem && !plan.waves.flat().some(({ to }) => to.id === id))) return plan;
   const hint = `build a system with aether image system, name it in [host_deployments.${plan.deployment}], and apply that`;
   return { ...plan, blocker: { message: `no node can take ${label}: ${fault}`, hint } };

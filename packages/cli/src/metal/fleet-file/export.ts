@@ -4,8 +4,7 @@ import { configurationInForce } from "@aether/core/internal/cluster/cluster/conf
 import { fleetJsonSchema } from "@aether/core/internal/metal/fleet-file/reference";
 import { exportFleet, exportFormats } from "@aether/core/internal/metal/fleet-file/write";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { connect } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -40,13 +39,7 @@ const exportObjects: Run = async (call, shell) => {
     throw usage("-o json and --schema print JSON", "leave --format out");
   if (call.switched("schema")) shell.out(`${JSON.stringify(fleetJsonSchema(), null, 2)}\n`);
   else {
-    const { objects } = await withFeature(
-      "fleet files",
-      call,
-      shell,
-      ({ api }) => clientOf(api).declarations.all(),
-      "fleetFiles",
-    );
+    const { objects } = await withConnection(call, shell, ({ api }) => clientOf(api).declarations.all());
     shell.out(exportFleet(objects, format));
   }
   return exit.done;

@@ -8,7 +8,7 @@ import { runTool } from "@aether/node/internal/agent/workloads/runtime/tool";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
-/** A flake that cannot be resolved stays as it is written, with a warning: 0.5.0 took such files, and only a rollout needs more. */
+/** A flake that cannot be resolved stays as it is written, with a warning: only a rollout needs it locked. */
 export async function lockFlakes(objects: FleetSpec, shell: Pick<Shell, "err">): Promise<FleetSpec> {
   const deployments = { ...objects.hostDeployments };
   const locks = new Map<string, Promise<string>>();

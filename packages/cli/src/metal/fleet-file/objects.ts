@@ -5,7 +5,6 @@ import type { Kind, SpecOf } from "@aether/core/internal/metal/fleet-file/kinds"
 import type { Declared } from "@aether/core/internal/metal/fleet-file/routes";
 import { flattenSpec } from "@aether/core/internal/metal/fleet-file/write";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { labelsText } from "../../base/nodes/profile.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -16,6 +15,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { parseName } from "../../workloads/tenancy/change.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
 import type { Listed } from "./commands.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const cells: { readonly [K in Listed["kind"]]: Readonly<Record<string, (spec: SpecOf<K>) => string>> } = {
   classes: {
@@ -50,12 +50,12 @@ const declaredObjects = async (api: Api, kind: Kind, timeoutMs = 10_000): Promis
   (await clientOf(api).declarations.list(kind, { timeoutMs })).objects;
 
 export const completedNames = (kind: Kind, call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
-  withFeature(kind, call, shell, async ({ api }) => (await declaredObjects(api, kind, timeoutMs)).map(({ name }) => name));
+  withConnection(call, shell, async ({ api }) => (await declaredObjects(api, kind, timeoutMs)).map(({ name }) => name));
 
 export const list =
   ({ kind, plural }: Listed): Run =>
   async (call, shell) => {
-    const objects = await withFeature(plural, call, shell, ({ api }) => declaredObjects(api, kind), "fleetFiles");
+    const objects = await withConnection(call, shell, ({ api }) => declaredObjects(api, kind));
     const own = Object.entries(cells[kind]) as readonly (readonly [string, (spec: object) => string])[];
     const columns: readonly Column<Declared>[] = [
       { title: "NAME", cell: ({ name }) => name },
@@ -74,10 +74,10 @@ export const list =
   };
 
 export const show =
-  ({ kind, noun, plural }: Listed): Run =>
+  ({ kind, noun }: Listed): Run =>
   async (call, shell) => {
     const name = parseName(call, GroupName);
-    const object = await withFeature(plural, call, shell, ({ api }) => clientOf(api).declarations.get(kind, name), "fleetFiles");
+    const object = await withConnection(call, shell, ({ api }) => clientOf(api).declarations.get(kind, name));
     const facts = factLines({
       name,
       version: String(object.version),

@@ -2,7 +2,6 @@
 import type { HostKeyShown } from "@aether/core/internal/metal/host-key/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -10,12 +9,13 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { formatKnownHosts, withUnconfirmedAddresses } from "./known-hosts.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const route = listRoute("hostKeys", "list", "hostKeys", ({ node }) => node);
-const whoHasKeys = "a node has one if its host has sshd, and its agent and the cluster are of release 0.7.0 or later";
+const whoHasKeys = "a node has one if its host has sshd, and its agent has reported";
 
 const withHostKeys = <A>(call: Invocation, shell: Shell, use: (api: Api) => Promise<A>): Promise<A> =>
-  withFeature("SSH host keys", call, shell, ({ api }) => use(api), "hostKeys");
+  withConnection(call, shell, ({ api }) => use(api));
 
 export const knownHosts: Run = async (call, shell) => {
   const { index, items } = await withHostKeys(call, shell, (api) => allItems(api, route));

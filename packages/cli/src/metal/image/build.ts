@@ -17,7 +17,8 @@ import { givenAddresses, installerNetwork, integerIn, partOptions } from "./opti
 import { fetchParts } from "./parts.ts";
 import { requirePrograms } from "../../base/tools/programs.ts";
 import { steps } from "./steps.ts";
-import { createToken, memberAddresses, requireImageTokens, withImages } from "./tokens.ts";
+import { createToken, memberAddresses, requireImageTokens } from "./tokens.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export const run: Run = (call, shell) => {
   const options = partOptions(call, shell);
@@ -25,7 +26,7 @@ export const run: Run = (call, shell) => {
   const given = givenAddresses(call);
   const uses = integerIn(call, "uses", 1, 50_000) ?? 10;
   const ttlMs = parseTtl(call.text("ttl") ?? "1d");
-  return withImages(call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     const file = resolve(call.args["file"] ?? `aether-${connection.context.cluster.name}.iso`);
     const format = detectFormat(file);
     requirePrograms(imageNeeds(format));

@@ -1,7 +1,7 @@
 /** `aether image system`. */
 import { tagNamePattern, tagText, tagWord } from "@aether/core/internal/workloads/artifact/names";
 import { uploadFile } from "../../workloads/artifact/artifacts.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -13,7 +13,7 @@ import { fetchParts, type PartOptions } from "./parts.ts";
 import { requirePrograms } from "../../base/tools/programs.ts";
 import { steps, type Step } from "./steps.ts";
 import { buildSystem, systemNeeds } from "./system.ts";
-import { requireImageTokens, withImages } from "./tokens.ts";
+import { requireImageTokens } from "./tokens.ts";
 
 export const run: Run = async (call, shell) => {
   const options = partOptions(call, shell);
@@ -25,7 +25,7 @@ export const run: Run = async (call, shell) => {
   const folder = call.text("files");
   const files = folder === undefined ? [] : await listOwnFiles(folder);
   requirePrograms(systemNeeds());
-  return withImages(call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     await requireImageTokens(connection.api);
     const { system } = await provideSystem(connection, shell, steps(systemSteps, shell), { ...options, name, more, files });
     const profile = `[profiles.${name.replaceAll(/[^\w-]/g, "-")}]\nsystem = { driver = "image", artifact = "${system.artifact}" }`;

@@ -3,22 +3,17 @@ import { joinAddressesOf } from "@aether/core/internal/cluster/agent-protocol/jo
 import type { ImageTokenShown } from "@aether/core/internal/metal/image-token/routes";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
-import type { Invocation, Run } from "../../base/terminal/command.ts";
+import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 
-export const withImages = <A>(call: Invocation, shell: Shell, use: (connection: Connection) => Promise<A>): Promise<A> =>
-  withFeature("machines", call, shell, use, "machines");
-
-/** Fails before anything is downloaded if the cluster is too old for image tokens, or the caller lacks the permission. */
+/** Fails before anything is downloaded if the caller lacks the permission for image tokens. */
 export const requireImageTokens = (api: Api): Promise<unknown> => clientOf(api).imageTokens.list({ query: { limit: 1 } });
 
 export async function createToken({ api, context }: Connection, uses: number, ttlMs: number) {
@@ -47,7 +42,7 @@ const columns: readonly Column<ImageTokenShown>[] = [
 ];
 
 export const list: Run = async (call, shell) => {
-  const { index, items: tokens } = await withImages(call, shell, ({ api }) => allItems(api, route));
+  const { index, items: tokens } = await withConnection(call, shell, ({ api }) => allItems(api, route));
   if (call.output === "json") shell.out(`${JSON.stringify({ index, tokens })}\n`);
   else if (tokens.length > 0) shell.out(renderTable(columns, tokens, call.output === "wide", shell.columns));
   else shell.err("no image has a token; to make one: aether image build\n");
@@ -58,7 +53,7 @@ export const revoke: Run = async (call, shell) => {
   const id = call.arg("id").toLowerCase();
   // The error does not quote the argument, which may be a whole token with its secret.
   if (!/^[0-9a-f]{12}$/.test(id)) throw usage("a token's id is 12 hex digits", "see: aether image token list");
-  await withImages(call, shell, ({ api }) => revokeToken(api, id));
+  await withConnection(call, shell, ({ api }) => revokeToken(api, id));
   printResult(
     call,
     shell,

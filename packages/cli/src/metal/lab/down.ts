@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { readIfThere } from "@aether/system/internal/durable-file";
 import { awaitEnd, signalProcess } from "@aether/system/internal/process-table";
-import { resolveContext } from "../../base/context/connection.ts";
-import { revokeToken, withImages } from "../image/tokens.ts";
+import { withConnection, resolveContext } from "../../base/context/connection.ts";
+import { revokeToken } from "../image/tokens.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -51,7 +51,7 @@ export const run: Run = async (call, shell) => {
 async function leaveCluster(call: Invocation, shell: Shell, lab: Lab): Promise<readonly string[] | Failure> {
   const progress = follow(shell);
   try {
-    return await withImages(call, shell, async ({ api }) => {
+    return await withConnection(call, shell, async ({ api }) => {
       // Revoke the token first, or a forgotten machine would be discovered again. The cluster may have dropped an expired token already.
       await revokeToken(api, lab.tokenId).catch((error: unknown) => {
         if (!(error instanceof Failure) || error.reason !== "not_found") throw error;

@@ -1,5 +1,4 @@
 /** `aether lab list`. */
-import { withImages } from "../image/tokens.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -8,6 +7,7 @@ import { findLab, runningBmc, withBmc } from "./client.ts";
 import { listBoxes } from "./lab-file.ts";
 import { fetchMachines } from "./rows.ts";
 import type { Port } from "./switch.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export interface BoxShown {
   readonly box: string;
@@ -28,7 +28,7 @@ export const run: Run = async (call, shell) => {
   const isRunning = (await runningBmc(files)) !== null;
   if (!isRunning) shell.err("note: the lab does not run; start it: aether lab up\n");
   const systems = isRunning ? await withBmc(files, (bmc) => bmc.readAll(boxes)) : [];
-  const rows = await withImages(call, shell, ({ api }) => fetchMachines(api, boxes)).catch((error: unknown) => {
+  const rows = await withConnection(call, shell, ({ api }) => fetchMachines(api, boxes)).catch((error: unknown) => {
     if (!(error instanceof Failure)) throw error;
     shell.err(`note: the cluster's side is unknown: ${error.message}\n`);
     return [];

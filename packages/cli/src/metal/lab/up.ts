@@ -10,7 +10,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { kvmWorks } from "@aether/node/internal/agent/workloads/runtime/vm/kvm";
 import { writeDurably } from "@aether/system/internal/durable-file";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { alone } from "../../base/tools/cache.ts";
 import { imageNeeds, writeImage } from "../image/generic-image.ts";
@@ -20,7 +20,7 @@ import { requirePrograms } from "../../base/tools/programs.ts";
 import { steps } from "../image/steps.ts";
 import { provideSystem, systemSteps } from "../image/system-command.ts";
 import { systemNeeds } from "../image/system.ts";
-import { createToken, memberAddresses, requireImageTokens, withImages } from "../image/tokens.ts";
+import { createToken, memberAddresses, requireImageTokens } from "../image/tokens.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -49,7 +49,7 @@ const tokenMs = 30 * 86_400_000;
 export const run: Run = (call, shell) => {
   const given = { machines: integerIn(call, "machines", 1, machinesMax), vlan: integerIn(call, "vlan", 1, 4_094) };
   requirePrograms({ ...labNeeds, ...imageNeeds("iso"), ...systemNeeds() });
-  return withImages(call, shell, async (connection) => {
+  return withConnection(call, shell, async (connection) => {
     const cluster = connection.context.cluster.name;
     const ports = await memberPorts(connection, shell.home);
     await requireImageTokens(connection.api);

@@ -1,7 +1,6 @@
 /** `aether lab wait`. */
 import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { waitOutOutage } from "../../fencing/fence/api.ts";
-import { withImages } from "../image/tokens.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -13,6 +12,7 @@ import type { SystemResource } from "./bmc.ts";
 import { findLab, withBmc } from "./client.ts";
 import { listBoxes } from "./lab-file.ts";
 import { fetchMachines } from "./rows.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 /** `next` is set if the machine makes no progress until somebody runs that command. */
 interface BoxStatus {
@@ -31,7 +31,7 @@ export const run: Run = async (call, shell) => {
   const waiting = { what: "all machines are active", withinMs: call.duration("timeout") ?? 600_000, everyMs: 1_000 };
   let before = [] as readonly string[];
   let changed = performance.now();
-  const rows = await withImages(call, shell, ({ api }) =>
+  const rows = await withConnection(call, shell, ({ api }) =>
     withBmc(files, (bmc) =>
       waitFor({ ...waiting, hint: "see what a machine says: aether lab console HOST" }, async () => {
         const [systems, found] = await Promise.all([bmc.readAll(boxes), fetchMachines(api, boxes).catch(waitOutOutage)]);

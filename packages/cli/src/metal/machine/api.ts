@@ -3,10 +3,10 @@ import { nodeName } from "@aether/core/internal/kernel/grammar";
 import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export const machinesRoute = listRoute("machines", "list", "machines", ({ name }) => name);
 
@@ -18,7 +18,7 @@ export function readMachine(api: Api, given: string, stale = false): Promise<Mac
 }
 
 export async function withMachines(call: Invocation, shell: Shell, use: (api: Api) => Promise<unknown>): Promise<number> {
-  await withFeature("machines", call, shell, ({ api }) => use(api), "machines");
+  await withConnection(call, shell, ({ api }) => use(api));
   return exit.done;
 }
 
@@ -30,7 +30,7 @@ export const withMachine = (
 
 /** Of machines and of their nodes. */
 export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
-  withFeature("machines", call, shell, async ({ api }) => {
+  withConnection(call, shell, async ({ api }) => {
     const { items } = await allItems(api, machinesRoute, { timeoutMs, stale: true });
     return [...new Set(items.flatMap(({ name, node }) => [node ?? name, name]))];
   });

@@ -2,7 +2,6 @@
 import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
 import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
 import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -18,6 +17,7 @@ import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
 import { readMachine, withMachine, withMachines } from "./api.ts";
 import { followMachines, type Asked, type Goal } from "./follow.ts";
 import { statusText, testsText, titleOf, wipesText } from "./text.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const serves = ({ phase, request }: MachineDetail): boolean => (phase === "active" || phase === "draining") && request === null;
 const hasNode = ({ phase }: MachineDetail): boolean => ["active", "draining", "rescue", "reprovisioning"].includes(phase);
@@ -165,16 +165,10 @@ export const rescue: Run = (call, shell) =>
   });
 
 const withTestedMachine = (call: Invocation, shell: Shell, use: (api: Api, name: string) => Promise<void>): Promise<number> =>
-  withFeature(
-    "hardware tests",
-    call,
-    shell,
-    async ({ api }) => {
-      await use(api, (await readMachine(api, call.arg("machine"))).name);
-      return exit.done;
-    },
-    "hardwareTests",
-  );
+  withConnection(call, shell, async ({ api }) => {
+    await use(api, (await readMachine(api, call.arg("machine"))).name);
+    return exit.done;
+  });
 
 export const test: Run = (call, shell) =>
   withTestedMachine(call, shell, async (api, name) => {

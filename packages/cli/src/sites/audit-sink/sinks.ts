@@ -4,7 +4,6 @@ import { SinkFolder, SinkUrl, type SinkTarget } from "@aether/core/internal/site
 import type { SinkAnswer } from "@aether/core/internal/sites/audit-sink/routes";
 import { Collector } from "@aether/core/internal/monitoring/metrics-export/events";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -18,6 +17,7 @@ import { waitFor } from "../../base/terminal/wait.ts";
 import { parseHeader } from "../../monitoring/otlp/run.ts";
 import { parseMaxLag, parseSyslogTarget, parseTrust, refuseCredentials } from "../../monitoring/sink/target.ts";
 import { checked } from "../../workloads/tenancy/change.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const help = "see: aether cluster audit sink set --help";
 const watch = "the leader keeps trying; see: aether cluster audit sink list";
@@ -25,7 +25,7 @@ const watch = "the leader keeps trying; see: aether cluster audit sink list";
 const command =
   (run: (api: Api, call: Invocation, shell: Shell) => Promise<readonly [json: object, text: string]>): Run =>
   async (call, shell) => {
-    printResult(call, shell, ...(await withFeature("audit sinks", call, shell, ({ api }) => run(api, call, shell), "sites")));
+    printResult(call, shell, ...(await withConnection(call, shell, ({ api }) => run(api, call, shell))));
     return exit.done;
   };
 

@@ -3,8 +3,7 @@ import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/end
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { casIn } from "@aether/node/internal/base/pki/ca-bundle";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -33,7 +32,7 @@ export const connect: Run = async (call, shell) => {
     const state = await awaitDelivery(site.api, call.duration("timeout") ?? 60_000);
     printResult(call, shell, state, `${site.context.cluster.name} reports to ${hub ?? addresses.join(", ")}`);
   };
-  await withFeature("sites", call, shell, use, "sites");
+  await withConnection(call, shell, use);
   return exit.done;
 };
 
@@ -54,7 +53,7 @@ async function addAtHub(site: Connection, hub: string, call: Invocation, shell: 
     // Read after the request, with which the context has followed a rotation.
     return { addresses: context.endpoints.map(agentAddressOf), ca: await readCa(context.ca) };
   };
-  return withFeature("sites", { ...call, text }, shell, add, "sites");
+  return withConnection({ ...call, text }, shell, add);
 }
 
 function withReplaceHint(error: unknown): never {
@@ -93,7 +92,7 @@ export const disconnect: Run = async (call, shell) => {
       `${name} reports to no hub; the hub lists it as silent until: aether site remove ${name}`,
     );
   };
-  await withFeature("sites", call, shell, use, "sites");
+  await withConnection(call, shell, use);
   return exit.done;
 };
 
@@ -104,6 +103,6 @@ export const remove: Run = async (call, shell) => {
     const { index } = await clientOf(api).sites.remove(name, once());
     printResult(call, shell, { index, name }, `removed site ${name}`);
   };
-  await withFeature("sites", call, shell, use, "sites");
+  await withConnection(call, shell, use);
   return exit.done;
 };

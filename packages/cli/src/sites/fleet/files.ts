@@ -7,9 +7,8 @@ import { parseJson } from "@aether/core/internal/kernel/json";
 import { Envelope, envelopeBytesMax, readStatement } from "@aether/core/internal/sites/fleet/statement";
 import { writeDurably } from "@aether/system/internal/durable-file";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { isOutage } from "../../base/context/https-api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, refused, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -33,7 +32,7 @@ export const exportSummary: Run = async (call, shell) => {
       `wrote ${file}, with key ${key}; the hub takes it with site add at first, then with site import`,
     );
   };
-  await withFeature("sites", call, shell, use, "sites");
+  await withConnection(call, shell, use);
   return exit.done;
 };
 
@@ -47,9 +46,6 @@ export const importSummaries: Run = (call, shell) =>
 
 type Send = (api: Api, site: string, envelope: Envelope) => Promise<{ readonly changed: boolean }>;
 
-/** What holds for every file ends the command. */
-const endsAll = (failure: Failure): boolean => failure.reason === "feature_level" || isOutage(failure);
-
 /** One bad file on a stick does not keep the others out. */
 async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Send): Promise<number> {
   const use = async ({ api, context }: Connection): Promise<number> => {
@@ -60,7 +56,7 @@ async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Sen
         const { site, key, envelope } = await readEnvelope(file);
         files.push({ file, site, key, changed: (await send(api, site, envelope)).changed, error: null });
       } catch (error) {
-        if (!(error instanceof Failure) || endsAll(error)) throw error;
+        if (!(error instanceof Failure) || isOutage(error)) throw error;
         failures.push(error);
         files.push({ file, site: null, key: null, changed: false, error: error.message });
       }
@@ -75,7 +71,7 @@ async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Sen
     const message = files.length > 1 ? `${failures.length} of ${files.length} files were refused` : printable(first.message);
     throw new Failure(first.code, message, first.hint, first.reason);
   };
-  return withFeature("sites", call, shell, use, "sites");
+  return withConnection(call, shell, use);
 }
 
 async function readEnvelope(file: string) {

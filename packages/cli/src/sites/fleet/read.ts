@@ -4,7 +4,6 @@ import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import type { SiteListed, SiteShown } from "@aether/core/internal/sites/fleet/routes";
 import type { Summary } from "@aether/core/internal/sites/fleet/statement";
 import { clientOf } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -14,17 +13,12 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Color, Paint } from "../../base/terminal/shell.ts";
 import { readQuery } from "../../base/terminal/stale.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const worstFirst = ["critical", "unknown", "warning", "healthy"];
 
 export const list: Run = async (call, shell) => {
-  const listed = await withFeature(
-    "sites",
-    call,
-    shell,
-    ({ api }) => clientOf(api).sites.list({ query: readQuery(call) }),
-    "sites",
-  );
+  const listed = await withConnection(call, shell, ({ api }) => clientOf(api).sites.list({ query: readQuery(call) }));
   const isWanted = ({ name, health }: SiteListed): boolean =>
     matchesList(name, call.args["pattern"] ?? "*") && !(call.switched("unhealthy") && health === "healthy");
   const sites = listed.sites.filter(isWanted);
@@ -92,11 +86,11 @@ export const show: Run = async (call, shell) => {
   const name = call.args["name"];
   const query = readQuery(call);
   if (name !== undefined) {
-    const site = await withFeature("sites", call, shell, ({ api }) => clientOf(api).sites.get(name, { query }), "sites");
+    const site = await withConnection(call, shell, ({ api }) => clientOf(api).sites.get(name, { query }));
     printResult(call, shell, site, siteLines(site).map(printable).join("\n"));
     return exit.done;
   }
-  const hub = await withFeature("sites", call, shell, ({ api }) => clientOf(api).siteHub.get({ query }), "sites");
+  const hub = await withConnection(call, shell, ({ api }) => clientOf(api).siteHub.get({ query }));
   const state = `hub ${hub.addresses.join(", ")}: ${hub.state} since ${momentText(hub.since)} UTC`;
   printResult(call, shell, hub, hub.fault === "" ? state : `${state}\n${printable(hub.fault)}`);
   return exit.done;

@@ -2,8 +2,7 @@
 import { parseSignature, splitSignatures } from "@aether/core/internal/identity/signature/sshsig";
 import type { ProfilePlan } from "@aether/core/internal/sites/profile/routes";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
@@ -36,7 +35,7 @@ export const run: Run = async (call, shell) => {
     const outcome = plan.isAdopted ? `has ${what} already${changed ? ", now with these signatures" : ""}` : `has adopted ${what}`;
     printResult(call, shell, { ...plan, isAdopted: true, index, changed }, `${context.cluster.name} ${outcome}`);
   };
-  await withFeature("profiles", call, shell, adopt, "sites");
+  await withConnection(call, shell, adopt);
   return exit.done;
 };
 

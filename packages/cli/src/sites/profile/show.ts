@@ -2,19 +2,19 @@
 import type { RiskClass } from "@aether/core/internal/sites/profile/risk-classes";
 import type { ProfilePlan } from "@aether/core/internal/sites/profile/routes";
 import { clientOf } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export const deviationLines = (deviations: ProfilePlan["deviations"], heading: string): readonly string[] =>
   deviations.length === 0 ? [] : [`${heading}:`, ...deviations.map(({ key, text }) => `  ${key}: ${text}`)];
 
 export const show: Run = async (call, shell) => {
-  const shown = await withFeature("profiles", call, shell, ({ api }) => clientOf(api).siteProfile.get(), "sites");
+  const shown = await withConnection(call, shell, ({ api }) => clientOf(api).siteProfile.get());
   const { name, version, digest, by, at, deviations } = shown;
   const lines = [
     `version ${version} of ${name} (${digest}), adopted by ${by} at ${momentText(at)} UTC`,
@@ -34,7 +34,7 @@ const whoMay: Readonly<Record<RiskClass, string>> = {
 };
 
 export const listGates: Run = async (call, shell) => {
-  const gates = await withFeature("gates", call, shell, ({ api }) => clientOf(api).siteProfile.gates(), "sites");
+  const gates = await withConnection(call, shell, ({ api }) => clientOf(api).siteProfile.gates());
   const columns: readonly Column<(typeof gates.operations)[number]>[] = [
     { title: "OPERATION", cell: ({ name }) => name },
     { title: "CLASS", cell: (row) => row.class },

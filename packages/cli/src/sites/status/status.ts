@@ -4,12 +4,12 @@ import type { Bond, DrbdDevice, Unknown } from "@aether/core/internal/sites/fact
 import { isUnknown, peerKey } from "@aether/core/internal/sites/facts/protocol";
 import type { SiteStatusAnswer } from "@aether/core/internal/sites/status/routes";
 import { clientOf } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 type Node = SiteStatusAnswer["nodes"][number];
 
@@ -21,13 +21,7 @@ interface Row {
 }
 
 export const run: Run = async (call, shell) => {
-  const status = await withFeature(
-    "sites",
-    call,
-    shell,
-    ({ api }) => clientOf(api).siteStatus.get({ timeoutMs: 15_000 }),
-    "sites",
-  );
+  const status = await withConnection(call, shell, ({ api }) => clientOf(api).siteStatus.get({ timeoutMs: 15_000 }));
   const table = renderTable(columns, status.nodes.flatMap(rowsOf), false, shell.columns).trimEnd();
   const problems = status.problems.map(({ node, text }) => `  ${node}: ${printable(text)}`);
   const body = status.nodes.length === 0 ? "no agent has joined yet; to add one: aether agent token create" : table;

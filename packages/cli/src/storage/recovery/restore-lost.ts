@@ -8,7 +8,7 @@
  * 4. Every other volume comes back from its own newest backup.
  */
 import { findNewestSet } from "@aether/core/internal/storage/backup/newest";
-import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
+import { repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { formatRecovery, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -136,7 +136,7 @@ function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): V
 /** After a failure the volumes are still lost. They are then tried one by one from the same backup, which shows whose fault it is. */
 async function restoreWhole(session: Session, application: string, sets: SetsShown, whole: SetShown): Promise<void> {
   const restored = whole.volumes.map(({ volume }) => volume);
-  const body = { backup: whole.id, ...consentToSet(sets, restored) };
+  const body = { backup: whole.id, ...repeatPlan(sets.volumes, restored) };
   const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body })));
   const ended = [];
   for (const job of requested?.answer.jobs ?? []) ended.push(await orNull(awaitJob(session, job)));

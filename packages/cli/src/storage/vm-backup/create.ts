@@ -3,11 +3,10 @@ import { clientOf, once } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { awaitJob, captureText, chooseInstance, noteAttachedVolumes } from "../vm-snapshot/api.ts";
-import { withVmBackups } from "./source.ts";
+import { withMachine, awaitJob, captureText, chooseInstance, noteAttachedVolumes } from "../vm-snapshot/api.ts";
 
 /** `aether workload backup create NAME`. */
-export const run = withVmBackups(async (session) => {
+export const run = withMachine(async (session) => {
   const { api, call, shell, workload } = session;
   const instance = await chooseInstance(session);
   const { answer } = await clientOf(api).vmBackups.create(instance, once());

@@ -3,15 +3,15 @@ import { allDisksOf } from "@aether/core/internal/storage/job/limits";
 import { firmwarePath } from "@aether/core/internal/workloads/spec/firmware";
 import { usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
-import type { MachineSession } from "../vm-snapshot/api.ts";
+import { withMachine, type MachineSession } from "../vm-snapshot/api.ts";
 import { listFiles, printFiles } from "../volume/backup-files.ts";
 import { checkedPath } from "../volume/backup-stream.ts";
 import type { BackupChoice } from "../volume/choose-backup.ts";
 import { restoreHere } from "../volume/restore-here.ts";
 import { readContents } from "./contents.ts";
-import { chooseBackup, holdsText, withSource, withVmBackups, type Source } from "./source.ts";
+import { chooseBackup, holdsText, withSource, type Source } from "./source.ts";
 
-export const run = withVmBackups(async (session) => {
+export const run = withMachine(async (session) => {
   const path = checkedPath(session.call.args["path"] ?? "");
   const disk = path === "" ? undefined : diskOf(session, path);
   await withSource(session, async (source) => {

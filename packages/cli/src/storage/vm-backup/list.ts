@@ -3,8 +3,9 @@ import type { Backup } from "@aether/core/internal/storage/job/shapes";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { holdsText, listStored, withSource, withVmBackups } from "./source.ts";
+import { holdsText, listStored, withSource } from "./source.ts";
 import { drillText } from "./verify.ts";
+import { withMachine } from "../vm-snapshot/api.ts";
 
 const columns: readonly Column<Backup>[] = [
   { title: "ID", cell: ({ id }) => id },
@@ -14,7 +15,7 @@ const columns: readonly Column<Backup>[] = [
 ];
 
 /** `aether workload backup list NAME`. */
-export const run = withVmBackups((session) =>
+export const run = withMachine((session) =>
   withSource(session, async (source) => {
     const { call, shell } = session;
     const { instance, catalog } = source;

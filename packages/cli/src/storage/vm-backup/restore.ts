@@ -14,12 +14,12 @@ import { confirmByName } from "../../base/terminal/confirm.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
+import { withMachine, awaitJob, noteAttachedVolumes, type MachineSession } from "../vm-snapshot/api.ts";
 import { finishRestore, type RequestedRestore } from "../vm-snapshot/finish-restore.ts";
 import { readCatalog } from "../volume/backup-api.ts";
 import { readContents, uploadBootFiles, type Chosen, type Contents } from "./contents.ts";
 import { restoreFiles } from "./files.ts";
-import { chooseBackup, holdsText, withSource, withVmBackups } from "./source.ts";
+import { chooseBackup, holdsText, withSource } from "./source.ts";
 import { run as revert } from "../vm-snapshot/revert.ts";
 import { run as undoRestore } from "./undo.ts";
 import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
@@ -48,7 +48,7 @@ function refuseOtherFlags(call: Invocation, source: string, ...options: readonly
     throw usage(`--${source} and --${other.name} do not go together`, "see: aether workload restore --help");
 }
 
-const restoreBackup = withVmBackups(async (session) => {
+const restoreBackup = withMachine(async (session) => {
   const { call } = session;
   if ((call.text("path") ?? call.text("to")) !== undefined) return restoreFiles(session);
   refuseWrongFlags(session);

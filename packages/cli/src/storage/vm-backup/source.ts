@@ -7,10 +7,10 @@ import type { VmBackupsShown } from "@aether/core/internal/storage/vm-backup/rou
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
 import { clientOf, once } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
-import type { Invocation, Run } from "../../base/terminal/command.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
-import { chooseInstance, withMachine, type MachineSession } from "../vm-snapshot/api.ts";
+import { chooseInstance, type MachineSession } from "../vm-snapshot/api.ts";
 import { listBackups } from "../volume/backup-api.ts";
 import { pickBackup } from "../volume/choose-backup.ts";
 import { repositoryFlags } from "./commands.ts";
@@ -24,9 +24,6 @@ export interface Source {
   /** As the flags name it. */
   readonly repository?: Repository;
 }
-
-export const withVmBackups = (use: (session: MachineSession) => Promise<void>): Run =>
-  withMachine(use, "backups of whole machines", "vmBackups");
 
 export const holdsText = ({ consistency }: Pick<Backup, "consistency">): string =>
   ({ stopped: "the machine was off", frozen: "frozen by the guest agent" })[consistency as string] ?? "crash-consistent";

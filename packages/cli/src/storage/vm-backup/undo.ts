@@ -6,14 +6,13 @@ import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { chooseInstance, type MachineSession } from "../vm-snapshot/api.ts";
+import { withMachine, chooseInstance, type MachineSession } from "../vm-snapshot/api.ts";
 import { prepareWait } from "../volume/await-users.ts";
 import { readUndo, runJobs } from "../volume/backup-api.ts";
-import { withVmBackups } from "./source.ts";
 
 type DiskUndo = Undo & { readonly volume: string };
 
-export const run = withVmBackups(undoRestore);
+export const run = withMachine(undoRestore);
 
 export async function undoRestore(session: MachineSession): Promise<void> {
   const { api, call, shell, workload } = session;

@@ -3,12 +3,11 @@ import { clientOf, once } from "../../base/context/api.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { awaitJob, chooseInstance } from "../vm-snapshot/api.ts";
+import { withMachine, awaitJob, chooseInstance } from "../vm-snapshot/api.ts";
 import { followJob } from "../volume/backup-api.ts";
-import { withVmBackups } from "./source.ts";
 
 /** `aether workload backup verify NAME`: a drill, now. */
-export const run = withVmBackups(async (session) => {
+export const run = withMachine(async (session) => {
   const { api, call, shell } = session;
   const instance = await chooseInstance(session);
   const backup = call.text("backup")?.toLowerCase();

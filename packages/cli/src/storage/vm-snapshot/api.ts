@@ -1,10 +1,8 @@
 /** What the commands on a machine's snapshots share. */
-import type { Feature } from "@aether/core/internal/kernel/features";
 import type { VmCapture } from "@aether/core/internal/storage/job/shapes";
 import type { VmSnapshotShown } from "@aether/core/internal/storage/vm-snapshot/routes";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Connection } from "../../base/context/connection.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -19,7 +17,7 @@ export interface MachineSession extends Session {
 }
 
 export const withMachine =
-  (use: (session: MachineSession) => Promise<void>, things = "snapshots of machines", feature: Feature = "vmSnapshots"): Run =>
+  (use: (session: MachineSession) => Promise<void>): Run =>
   async (call, shell) => {
     const word = call.arg("workload");
     const [, workload, slot] = /^([a-z][a-z0-9-]{0,39})(\.[\w-]{1,63})?$/.exec(word) ?? [];
@@ -27,7 +25,7 @@ export const withMachine =
       throw usage(`${JSON.stringify(word.slice(0, 60))} is no name of a workload`, "see: aether workload list");
     const run = (connection: Connection) =>
       use({ connection, api: connection.api, context: connection.context, call, shell, workload, given: slot && word });
-    await withFeature(things, call, shell, run, feature);
+    await withConnection(call, shell, run);
     return exit.done;
   };
 

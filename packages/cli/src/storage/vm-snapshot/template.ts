@@ -1,5 +1,4 @@
 import { clientOf, once } from "../../base/context/api.ts";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -13,7 +12,6 @@ export const run = withMachine(async (session) => {
   const { api, call, shell, workload } = session;
   const name = checkedSnapshot(call.text("name") ?? `template-${timeName()}`);
   const instance = `${workload}.0`;
-  await requireFeature(api, "vmTemplates", "a template");
   // A stop would lose a root disk that is no volume, and would take other instances down too.
   const { type, replicas, template } = (await readWorkload(api, workload)).spec;
   if (template.vm === undefined || !template.volumes.some(({ path }) => path === "/"))

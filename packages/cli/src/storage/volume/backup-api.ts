@@ -7,7 +7,6 @@ import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes"
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
@@ -17,6 +16,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
 import { activityText } from "./backup-text.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export interface Session {
   readonly api: Api;
@@ -28,13 +28,7 @@ export interface Session {
 export const withBackups =
   (use: (session: Session) => Promise<void>): Run =>
   (call, shell) =>
-    withFeature(
-      "backups of volumes",
-      call,
-      shell,
-      ({ api, context }) => use({ api, context, call, shell }),
-      "volumeBackups",
-    ).then(() => exit.done);
+    withConnection(call, shell, ({ api, context }) => use({ api, context, call, shell })).then(() => exit.done);
 
 export function checkedVolume(id: string): string {
   if (anyVolumeIdPattern.test(id)) return id;
@@ -60,27 +54,13 @@ export function checkedSnapshot(name: string): string {
 export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => clientOf(api).volumeBackups.get(volume);
 
 /** The way back to the data that the volume's last restore has replaced, while that is kept. */
-export async function readUndo(api: Api, volume: string): Promise<Undo | undefined> {
-  const { undo, snapshots } = await readCatalog(api, volume);
-  if (undo !== undefined) return undo;
-  // A member of 0.7.0 names no undo. The snapshot's name ends in the restore's id.
-  const kept = snapshots.findLast(({ keptUntil }) => keptUntil !== undefined);
-  return kept && { id: kept.name.slice(-8), at: kept.at, task: { kind: "rollback", name: kept.name } };
-}
+export const readUndo = async (api: Api, volume: string): Promise<Undo | undefined> => (await readCatalog(api, volume)).undo;
 
-/** By volume, each with its newest backup only. None from a member of an earlier release. */
+/** By volume, each with its newest backup only. */
 export async function readCatalogs(api: Api, prefix: string | undefined): Promise<ReadonlyMap<string, CatalogShown>> {
-  try {
-    const { items } = await allItems(
-      api,
-      listRoute("volumeBackups", "list", "volumes", ({ volume }) => volume),
-      { prefix },
-    );
-    return new Map(items.map((catalog) => [catalog.volume, catalog]));
-  } catch (error) {
-    if (error instanceof Failure && error.reason === "not_found") return new Map();
-    throw error;
-  }
+  const route = listRoute("volumeBackups", "list", "volumes", ({ volume }) => volume);
+  const { items } = await allItems(api, route, { prefix });
+  return new Map(items.map((catalog) => [catalog.volume, catalog]));
 }
 
 /** Requests a job, follows it and prints its result. With --detach it prints only the job's id. */

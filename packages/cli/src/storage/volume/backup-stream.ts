@@ -5,7 +5,6 @@ import { awaitsReaderStep, leftOutCode } from "@aether/core/internal/storage/job
 import { parentOf } from "@aether/core/internal/storage/job/state";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { openStream } from "../../workloads/exec/stream.ts";
@@ -31,7 +30,6 @@ export async function* readBackup(
   onLeftOut?: (lines: readonly string[]) => void,
 ): AsyncGenerator<Buffer> {
   const { api, context } = session;
-  await requireFeature(api, "backupTools", "reading the files of a backup");
   const id = await requestJob(api, volume, { kind: "read", from, backup, ...(disk !== undefined && { disk }) });
   const job = await followJob(session, id, undefined, ({ progress }) => progress?.step === awaitsReaderStep);
   if (job.endedAt !== null) requireSuccess(job);

@@ -1,6 +1,6 @@
 /** Backups and jobs in words. */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import type { CatalogShown, JobShown, RestorePlan } from "@aether/core/internal/storage/backup/shapes";
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { Backup, Consistency, Snapshot } from "@aether/core/internal/storage/job/shapes";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -49,11 +49,6 @@ export function newerForeignText(
     `warning: backup ${newer.id} of ${momentText(newer.at)} is newer, and was made for ${ownerText(newer.madeFor)}; ` +
     `if that is this one under another name, add --backup ${newer.id}\n`
   );
-}
-
-export function omittedJournalsText(plan: RestorePlan | undefined): string {
-  if (plan?.omitsJournals !== true) return "";
-  return "warning: the volume's agent is older than 0.8.0, and restores no journal files; for a database, name its folder\n";
 }
 
 /** What an open job does, or what one has come to. */

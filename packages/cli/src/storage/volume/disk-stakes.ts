@@ -1,20 +1,14 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
 import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
 import { unconfirmedVolumes, withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
-import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
-import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";
-import { volumesRoute } from "../../base/placement/volumes.ts";
 import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readCatalogs } from "./backup-api.ts";
 import { readNode } from "../../base/members/row.ts";
 
-/** A member of 0.6.0 lacks the route. Then the list of volumes tells. */
-export async function readDiskStakes(api: Api, node: string): Promise<Stakes> {
-  return (await orNull(clientOf(api).stakes.node(node))) ?? listVolumesAtStake(api, node);
-}
+export const readDiskStakes = (api: Api, node: string): Promise<Stakes> => clientOf(api).stakes.node(node);
 
 /** Shows what the node's disk has, and asks for each volume that `confirmed` lacks. Resolves with the ids of all that are given up. */
 export async function confirmDiskLoss(
@@ -56,21 +50,4 @@ export async function readLastBackups(api: Api): Promise<ReadonlyMap<string, num
       return backup === undefined ? [] : [[volume, backup.at] as const];
     }),
   );
-}
-
-async function listVolumesAtStake(api: Api, node: string): Promise<Stakes> {
-  const { items = [] } = (await orNull(allItems(api, volumesRoute, {}))) ?? {};
-  const held = items.filter((volume) => volume.node === node && !isShared(volume.driver) && !volume.deleting);
-  const lastBackups = await readLastBackups(api);
-  const volumes = held.map(({ id, sizeBytes }): VolumeAtStake => ({
-    volume: id,
-    effect: "deleted",
-    needsConsent: true,
-    node,
-    sizeBytes,
-    usedBytes: null,
-    lastBackupAt: lastBackups.get(id) ?? null,
-    owner: null,
-  }));
-  return { volumes, serving: [] };
 }

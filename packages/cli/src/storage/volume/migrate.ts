@@ -6,7 +6,6 @@ import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duratio
 import type { MovePlanShown, MoveShown } from "@aether/core/internal/migration/volume/routes";
 import { isSamePlace, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -17,6 +16,7 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { watchProgress } from "../../workloads/migration/follow.ts";
 import { confirmLeftBehind, leftBehindLines } from "../../workloads/migration/left-behind.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const drivers = ["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"] as const;
 
@@ -42,7 +42,7 @@ export const run: Run = async (call, shell) => {
     shell.err(`${planText(plan)}\n`);
     await follow(api, id, volume, call, shell);
   };
-  await withFeature("volume migrations", call, shell, ({ api }) => migrate(api), "volumeMigration");
+  await withConnection(call, shell, ({ api }) => migrate(api));
   return exit.done;
 };
 

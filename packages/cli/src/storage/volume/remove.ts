@@ -1,6 +1,5 @@
 import { DeleteVolume } from "@aether/core/internal/storage/volume/commands";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { clusterSupports } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -81,7 +80,7 @@ const removeKeptCopy: Run = (call, shell) =>
     const { migration, node } = spareCopy;
     const { companions, agreed } = await confirmCompanions(api, shell, id, spareCopy, confirmedVolumes(call));
     await confirmByName(shell, `this deletes what migration ${migration} has left on ${node} for good`, id, call.switched("yes"));
-    const query = (await clusterSupports(api, "keptCopyConsent")) ? { confirmVolumes: agreed.join() } : {};
+    const query = { confirmVolumes: agreed.join() };
     const { index } = await clientOf(api).volumeMigrations.discardSource(migration, { query, ...once() });
     const failIfStuck = watchDeletion();
     if (deleted)

@@ -4,20 +4,17 @@ import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes"
 import { isPartial } from "@aether/core/internal/storage/job/state";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
-import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { checkedSnapshot, checkedVolume, readCatalog, readUndo, runJob, withBackups, type Session } from "./backup-api.ts";
-import { checkedPath, readBackup } from "./backup-stream.ts";
+import { checkedPath } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
-import { refuseLoneDatabase } from "./lone-database.ts";
 import { restoreAllHere } from "./restore-here.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { formatRestoredSecrets } from "./secrets-text.ts";
 import { pathsMax } from "@aether/core/internal/storage/job/limits";
-import { omittedJournalsText } from "./backup-text.ts";
 import { prepareWait } from "./await-users.ts";
 import { fateText, formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 
@@ -38,18 +35,16 @@ export async function restoreVolume(session: Session): Promise<void> {
   const paths = [...new Set(call.texts("path").map(checkedPath))];
   const to = call.text("to");
   if (to !== undefined) return await restoreAllHere(session, id, paths, to);
-  await checkPaths(session, paths);
+  checkPaths(paths);
   const { task, what, at } = await chooseSource(session, id, paths);
   const path = paths.join(", ");
   const volume = await readVolume(api, id);
   const { restorePlan } = await readCatalog(api, id);
-  if (restorePlan?.omitsJournals === true && task.kind === "restore" && paths.length === 1)
-    await refuseLoneDatabase(path, readBackup(session, id, task, { action: "download", path }));
   const targetNode = "node" in task ? task.node : undefined;
   if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, targetNode)}\n`);
   if (task.kind === "restore" && restorePlan?.excluded !== undefined)
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);
-  shell.err(isPartial(task) ? omittedJournalsText(restorePlan) : formatPlannedSecrets([restorePlan], at));
+  if (!isPartial(task)) shell.err(formatPlannedSecrets([restorePlan], at));
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
   const awaitInstances = await prepareWait(session, [id]);
@@ -68,12 +63,10 @@ export async function restoreVolume(session: Session): Promise<void> {
   await awaitInstances();
 }
 
-async function checkPaths({ api }: Session, paths: readonly string[]): Promise<void> {
+function checkPaths(paths: readonly string[]): void {
   // A script's empty variable must not turn the restore of one path into that of the whole volume.
   if (paths.includes("")) throw usage("--path names the whole volume", "for that, leave out --path");
   if (paths.length > pathsMax) throw usage(`a restore takes at most ${pathsMax} paths`, "name the folder that holds them");
-  if (paths.length > 0) await requireFeature(api, "backupTools", "--path");
-  if (paths.length > 1) await requireFeature(api, "severalPaths", "a second --path");
 }
 
 function excludedText({ excluded: { kept = [], missing = [] } = { kept: [], missing: [] } }: Outcome): string {
@@ -138,7 +131,6 @@ async function chooseSnapshot({ api }: Session, id: string, name: string): Promi
 }
 
 async function chooseSetAside({ api }: Session, id: string, named: string): Promise<Choice> {
-  await requireFeature(api, "reclaims", "--aside");
   const found = (await readCatalog(api, id)).setAside?.find((each) => each.id === named);
   if (found === undefined)
     throw new Failure(

@@ -1,10 +1,8 @@
 /** Whether the depot takes a bundle, and what it lacks of it. A push asks before it sends a blob, and its command asks again. */
 import { hash } from "node:crypto";
-import { supports } from "../../cluster/cluster/state.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
 import { checkSignature } from "../../identity/signature/trust.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { shortDigest } from "../../workloads/artifact/names.ts";
 import { artifacts, artifactsMax } from "../../workloads/artifact/state.ts";
@@ -24,7 +22,6 @@ export interface PushPlan {
 const namespace = "aether-bundle";
 
 export function planPush(world: World, text: string, given: readonly string[], now: number): PushPlan | Rejection {
-  if (!supports(world, "roleBundles")) return refuseFeature("roleBundles");
   const indexBytes = Buffer.from(text);
   const id = `sha256:${hash("sha256", indexBytes)}`;
   const index = parseRoleIndex(indexBytes);

@@ -40,6 +40,6 @@ export const chartsSettings = record({
   trees: list(chartTreeName),
   /** The files that get the mode 0755. */
   executables: list(relativePath, { most: 20_000 }),
-  /** In the order of their installation. From 0.7.0 on. */
+  /** In the order of their installation. */
   releases: optional(list(release, { most: 50 })),
 });

@@ -1,6 +1,5 @@
 /** Keeps a `node-role` row for each node that has a role, and chooses the bundle that a bare host installs. */
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -17,7 +16,6 @@ import { nodeRoles, roleOf } from "./state.ts";
 export const nodeRoleController: Controller = {
   name: "node-roles",
   reconcile(world, wakeup) {
-    if (!supports(world, "roleBundles")) return [];
     const due = reviewEach(world, wakeup, [agents, nodeRoles], (node) => assignRoles(world, [node]).map(({ id }) => id));
     return Array.from({ length: Math.ceil(due.length / assignedAtOnce) }, (_, at) =>
       AssignNodeRoles.of("all", { nodes: due.slice(at * assignedAtOnce, (at + 1) * assignedAtOnce) }),

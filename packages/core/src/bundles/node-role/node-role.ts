@@ -1,6 +1,5 @@
 /** The noun `node-role`. It is in no backup: labels and classes are, and agents report again. */
 import type { SecretGrant } from "../../kernel/domain.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
@@ -27,7 +26,6 @@ const view: NounView<NodeRoleRow, NodeRoleView> = {
   key: rolesInView,
   to: "self",
   follows: roleBundles.name,
-  needs: () => levelFor("roleBundles"),
   render: (row, _level, world) => ({ role: row.role, offer: findOffer(world, row) }),
   receipt: ReportNodeRole.type,
 };

@@ -25,7 +25,7 @@ export type NodeRoleAnswer = typeof NodeRoleAnswer.Type;
 
 const unreported: RoleReport = {
   state: "waiting",
-  why: "its agent has not reported on its role; one before release 0.6.0 cannot install it",
+  why: "its agent has not reported on its role",
   installed: null,
   drift: [],
   driftCount: 0,

@@ -1,6 +1,5 @@
 /** A row for each node that has a role (docs/internals/bundles/depot.md). */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
@@ -64,7 +63,7 @@ export function roleOf(world: World, node: string): string | undefined {
  */
 export function lacksRole(world: World, node: string): boolean {
   const role = roleOf(world, node);
-  if (role === undefined || isMemberNode(world, node) || !supports(world, "roleBundles")) return false;
+  if (role === undefined || isMemberNode(world, node)) return false;
   const row = world.get(nodeRoles, node)?.row;
   return row?.report?.installed?.role !== role || row.incarnation !== world.get(agents, node)?.row.incarnation;
 }

@@ -58,7 +58,7 @@ function show(world: World, id: string, row: ProvisioningRow): ProvisioningAnswe
   return { id, ...row, text: role?.report?.why || (step === undefined ? row.text : `${step.step}: ${step.text}`) };
 }
 
-export const provisioningRoutes = routeGroup("provisionings", "Hosts that a member makes nodes over ssh. From 0.7.0 on.", {
+export const provisioningRoutes = routeGroup("provisionings", "Hosts that a member makes nodes over ssh.", {
   list: route({
     method: "GET",
     path: "/v1/provisionings",

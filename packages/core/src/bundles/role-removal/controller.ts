@@ -3,7 +3,6 @@
  * that taking the role away a second time removes nothing unless somebody asks again.
  */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -19,7 +18,6 @@ import { isFinished, roleRemovals } from "./state.ts";
 export const roleRemovalController: Controller = {
   name: "role-removals",
   reconcile(world, wakeup, now) {
-    if (!supports(world, "roleRemoval")) return [];
     const isDeclared = [...world.all(nodeClasses)].some(({ row }) => row.removeRoleBundle !== undefined);
     if (!isDeclared && world.count(roleRemovals) === 0) return [];
     const due = reviewEach(world, wakeup, [agents, roleRemovals], (node) =>

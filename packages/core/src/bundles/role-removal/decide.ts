@@ -1,6 +1,6 @@
 /** The rules of removing roles from hosts. */
 import { AgentLabelled } from "../../cluster/agent/events.ts";
-import { agentLifecycle, agents, isKnownToLack } from "../../cluster/agent/state.ts";
+import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { isMemberNode } from "../../identity/admin/openings.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -47,8 +47,6 @@ function findObstacle(world: World, node: string): Rejection | null {
   const onHost = "run on its host: sudo aetherd bundle remove";
   if (isMemberNode(world, node)) return reject("conflict", `${node} is a member, whose host only a rollout changes`, onHost);
   if (agent?.observeOnly === true) return reject("conflict", `the agent of ${node} only observes its host`, onHost);
-  if (isKnownToLack(agent, "roleRemoval"))
-    return reject("feature_level", `the agent of ${node} is older than release 0.7.0`, "upgrade it: aether cluster upgrade");
   const operation = holderOf(world, node);
   if (operation === undefined) return null;
   return reject(

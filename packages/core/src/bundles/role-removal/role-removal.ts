@@ -1,6 +1,5 @@
 /** The noun `role-removal`. It is in no backup: a restore must not remove a role again. */
 import type { Condition } from "../../kernel/condition.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { ReportRoleRemoval } from "./commands.ts";
@@ -14,7 +13,6 @@ import { removalsInView, type RemovalOrder } from "./view-key.ts";
 const view: NounView<RoleRemovalRow, RemovalOrder> = {
   key: removalsInView,
   to: "self",
-  needs: () => levelFor("roleRemoval"),
   // A finished order leaves the view, so that it does not remove what somebody installs on the host later.
   render: (row) => (isFinished(row) ? undefined : { role: row.role, order: row.order }),
   receipt: ReportRoleRemoval.type,

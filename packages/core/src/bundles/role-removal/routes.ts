@@ -15,7 +15,7 @@ export type RoleRemovalAnswer = typeof RoleRemovalAnswer.Type;
 
 const unreported: RemovalReport = {
   state: "removing",
-  why: "its agent has not reported yet; one before release 0.7.0 cannot remove a role",
+  why: "its agent has not reported yet",
   kept: [],
 };
 
@@ -24,7 +24,7 @@ const show = (node: string, { role, report }: RoleRemovalRow): RoleRemovalAnswer
 const path = "/v1/role-removals/{node}";
 const params = { node: Schema.String };
 
-export const roleRemovalRoutes = routeGroup("roleRemovals", "The removal of roles from hosts. From 0.7.0 on.", {
+export const roleRemovalRoutes = routeGroup("roleRemovals", "The removal of roles from hosts.", {
   list: route({
     method: "GET",
     path: "/v1/role-removals",

@@ -1,6 +1,5 @@
 /** Asking for a fence, confirming it and cancelling it. */
 import { agents, isGone } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { silenceShowsMs } from "../../cluster/disruption/quorum-can-spare.ts";
 import { disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { members } from "../../cluster/member/state.ts";
@@ -86,11 +85,10 @@ function confirmPresentHost(world: World, node: string, statement: Statement, at
   return { events: [...opened, proven, ...(statement.wiped ? recordWipe(world, node, statement) : [])] };
 }
 
-/** Below feature level 7 the statement cannot be kept, so it frees only the placements that wait for it now. */
 function recordWipe(world: World, node: string, { because }: Statement): readonly DomainEvent[] {
   const freed = givenUp(world, node).map(({ id }) => PlacementAbandoned.of(id, { because }));
   const isKnown = stateOf(world, node) === "proven" && world.get(fences, node)?.row.wiped === true;
-  return isKnown || !supports(world, "hostWipes") ? freed : [FenceHostWiped.of(node, { because }), ...freed];
+  return isKnown ? freed : [FenceHostWiped.of(node, { because }), ...freed];
 }
 
 /** Ends these placements of one node, as far as the statement covers them. Refused if it covers none of them. */
@@ -109,7 +107,7 @@ function abandon(waiting: readonly Placement[], { because, wiped }: Statement): 
 
 /** Whether the fence is proven only by the lease, while the node may still run work that outlives a lease. */
 const outlastsProof = (world: World, node: string): boolean =>
-  world.get(fences, node)?.row.proof?.by === "lease" && supports(world, "cutOffPolicy") && mayRunOn(world, node);
+  world.get(fences, node)?.row.proof?.by === "lease" && mayRunOn(world, node);
 
 /** The `stay` placements of a node that the cluster has given up. No proof ends the singletons among them. */
 function givenUp(world: World, node: string) {

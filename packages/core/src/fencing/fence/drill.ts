@@ -1,8 +1,6 @@
 /** What would stop if the members were gone now (docs/concepts/without-members.md). */
 import * as Schema from "effect/Schema";
-import { arePortsHeld } from "../../cluster/agent/port-reuse-horizon.ts";
-import { agents, agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { Stored, World } from "../../kernel/world.ts";
@@ -36,14 +34,8 @@ export type QuorumDrill = typeof QuorumDrill.Type;
 export function drillQuorum(world: World): QuorumDrill {
   const stops = new Array<Stop>();
   const schedules = new Array<string>();
-  const goesOn = { entrances: 0, instances: 0 };
+  const goesOn = { entrances: [...world.all(entrances)].filter(({ row }) => !row.closing).length, instances: 0 };
   const needSecrets = new Set<string>();
-  for (const { id: node, row } of world.all(entrances)) {
-    if (row.closing) continue;
-    const cause = tooOld(world, node) ?? portsNotHeld(world);
-    if (cause === null) goesOn.entrances += 1;
-    else stops.push({ kind: "entrance", name: node, node, ...cause });
-  }
   for (const workload of world.all(workloads)) {
     if (workload.row.nextRunAt !== null) schedules.push(workload.id);
     const choose = cutOffChooser(world, workload);
@@ -82,22 +74,5 @@ function explainStop(
   if (spec.template.whenCutOff === "stop") return { why: "its file says so", next: 'write when_cut_off = "run"' };
   const profile = world.get(agents, node)?.row.profile;
   const pool = profile === undefined ? spec.constraints.pool : poolOf(world, profile);
-  return (
-    tooOld(world, node) ?? { why: "it needs its node's lease", next: `aether pool set ${pool} --when-cut-off run; ${restart}` }
-  );
-}
-
-function tooOld(world: World, node: string): Cause | null {
-  if (!supports(world, "portHolds"))
-    return { why: "the cluster is not finalized at 0.6.0", next: "aether cluster upgrade --finalize" };
-  return !agentSupports(world, node, "portHolds")
-    ? { why: "its agent is older than 0.6.0", next: `upgrade the agent of ${node}` }
-    : null;
-}
-
-function portsNotHeld(world: World): Cause | null {
-  if (arePortsHeld(world)) return null;
-  const old = world.by(agents, "has", "no-port-holds").map(({ id }) => id);
-  const names = old.length > 3 ? `${old.slice(0, 3).join(", ")} and ${old.length - 3} more` : old.join(", ");
-  return { why: "agents older than 0.6.0 hold no ports back", next: `upgrade or drain ${names}` };
+  return { why: "it needs its node's lease", next: `aether pool set ${pool} --when-cut-off run; ${restart}` };
 }

@@ -6,7 +6,7 @@
  */
 import { agents, isMonitored, reportedIn } from "../../cluster/agent/state.ts";
 import type { LeaseFenceLevel, PowerFenceLevel } from "../levels/levels.ts";
-import { deviceName, effectiveFenceLevels, hasPassedReset, isVerified, verifiesDevices } from "../levels/state.ts";
+import { deviceName, effectiveFenceLevels, hasPassedReset, isVerified } from "../levels/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -69,8 +69,7 @@ export const stepRules = [
       if (isHeard) return { events: [], answer: false };
       // If the device is another host's, the node still runs. Once it is lost its lease is over, and it has ended its singletons by itself.
       if (isUnverified === true && contactOf(world, id) === "suspected") return { events: [], answer: false };
-      if (isUnverified === true && verifiesDevices(world) && mayRunOn(world, id))
-        return { events: [endUnverifiedLevel(world, id, row)], answer: true };
+      if (isUnverified === true && mayRunOn(world, id)) return { events: [endUnverifiedLevel(world, id, row)], answer: true };
       return { events: [events.FenceProven.of(id, { by: level, evidence })], answer: true };
     }),
   ),

@@ -11,7 +11,7 @@ const inLevel = { from: ["acting"], to: "acting" } as const;
 export const fenceTransitions: Readonly<
   Record<FenceEvent["type"], { readonly from: readonly FenceState[]; readonly to: FenceState }>
 > = {
-  // From feature level 6 on, an operator can request a power-off after a proof by the lease.
+  // An operator can request a power-off after a proof by the lease.
   FenceRequested: { from: [...pendingStates, "cancelled", "closed", "proven"], to: "requested" },
   FenceHeld: { from: pendingStates, to: "requested" },
   FenceResumed: { from: ["requested"], to: "requested" },
@@ -20,7 +20,7 @@ export const fenceTransitions: Readonly<
   FenceReadOff: inLevel,
   FenceLevelFailed: inLevel,
   FenceUnproven: { from: pendingStates, to: "unproven" },
-  // From feature level 6 on, an operator's confirmation can follow a proof by the lease.
+  // An operator's confirmation can follow a proof by the lease.
   FenceProven: { from: [...pendingStates, "cancelled", "proven"], to: "proven" },
   FenceHostWiped: { from: ["proven"], to: "proven" },
   FenceCancelled: { from: pendingStates, to: "cancelled" },

@@ -17,7 +17,6 @@ import {
   keyOf,
   machineOfNode,
   nodeOfMachine,
-  verifiesDevices,
 } from "./state.ts";
 
 const undeclared: Fencing = { levels: null, key: null, lock: null };
@@ -33,7 +32,7 @@ export const fencingRules = [
   UnlockFencing.decidedBy((world, { id }) => change(world, id, { lock: null })),
   RecordUuidMatch.decidedBy((world, { id, key, device, uuid }) => {
     const owner = declaringName(world, id);
-    if (!verifiesDevices(world) || owner === undefined || key !== keyOf(world, id)) return { events: [] };
+    if (owner === undefined || key !== keyOf(world, id)) return { events: [] };
     const isKnown = isUnmatched(world, id, device) === (uuid !== "same");
     return { events: isKnown ? [] : [FenceDeviceCompared.of(owner, { key, device, uuid })] };
   }),

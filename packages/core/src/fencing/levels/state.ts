@@ -1,7 +1,7 @@
 /** How a node is fenced: what an operator has declared, or the defaults. */
 import { tokenIdOf } from "../../cluster/agent-protocol/token.ts";
 import { agents, isMonitored, isMemberName, agentLifecycle } from "../../cluster/agent/state.ts";
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import type { Table, World } from "../../kernel/world.ts";
@@ -118,8 +118,6 @@ export function isProvided(world: World, node: string): boolean {
   // The machines of a fake cloud on this computer have loopback addresses, and all their connections come from 127.0.0.1.
   return !mayWork || agent.address === host || (agent.address === "127.0.0.1" && host?.startsWith("127.") === true);
 }
-
-export const verifiesDevices = (world: World): boolean => supports(world, "deviceVerification");
 
 /** Names what the level switches. It holds no credentials, so a new password keeps a device verified. It is stored, and must not change. */
 export function deviceName(world: World, node: string, level: PowerFenceLevel): string {

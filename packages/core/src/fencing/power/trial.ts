@@ -4,13 +4,13 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { FenceDeviceVerified } from "../levels/events.ts";
 import type { PowerFenceLevel } from "../levels/levels.ts";
-import { declaringName, hasPassedReset, isVerified, keyOf, verifiesDevices } from "../levels/state.ts";
+import { declaringName, hasPassedReset, isVerified, keyOf } from "../levels/state.ts";
 import { PowerTrialStarted } from "./events.ts";
 import { powerFenceLevels, type PowerRow } from "./state.ts";
 
 /** The boot that this request would end, if the request can be a trial. A silent node may be rebooting for another reason. */
 function bootOnTrial(world: World, node: string, row: PowerRow): string | undefined {
-  if (row.action !== "reset" || row.boot !== undefined || !verifiesDevices(world)) return undefined;
+  if (row.action !== "reset" || row.boot !== undefined) return undefined;
   const agent = world.get(agents, node)?.row;
   return agent?.contact === "reachable" ? agent.report?.stamp.boot : undefined;
 }

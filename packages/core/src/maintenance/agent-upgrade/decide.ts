@@ -1,8 +1,6 @@
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { compareVersions, versionOf } from "../../cluster/upgrade/versions.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifacts } from "../../workloads/artifact/state.ts";
 import { startOperation } from "../operation/wave-plan.ts";
@@ -13,7 +11,6 @@ import { agentUpgrade } from "./kind.ts";
 const restartsAtOnce = 100;
 
 export function decideUpgradeAgents(world: World, { id, type: _type, nodes, ...spec }: typeof UpgradeAgents.Type): Decision {
-  if (spec.stageOnly && !supports(world, "earlyStaging")) return refuseFeature("earlyStaging");
   const missing = spec.bundles.find(({ digest }) => world.get(artifacts, digest) === undefined);
   if (missing !== undefined)
     return reject("not_found", `the bundle for ${missing.platform} is no artifact`, "aether cluster upgrade uploads it");

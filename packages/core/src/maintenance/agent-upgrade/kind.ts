@@ -1,6 +1,6 @@
 /** The operation that takes agents to another release. It drains nothing (docs/internals/cluster/upgrades.md). */
 import * as Schema from "effect/Schema";
-import { agents, agentSupports } from "../../cluster/agent/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { hasSingleton } from "../../cluster/member/removal-risks.ts";
 import { versionOf } from "../../cluster/upgrade/versions.ts";
 import { needsProof } from "../../fencing/fence/review.ts";
@@ -11,6 +11,7 @@ import { orderStep } from "../operation/steps.ts";
 import { ordersFor } from "../operation/view.ts";
 import { orderFields } from "./commands.ts";
 import { agentUpgradeKind, type AgentUpgradeOrder } from "./order.ts";
+import { ordersLevel, whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 /** For a bundle of 50 MiB on a line of 256 kbit/s, and its test. */
 const stageMs = 45 * 60_000;
@@ -50,8 +51,9 @@ export const agentUpgrade: Kind<AgentUpgradeOrder> = {
   title: ({ release, stageOnly }) => `agents ${stageOnly ? "fetch" : "to"} ${versionOf(release)}`,
   steps: [stage, trial],
   wayBack: [comeBack],
-  // An earlier agent allows its trial too little time to share a busy machine with another.
-  sparesMember: (world, node) => !canSilenceStopMachine(world, node) && agentSupports(world, node, "concurrentTrials"),
+  agentLevel: ordersLevel,
+  // An agent below the floor allows its trial too little time to share a busy machine with another.
+  sparesMember: (world, node) => !canSilenceStopMachine(world, node) && whyAgentIsUnfit(world, node) === null,
 };
 
 /** An agent on trial may be silent. A watchdog then resets the machine for a singleton, and a fence switches it off for any movable work. */

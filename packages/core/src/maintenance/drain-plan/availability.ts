@@ -32,7 +32,7 @@ function explainFloor(instance: InstanceShown, workload: WorkloadShown, minAvail
 
 const isPrimary = ({ roles }: InstanceShown): boolean => roles?.includes(primaryRole) === true;
 
-/** Members before 0.7.0 send a service's `min_available` only as its workload's `maxUnavailable`. */
+/** A service's `min_available` is a part of its workload's `maxUnavailable`. */
 export const limitText = ({ desired, spec: { service, maxUnavailable } }: WorkloadShown): string =>
   service === undefined
     ? `max_unavailable is ${maxUnavailable}`

@@ -33,7 +33,7 @@ interface Unplaced {
 export interface DrainReads {
   instancesOn(node: string): Promise<readonly InstanceShown[]>;
   workload(name: string): Promise<WorkloadShown>;
-  /** As if the node drained alone. Null from members before 0.7.0, which cannot tell. */
+  /** As if the node drained alone. Null if the cluster does not say. */
   fit(node: string): Promise<{ readonly unplaced: readonly Unplaced[]; readonly complete?: boolean } | null>;
 }
 
@@ -117,8 +117,7 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Un
   if (kind !== "vm") return stays ? stopping(stop) : { action: "move", text: move };
   const loss = describeLoss(instance);
   if (spec.onDrain === "stop") return stopping(`${stop}, since on_drain is "stop"${loss}`);
-  // Members before 0.6.0 send no `migration`.
-  const { blocker, holdsUpDrain } = migration ?? { blocker: "the members are older than 0.6.0", holdsUpDrain: false };
+  const { blocker, holdsUpDrain } = migration ?? { blocker: "it does not run", holdsUpDrain: false };
   if (blocker === null)
     return { action: "migrate", text: `migrates live; if that fails, ${holdsUpDrain ? "the drain waits" : `it ${stop}${loss}`}` };
   return holdsUpDrain

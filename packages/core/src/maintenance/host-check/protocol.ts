@@ -1,10 +1,9 @@
-/** What members ask an agent about its host, and its answer. Plain code: agents load it. Agents before 0.7.0 know neither question. */
+/** What members ask an agent about its host, and its answer. Plain code: agents load it. */
 import type { WantedPackages } from "../../config/package-settings.ts";
 
 export interface HostCheckQuestion {
   /** Whether to begin a new run, unless one is under way. */
   readonly again: boolean;
-  /** From feature level 8. */
   readonly packages?: WantedPackages;
 }
 

@@ -43,7 +43,7 @@ export const hostCheckRoutes = routeGroup("hostChecks", "What the host of an age
     path: "/v1/nodes/{name}/fix",
     roles: ["operator"],
     summary: "Install what the check of a host has proposed",
-    description: "Only for admins, from feature level 7. `steps` are from the `fix` of checks. Follow it with the route above.",
+    description: "Only for admins. `steps` are from the `fix` of checks. Follow it with the route above.",
     params,
     payload: named("HostFixRequest", Schema.Struct({ steps: FixSteps })),
     success: HostReportAnswer,

@@ -1,4 +1,4 @@
-/** Which nodes a list shows. It loads nothing at run time, because the CLI applies it too: to changes, and to the lists of older members. */
+/** Which nodes a list shows. It loads nothing at run time, because the CLI applies it to changes too. */
 import type { NodeAnswer } from "./node.ts";
 
 export const roleChoices = ["all", "agent", "member"] as const;

@@ -40,7 +40,6 @@ const AgentAnswer = named(
     token: Schema.NullOr(Schema.String),
     /** From its newest receipt; null before the first. */
     version: Schema.NullOr(Schema.String),
-    /** From feature level 6 on, of agents of 0.6.0 and later. */
     release: Schema.optionalKey(Schema.Struct({ id: Schema.String, platform: Schema.String })),
     level: Schema.NullOr(Count),
     /** The generation of the cluster in which it has reported all that it runs; null until it has. */
@@ -67,7 +66,7 @@ export const NodeAnswer = named(
     index: Count,
     at: Count,
     agent: Schema.optionalKey(AgentAnswer),
-    /** The public IP address of its cloud machine. From 0.8.0 on. */
+    /** The public IP address of its cloud machine. */
     publicHost: Schema.optionalKey(Schema.String),
     deletedMachine: Schema.optionalKey(DeletedMachine),
     /** Only in lists. */

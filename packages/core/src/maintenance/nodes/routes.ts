@@ -84,7 +84,7 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     summary: "The members' addresses for clients",
     description:
       "In a cloud, `endpoints` is empty unless the public address of every member is known. " +
-      "`peers` are the addresses between the members. From 0.8.0 on.",
+      "`peers` are the addresses between the members.",
     success: named(
       "PublicEndpoints",
       Schema.Struct({ endpoints: Schema.Array(Schema.String), peers: Schema.Array(Schema.String) }),

@@ -32,6 +32,8 @@ export interface Kind<Spec = unknown, Params = unknown> {
   readonly steps: readonly Step<Spec, Params>[];
   /** For a target that fails after a change and before its commit point. Without one that applies, it needs an operator. */
   readonly wayBack?: readonly Step<Spec, Params>[];
+  /** The lowest feature level of an agent that can take part. By default, the floor. */
+  readonly agentLevel?: number;
   /** The name of a step. Once that is done, there is no way back. Default: the last step. */
   readonly commitPoint?: string;
   /** How often a person may try a target, the first time included. With 1, a failure waits for nobody. Default: 3. */

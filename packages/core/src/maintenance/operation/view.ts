@@ -7,6 +7,7 @@ import { departureOf } from "./node-state.ts";
 import type { OrderView } from "./agent-order.ts";
 import { operations, targets, type TargetRow } from "./state.ts";
 import { ordersInView } from "./view-key.ts";
+import { ordersLevel } from "../../old-data/old-agent-work.ts";
 
 /** The node's order, if it has one of this kind. For a member that is its executor, and for what an order entitles an agent to. */
 export const ordersFor = <S, P>(world: World, kind: Kind<S, P>, node: string): readonly OrderView[] =>
@@ -17,7 +18,7 @@ export function targetView(kinds: readonly Kind[]): NounView<TargetRow, OrderVie
   return {
     key: ordersInView,
     to: { index: "order" },
-    needs: () => 6,
+    needs: () => ordersLevel,
     render: (row, _level, world) => renderOrder(world, ofAgents, row),
     receipt: ReportTarget.type,
   };

@@ -7,7 +7,6 @@ import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import { jsonFault } from "../../kernel/json.ts";
 import type { World } from "../../kernel/world.ts";
 import { reboots } from "../reboot/state.ts";
@@ -18,6 +17,7 @@ import { defaultPolicy, targetsMax, type Policy } from "./policy.ts";
 import { carriesPrimary } from "./service-order.ts";
 import { holderOf, holderOfThing, operations, targetId } from "./state.ts";
 import { singleOperatorRefusal, twoPeopleFields } from "./two-people.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 export interface OperationRequest<Spec = unknown, Params = unknown> {
   readonly spec: Spec;
@@ -157,10 +157,8 @@ export function targetRefusal(world: World, kind: Pick<Kind, "name" | "executor"
   if (kind.executor === "member") return member === undefined || member.left ? refusal("it is no member") : null;
   if (agent === undefined || agentLifecycle(agent) !== "active") return refusal("it has no agent");
   if (agent.observeOnly) return observeOnlyRefusal(world, node);
-  if (agent.report === null) return refusal("its agent has never reported");
-  return !levelSupports(agent.report.state.level, "operations")
-    ? refusal("its agent is older than release 0.6.0", "upgrade the agent first")
-    : null;
+  const unfit = whyAgentIsUnfit(world, node, kind.agentLevel);
+  return unfit === null ? null : refusal(`its agent ${unfit}`);
 }
 
 /** A member that is away is waited for. But one or two voters can never spare one, so that wait would have no end. */

@@ -4,7 +4,7 @@
  * is to replace its machine. A machine is replaced only when it is proven gone or off; what is not in the rows is never touched.
  */
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { RecordGone, RecordInstance, RemoveInstance, StopInstance, WantInstance } from "../../cluster/cloud-instance/commands.ts";
+import { RecordGone, RecordInstance, RemoveInstance, WantInstance } from "../../cluster/cloud-instance/commands.ts";
 import {
   abandonedByRecovery,
   cloudInstances,
@@ -25,8 +25,8 @@ import { carriesAgent, isExpectedAgent } from "../../cluster/cloud-instance/agen
 import { ReplaceFencedMachine, RequestHealingFence } from "../../fencing/fence/commands.ts";
 import { Guards } from "../../fencing/fence/guards.ts";
 import { mayHealDeletedAgent, nextHealingStep } from "../../fencing/fence/healing.ts";
-import { healsByFence, lostSince, isStaying, nextToHeal } from "./replace-lost-member.ts";
-import { recordsDeletions, silentAgentPollMs, silentPollMs } from "./silent-nodes.ts";
+import { lostSince, isStaying, nextToHeal } from "./replace-lost-member.ts";
+import { silentAgentPollMs, silentPollMs } from "./silent-nodes.ts";
 import { machinePoolOf } from "../../cluster/agent/machine-pool.ts";
 
 export interface ProvisioningSettings extends Places {
@@ -238,7 +238,6 @@ class Planner {
   #ofEnrolledAgent(row: CloudInstanceRow): Act | null {
     const contact = this.#world.get(agents, row.node)?.row.contact;
     if (contact !== "suspected" && contact !== "lost") return null;
-    if (!recordsDeletions(this.#world)) return this.#healAgent(row);
     if (contact === "lost" && this.#isProvenDeleted(row)) return gone(row, deletedAtVendor);
     const everyMs = silentAgentPollMs(this.#world) * this.#pace;
     // All lookups fall due at multiples of the interval, so that they can share a list.
@@ -360,18 +359,15 @@ class Planner {
   #ofEnrolled({ id, row: node }: Stored<NodeRow>, row: CloudInstanceRow): Act | null {
     const isOverdue = !hasJoined(node) && this.#hasWaited(row, joinedWithinMs);
     const everyMs = silentPollMs * this.#pace;
-    if (node.contact === "suspected" && recordsDeletions(this.#world)) return this.#poll(row, everyMs);
+    if (node.contact === "suspected") return this.#poll(row, everyMs);
     if (node.contact !== "lost" && !isOverdue) return null;
     if (this.#isProvenDeleted(row)) return gone(row, deletedAtVendor);
     if (this.#isGone(row)) return gone(row, "the vendor has none such any more");
     const observation = this.#observationOf(row);
     const isFresh = observation !== undefined && observation.state !== "absent" && this.#now - observation.at < this.#windowMs;
     // A daemon that answers when dialled is alive, whatever keeps it from being heard. An operator is told, and its machine stays.
-    if (this.#memberToHeal === id && isFresh && observation.isAwake !== true) {
-      if (healsByFence(this.#world)) return this.#heal(row) ?? this.#poll(row, everyMs, true);
-      const why = `its node was lost and it is still ${observation.state}`;
-      return submit(StopInstance.of(id, { attempt: row.attempt, why }));
-    }
+    if (this.#memberToHeal === id && isFresh && observation.isAwake !== true)
+      return this.#heal(row) ?? this.#poll(row, everyMs, true);
     return this.#poll(row, everyMs, true);
   }
 
@@ -405,7 +401,7 @@ class Planner {
   }
 
   #isProvenDeleted(row: CloudInstanceRow): boolean {
-    return recordsDeletions(this.#world) && this.#isGone(row) && this.#observationOf(row)?.isWitnessed === true;
+    return this.#isGone(row) && this.#observationOf(row)?.isWitnessed === true;
   }
 
   /** A machine that was found absent is asked for again only after `everyMs`. */

@@ -1,5 +1,4 @@
 /** Which lost member gets a new machine next. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { Guards } from "../../fencing/fence/guards.ts";
 import { nextHealingStep } from "../../fencing/fence/healing.ts";
 import { isProvided } from "../../fencing/levels/state.ts";
@@ -13,9 +12,6 @@ import { hasJoined, type NodeRow } from "../../cluster/member/state.ts";
 /** When the wait for `heal_after` begins: the latest of the node's last change, the start of this leadership, and its machine's enrollment. */
 export const lostSince = ({ at }: Stored, row: CloudInstanceRow | undefined, leadingSince: number): number =>
   Math.max(at, leadingSince, row?.state === "enrolled" ? row.since : 0);
-
-/** Below the feature level of fences, the leader stops a lost machine by the instance's own events. */
-export const healsByFence = (world: World): boolean => supports(world, "fences");
 
 export const isStaying = ({ left, duty }: Pick<NodeRow, "left" | "duty">): boolean =>
   !left && (duty === "joining" || duty === "on-duty");
@@ -53,7 +49,6 @@ export function nextToHeal(
  * the guards apply to it too.
  */
 function isHeld(world: World, node: string, { state }: CloudInstanceRow): boolean {
-  if (!healsByFence(world)) return false;
   const guards = new Guards(world);
   if (state === "enrolled") return nextHealingStep(world, guards, node) === "held";
   // Its singletons need their proof from the machine that they ran on.

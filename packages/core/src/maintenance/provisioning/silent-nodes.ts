@@ -1,12 +1,9 @@
 /** How the leader finds out whether the machine of a silent node was deleted. */
 import { agents } from "../../cluster/agent/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
-import { supports, theCluster } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { joinedMembers } from "../../cluster/member/state.ts";
 import type { World } from "../../kernel/world.ts";
-
-/** The next leader of a cluster below this level may not know what to do with an agent whose machine is gone. */
-export const recordsDeletions = (world: World): boolean => supports(world, "cloudDeletions");
 
 /** Together with the 30 s between two absences, this finds a deletion within a minute. */
 export const silentPollMs = 20_000;

@@ -2,7 +2,6 @@
 
 import { agents, agentLifecycle, observeOnlyRefusal } from "../../cluster/agent/state.ts";
 import { reject, nothing, type Rejection } from "../../kernel/command.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { poolAmong, selectingPools } from "../../workloads/pool/state.ts";
@@ -14,6 +13,7 @@ import { NodeRebootAccepted, NodeRebootPlanned, RebootRequested } from "./events
 import { nodeReboots, reboots } from "./state.ts";
 import { answerMs } from "./kind.ts";
 import { planSteps } from "./steps.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 export const noSuchReboot = (id: string): Rejection =>
   reject("not_found", `there is no reboot ${id}`, "see: aether operation list");
@@ -97,7 +97,6 @@ function incarnationToReboot(world: World, node: string): number | Rejection {
       obstacle,
       agent.contact === "reachable" ? `see: aether node show ${node}` : "--skip-silent leaves out the silent nodes of a pool",
     );
-  if (!levelSupports(agent.report?.state.level, "reboots"))
-    return refusal("its agent is older than release 0.5.0", "upgrade the agent first");
-  return agent.incarnation;
+  const unfit = whyAgentIsUnfit(world, node);
+  return unfit === null ? agent.incarnation : refusal(`its agent ${unfit}`, `see: aether node show ${node}`);
 }

@@ -7,7 +7,6 @@ import { rebootsInView, type RebootView } from "./view-key.ts";
 export const nodeRebootView: NounView<NodeRebootRow, RebootView> = {
   key: rebootsInView,
   to: "self",
-  needs: () => 5,
   render: ({ reboot, state, oldBoot }): RebootView | undefined =>
     state === "checking" || state === "rebooting" ? { reboot, boot: oldBoot } : undefined,
   receipt: ReportNodeReboot.type,

@@ -3,7 +3,6 @@ import { agents } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import { isNewer, type NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { hostDeployments } from "../../metal/objects/state.ts";
@@ -31,9 +30,8 @@ export const nodeSystemView: NounView<NodeSystemRow, NodeSystemView> = {
   key: systemsInView,
   to: "self",
   follows: hostDeployments.name,
-  // The level is checked here and not by `needs`: an older agent would list the row as refused, although nothing is asked of it yet.
-  render({ deployment }, level, world): NodeSystemView | undefined {
-    const system = !levelSupports(level, "rollouts") ? undefined : world.get(hostDeployments, deployment)?.row.system;
+  render({ deployment }, _level, world): NodeSystemView | undefined {
+    const system = world.get(hostDeployments, deployment)?.row.system;
     return system && { desired: resolveSystem(world, system) };
   },
   receipt: ReportNodeSystem.type,

@@ -1,6 +1,5 @@
 /** Assigns nodes to host deployments, and starts the rollouts that a person has requested. */
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import { findUnassigned } from "./assignment.ts";
 import { AdvanceRollout, assignedAtOnce, AssignNodeSystems } from "./commands.ts";
@@ -10,7 +9,6 @@ import { nodeSystems, rollouts } from "./state.ts";
 export const rolloutController: Controller = {
   name: "rollouts",
   reconcile(world, wakeup, now) {
-    if (!supports(world, "rollouts")) return [];
     const unassigned = reviewEach(world, wakeup, [agents, nodeSystems], (node) => findUnassigned(world, [node]));
     const batches = Array.from({ length: Math.ceil(unassigned.length / assignedAtOnce) }, (_, at) =>
       AssignNodeSystems.of("all", { nodes: unassigned.slice(at * assignedAtOnce, (at + 1) * assignedAtOnce) }),

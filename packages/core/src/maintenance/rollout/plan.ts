@@ -4,9 +4,7 @@
 import { nodeRoles, roleOf } from "../../bundles/node-role/state.ts";
 import { roleRemovals } from "../../bundles/role-removal/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { isFlakeLocked, unlockedFlakeHint } from "../../metal/objects/flake.ts";
@@ -21,6 +19,7 @@ import { type Direction } from "./events.ts";
 import type { RolloutSpec } from "./kind.ts";
 import type { Probe, System } from "./protocol.ts";
 import { attemptsAt, nodeSystems, pins, revisionOf, rollouts, type NodeSystemRow } from "./state.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 export interface PlanOptions {
   readonly direction?: Direction | undefined;
@@ -48,7 +47,6 @@ const trialTermsOf = (world: World, { attempts = defaultAttempts, confirmWithinM
   withBootPolicy(world, { attempts, confirmWithinMs, rollback });
 
 export function findDeployment(world: World, name: string): HostDeployment | Rejection {
-  if (!supports(world, "rollouts")) return refuseFeature("rollouts");
   const deployment = world.get(hostDeployments, name)?.row;
   if (deployment !== undefined) return deployment;
   const near = nearest(
@@ -189,9 +187,8 @@ function stepBack(
 }
 
 function agentRefusal(world: World, node: string): string | null {
-  const level = world.get(agents, node)?.row.report?.state.level;
-  if (level === undefined) return "its agent has never reported";
-  return levelSupports(level, "rollouts") ? null : "its agent is older than release 0.6.0";
+  const unfit = whyAgentIsUnfit(world, node);
+  return unfit === null ? null : `its agent ${unfit}`;
 }
 
 /**

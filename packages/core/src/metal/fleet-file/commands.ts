@@ -5,7 +5,7 @@ import { FleetSpec } from "./kinds.ts";
 
 /** `prune`: remove every declared object that is not among `objects`. */
 export const planFields = { objects: FleetSpec, prune: Schema.Boolean };
-/** `rollOut`: the person agrees to start the plan's `rollouts`. Clients of 0.5.0 never send it, so their host deployments are only stored. */
+/** `rollOut`: the person agrees to start the plan's `rollouts`. Without it, host deployments are only stored. */
 export const applyFields = { ...planFields, revision: hex(16, 16), rollOut: Schema.optionalKey(Schema.Boolean) };
 
 /** It concerns many things, so its id is a constant. */

@@ -1,10 +1,8 @@
 /** A noun for each kind of object but pools, which have theirs. */
 import * as Schema from "effect/Schema";
-import { levelFor } from "../../kernel/features.ts";
 import { declarationEvents } from "../objects/events.ts";
-import { findRolloutKey, type HostDeployment } from "../objects/host-deployment.ts";
 import { fileKeyOf } from "../objects/keys.ts";
-import { unpinned, type NodeClass } from "../objects/objects.ts";
+import { unpinned } from "../objects/objects.ts";
 import * as state from "../objects/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
@@ -68,20 +66,6 @@ function buildBackupCodec(kind: OwnKind): BackupCodec {
           : [changeToEvent({ kind, name: id, after: spec }, state.byRestore)],
       );
     },
-    ...(kind === "hostDeployments" && {
-      level: (wanted) =>
-        findRolloutKey((wanted as { readonly spec: HostDeployment }).spec) === undefined
-          ? levelFor("fleetFiles")
-          : levelFor("rollouts"),
-    }),
-    ...(kind === "classes" && {
-      level(wanted) {
-        const { tests, roleBundle, removeRoleBundle } = (wanted as { readonly spec: NodeClass }).spec;
-        if (tests !== undefined) return levelFor("hardwareTests");
-        if (removeRoleBundle !== undefined) return levelFor("roleRemoval");
-        return roleBundle === undefined ? levelFor("fleetFiles") : levelFor("roleBundles");
-      },
-    }),
     check: (before, after, changed) => {
       if (changed.size === 0) return null;
       const fleet = readFleetSpec(after);

@@ -3,7 +3,6 @@
  * shows first.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { RolloutRequested } from "../../maintenance/rollout/events.ts";
@@ -13,21 +12,17 @@ import type { HostDeployment } from "../objects/host-deployment.ts";
 import { specsIn, type FleetSpec } from "./kinds.ts";
 import type { Change } from "./change.ts";
 
-const changedDeployments = (world: World, changes: readonly Change[]) =>
-  !supports(world, "rollouts")
-    ? []
-    : changes.flatMap(({ kind, name, after }) =>
-        kind === "hostDeployments" && after !== null ? [{ name, deployment: after as HostDeployment }] : [],
-      );
-
-export const requestRollouts = (world: World, changes: readonly Change[]): readonly DomainEvent[] =>
-  changedDeployments(world, changes).map(({ name, deployment }) =>
-    RolloutRequested.of(name, { revision: revisionOf(deployment) }),
+const changedDeployments = (changes: readonly Change[]) =>
+  changes.flatMap(({ kind, name, after }) =>
+    kind === "hostDeployments" && after !== null ? [{ name, deployment: after as HostDeployment }] : [],
   );
+
+export const requestRollouts = (changes: readonly Change[]): readonly DomainEvent[] =>
+  changedDeployments(changes).map(({ name, deployment }) => RolloutRequested.of(name, { revision: revisionOf(deployment) }));
 
 /** A deployment that selects no node yet gets no warning. Undefined: there is nothing to roll out. */
 export function rolloutWarnings(world: World, changes: readonly Change[], after: FleetSpec): readonly string[] | undefined {
-  const changed = changedDeployments(world, changes);
+  const changed = changedDeployments(changes);
   if (changed.length === 0) return undefined;
   const ordered = byPrecedence(specsIn(after, "hostDeployments"));
   const selecting = specsIn(after, "pools").flatMap(([id, row]) => (Object.keys(row.selector).length > 0 ? { id, row } : []));

@@ -12,7 +12,6 @@ import type { World } from "../../kernel/world.ts";
 import { ownedRefusal, ownerships } from "../../sources/ownership/state.ts";
 import { machines as machineTable } from "../machine/state.ts";
 import { ApplyFleet, applyFields, planFields } from "./commands.ts";
-import { checkFeatureLevel, checkKeyLevels } from "./decide.ts";
 import { allKinds, FleetSpec, readFleetSpec, kinds, objectText, specsIn, type Kind } from "./kinds.ts";
 import { planFleet, type FleetPlan } from "./plan.ts";
 import { machinesUsing, referencesIn } from "./references.ts";
@@ -74,10 +73,7 @@ export const declarationRoutes = routeGroup(
       description: "It changes nothing.",
       payload: Schema.Struct({ ...planFields, objects }),
       success: Plan,
-      read: (world, { payload }) =>
-        checkFeatureLevel(world) ??
-        checkKeyLevels(world, payload.objects) ??
-        withOwnerFaults(world, planFleet(world, payload.objects, payload.prune)),
+      read: (world, { payload }) => withOwnerFaults(world, planFleet(world, payload.objects, payload.prune)),
     }),
     apply: route({
       method: "PUT",
@@ -88,8 +84,7 @@ export const declarationRoutes = routeGroup(
         "New and changed host deployments are rolled out only with `rollOut`. The plan's `rollouts` tell what that does.",
       payload: Schema.Struct({ ...applyFields, objects }),
       success: Written,
-      command: (world, { payload }) =>
-        checkFeatureLevel(world) ?? checkKeyLevels(world, payload.objects) ?? ApplyFleet.unparsed("fleet", payload),
+      command: (_world, { payload }) => ApplyFleet.unparsed("fleet", payload),
       readFirst: true,
     }),
     list: route({

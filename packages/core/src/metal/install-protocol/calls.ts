@@ -107,7 +107,7 @@ export interface InstallCalls {
   readonly order: { readonly request: { readonly after?: string }; readonly answer: Order & { readonly tag: string } };
   /**
    * The installer writes to no disk before this call is answered. `disk`: the id of the first of `plan.wipes` as the installer resolves it
-   * again, or null. `userData`: it passes on that of the order, which an image before 0.6.0 would drop.
+   * again, or null. `userData`: it passes on that of the order, which not every image does.
    */
   readonly begin: {
     readonly request: { readonly plan: string; readonly token: string; readonly disk: string | null; readonly userData?: true };

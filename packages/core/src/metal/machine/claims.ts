@@ -1,8 +1,6 @@
 /** Claims: a program takes any free machine of a class, has it installed with its own user data, and hands it back wiped. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { hasLabels } from "../../workloads/pool/state.ts";
 import { purposeOf } from "../../workloads/secret/names.ts";
@@ -68,7 +66,6 @@ export const userDataGrant: SecretGrant = {
 const hasCloudInit = (system: System): boolean => system.driver === "image" && system.contents === "cloud-init";
 
 function validateClaim(world: World, { class: name, userData }: typeof ClaimMachine.Type): Rejection | null {
-  if (!supports(world, "machineClaims")) return refuseFeature("machineClaims");
   const resolved = resolveClass(world, name);
   if (typeof resolved === "string") return reject("not_found", resolved, "see: aether fleet class list");
   // The claim's user is root there, and would get the secrets of whatever is placed on the machine.

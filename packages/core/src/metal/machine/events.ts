@@ -79,7 +79,6 @@ export const Kept = Schema.Struct({
       agentKey: Sha256,
       system: Schema.NullOr(DesiredSystem),
       systemDisk: Schema.NullOr(DiskId),
-      /** Feature level 6. */
       claim: Schema.optionalKey(Claim),
     }),
   ),

@@ -1,7 +1,5 @@
 /** The commands about hardware tests: the reports of an installer, and an operator's two answers to a failure. hardware-tests.ts has the rule. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { factText } from "../hardware/facts.ts";
 import { testLimits } from "../install-protocol/hardware-tests.ts";
 import { decided, forInstaller } from "./announce.ts";
@@ -57,14 +55,12 @@ function recordResults(tx: MachineTx, { suite, results }: typeof commands.Report
 
 /** The facts are read again first, because a cable or a disk may have been changed. */
 function testAgain(tx: MachineTx): Decision {
-  const refusal = checkLevel(tx);
-  if (refusal !== null) return refusal;
   const { phase, serves, tests } = tx.row;
   if (serves) return wrongPhase(tx, `tests run before an installation; to wipe and test it: aether machine release ${tx.id}`);
   if (phase === "failed") return wrongPhase(tx, `first: aether machine inspect ${tx.id}`);
   if (phase !== "inspected" && phase !== "commissioned") return wrongPhase(tx, "only a machine without a plan is tested");
   if (tests === undefined)
-    return reject("conflict", `machine ${tx.id} has not booted an image of 0.7.0 or later`, "make one: aether image build");
+    return reject("conflict", `machine ${tx.id} has not booted an image that can test it`, "make one: aether image build");
   if (phase === "commissioned") tx.add(events.MachineUnassigned.of(tx.id, { reason: "an operator has it tested again" }));
   tx.add(events.MachineTestsRequested.of(tx.id, {}));
   tx.add(events.MachineInspectionRequested.of(tx.id, {}));
@@ -73,8 +69,6 @@ function testAgain(tx: MachineTx): Decision {
 
 /** It gives no consent to wipe. It also ends tests that have not finished. */
 function accept(tx: MachineTx, { reason }: typeof commands.AcceptMachine.Type): Decision {
-  const refusal = checkLevel(tx);
-  if (refusal !== null) return refusal;
   if (reason.trim() === "") return needsReason("accepting a machine without passed tests");
   const { phase, tests, inventory } = tx.row;
   if (tests?.state === "accepted" && tests.inventory === inventory?.digest) return decided(tx);
@@ -82,9 +76,4 @@ function accept(tx: MachineTx, { reason }: typeof commands.AcceptMachine.Type): 
   if (phase !== "inspected" || inventory === null) return wrongPhase(tx, "hardware tests hold only a machine that is inspected");
   tx.add(events.MachineAccepted.of(tx.id, { inventory: inventory.digest, reason }));
   return decided(tx);
-}
-
-function checkLevel({ world }: MachineTx): Rejection | null {
-  if (supports(world, "hardwareTests")) return null;
-  return refuseFeature("hardwareTests");
 }

@@ -3,7 +3,7 @@
  *
  * A pass holds for the hardware and the suite that it was made with. A failure holds for the hardware, whatever the class says later and
  * however often the machine boots: a fault that comes and goes must not get in by a second try that nobody asked for.
- * A machine whose images were all older than 0.7.0 has no `row.tests`. It is commissioned untested, unless its class has the key `tests`.
+ * A machine that has booted no image with tests has no `row.tests`. It is commissioned untested, unless its class has the key `tests`.
  */
 import { isFixedDisk } from "../hardware/facts.ts";
 import type { TestResult, TestSuite } from "../install-protocol/hardware-tests.ts";
@@ -44,12 +44,12 @@ export function waitForTests(tx: MachineTx, assigned: Assigned): Wait | null {
   const { tests } = tx.row;
   if (tests === undefined)
     return {
-      for: "an operator: its class asks for hardware tests, and it has not booted an image of 0.7.0 or later",
+      for: "an operator: its class asks for hardware tests, and it has not booted an image that can test it",
       next: "aether image build",
     };
   const next = command(tx, "history");
   if (tests.state === "running") return { for: `its hardware tests: ${tests.part}, ${tests.percent} %`, next };
-  return { for: "its hardware tests to begin; if no installer of 0.7.0 or later runs, boot the image", next };
+  return { for: "its hardware tests to begin; if no installer with tests runs, boot the image", next };
 }
 
 export function failedTestsHold(tx: MachineTx): Wait | null {

@@ -2,7 +2,6 @@
 import { AgentDrainCancelled, AgentDrainStarted, AgentLeft, AgentShutdownStarted } from "../../cluster/agent/events.ts";
 import type { AgentRow } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { describeDisruption, disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { quorumShortfall } from "../../fencing/fence/guards.ts";
 import { volumesErasedWith } from "../../cluster/member/removal-risks.ts";
@@ -95,12 +94,9 @@ export function dataLeft(tx: MachineTx, verb: Verb): Wait | null {
   };
 }
 
-/**
- * Why `force` may not give up its volumes, or null. Below feature level 7 a consent may not arrive, because it can pass a member that
- * lacks the field.
- */
+/** Why `force` may not give up its volumes, or null. */
 export function volumeConsentRefusal(tx: MachineTx, verb: Verb, confirmed: readonly string[] = []): Rejection | null {
-  if (agentOf(tx) === undefined || !supports(tx.world, "dataProtection")) return null;
+  if (agentOf(tx) === undefined) return null;
   const stakes = findStakesOfDisk(tx.world, nodeOf(tx));
   return consentRefusal(verb === "retire-unwiped" ? withDiskKept(stakes) : stakes, confirmed);
 }

@@ -23,7 +23,6 @@ import { machinesInView } from "./view-key.ts";
 const view: NounView<MachineRow, MachineView> = {
   key: machinesInView,
   to: { index: "node" },
-  needs: () => 5,
   // Another host may have the node's name, and must not be rebooted.
   render: ({ assignment, agentKey, system, inspection, reboot }, _level, world): MachineView | undefined =>
     agentKey !== null && world.get(agents, assignment?.node ?? "")?.row.key === agentKey

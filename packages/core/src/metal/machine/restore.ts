@@ -1,7 +1,6 @@
 /** A machine in a backup. A restore only adds machines that the cluster does not know, and never a plan, a consent or a request. */
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
-import { levelFor } from "../../kernel/features.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { Kept, MachineRestored } from "./events.ts";
 import type { MachineRow } from "./state.ts";
@@ -31,7 +30,6 @@ export const machineBackup: BackupCodec<MachineRow> = {
   wanted: toKeptState,
   observed: ({ identity: _identity, ...observed }) => observed,
   row: (wanted, observed) => ({ ...(observed as MachineRow), identity: (wanted as Kept).identity }),
-  level: (wanted) => ((wanted as Kept).serving?.claim === undefined ? levelFor("machines") : levelFor("machineClaims")),
   restore: (id, now, wanted) => {
     if (wanted === undefined) return "machines are not removed by a restore: aether machine retire MACHINE does it";
     return decoded(Kept, wanted, (kept) => {

@@ -77,7 +77,7 @@ export interface MachineRow {
   readonly inspection: number;
   readonly inspecting: boolean;
   readonly hardwareChanged: boolean;
-  /** Absent until it boots an image that can test it. Level 7. */
+  /** Absent until it boots an image that can test it. */
   readonly tests?: HardwareTests;
 
   /** What an operator has chosen in place of the rules. */

@@ -9,7 +9,6 @@
  * A machine `serves` if it has been active with the system that it has now. `isHeard` means that its agent is reachable and not revoked.
  */
 import { agents, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { DiskWipe } from "../objects/disks.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -30,6 +29,7 @@ import { allows } from "./transitions.ts";
 import { mustWait, needsReason, wrongPhase } from "./verb-refusals.ts";
 import { isWait } from "./waits.ts";
 import { install, phasesBeforePlan, phasesWithNode, reinstall, release, retire, wipesOnInstall } from "./wiping-verbs.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 export const verbRules = [
   commands.ApproveMachine.decidedBy(onMachine(approve)),
@@ -186,8 +186,8 @@ function adopt(world: World, { id: node }: typeof commands.AdoptMachine.Type, co
   }
   if (agent.report === null)
     return reject("not_ready", `the agent of node ${node} has not reported yet`, "start it, then try again");
-  if (!levelSupports(agent.report.state.level, "machines"))
-    return reject("feature_level", `the agent of node ${node} is older than 0.5.0`, "upgrade it first");
+  const unfit = whyAgentIsUnfit(world, node);
+  if (unfit !== null) return reject("conflict", `the agent of node ${node} ${unfit}`, "see: aether cluster upgrade --help");
   if (world.count(machines) >= machinesMax) return tooManyMachines;
   // The machine is named after its node, unless another machine has that name.
   const isNameFree = findMachine(world, node) === undefined;

@@ -164,7 +164,7 @@ function validateGivingUpNode(
     return reject("conflict", `node ${nodeOf(tx)} belongs to the cluster's provider`, "aether cluster scale removes it");
   if (force) {
     if (reason.trim() === "") return needsReason("--force");
-    // From feature level 7 on, the operator must name each volume that `force` gives up.
+    // The operator must name each volume that `force` gives up.
     return volumeConsentRefusal(tx, verb, confirmVolumes);
   }
   // Work and volumes on the node are no reason to refuse if a drain follows: the phase `draining` waits for both.

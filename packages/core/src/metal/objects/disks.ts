@@ -78,7 +78,7 @@ export function planAround(policy: DiskPolicy, root: PinnedDisk, disks: readonly
   return { root, wipes: [first, ...others.toSorted((a, b) => (a.id < b.id ? -1 : 1))] };
 }
 
-/** Whether a disk other than the root is protected or kept, or may be. For the installer, whose plan an older leader may have made. */
+/** Whether a disk other than the root is protected or kept, or may be. For the installer, which does not trust its plan in this. */
 export const isSpared = (policy: DiskPolicy, disk: Disk, disks: readonly Disk[]): boolean =>
   findProtectedDisks(policy, disks).has(disk) ||
   keptOf(policy, disks).has(deviceOf(disk)) ||

@@ -1,4 +1,4 @@
-/** The keys of `[host_deployments]`. Those of release 0.6.0 are optional, so that earlier events make the same rows. */
+/** The keys of `[host_deployments]`. */
 import * as Schema from "effect/Schema";
 import { LabelKey } from "../../kernel/labels.ts";
 import { privateField } from "../../kernel/private-fields.ts";
@@ -154,7 +154,7 @@ function firstWindowFault(written: unknown): string | undefined {
   return undefined;
 }
 
-/** The keys that came with release 0.6.0, which has feature level 6. */
+/** They are optional and have no stored default, so that an event without them makes a row without them. */
 const rolloutKeys = {
   waves: optional(
     list({ schema: policyFields.waveSize, rule: 'a number of nodes, or a share such as "25%"', json: {} }, 16),
@@ -192,13 +192,3 @@ export const hostDeployment = table({
   ...rolloutKeys,
 });
 export type HostDeployment = typeof hostDeployment.schema.Type;
-
-/** The stored name of a key that a member of 0.5.0 cannot read, if it has one. */
-export function findRolloutKey(deployment: HostDeployment): string | undefined {
-  const { system } = deployment;
-  const isNew =
-    system.driver === "packages" ||
-    system.driver === "bundle" ||
-    (system.driver === "nixos" && (system.storePath ?? system.cache ?? system.cacheKeys) !== undefined);
-  return isNew ? "system" : Object.keys(rolloutKeys).find((key) => key in deployment);
-}

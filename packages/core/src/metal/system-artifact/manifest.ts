@@ -7,7 +7,7 @@
 import { isCount, isRecord, parseJson } from "../../kernel/json.ts";
 import { digestPattern } from "../../workloads/artifact/names.ts";
 
-/** The tar's entries in their order. The installer of 0.5.0 reads the first three, and ignores what follows. */
+/** The tar's entries in their order. An installer may read only the first three, and ignore what follows. */
 export const systemEntries = {
   manifest: "aether-system.json",
   boot: "boot.efi",
@@ -19,7 +19,7 @@ export type SystemEntry = keyof typeof systemEntries;
 export type SystemPart = "boot" | "root";
 
 export interface SystemManifest {
-  /** Stays 1: the installer of 0.5.0 refuses any higher one. */
+  /** Stays 1: the installers of existing images refuse any higher one. */
   readonly format: 1;
   /** The kernel's release. */
   readonly kernel: string;
@@ -50,7 +50,7 @@ export function parseManifest(bytes: Uint8Array): SystemManifest | string {
   const fields = parseJson(new TextDecoder().decode(bytes));
   if (!isRecord(fields) || !isCount(fields["format"])) return notASystem;
   if (fields["format"] !== 1) return `it has format ${fields["format"]}, and this release reads format 1; upgrade the cluster`;
-  if (fields["indexDigest"] === undefined) return "it was built before Aether 0.6.0; build it again with `aether image system`";
+  if (fields["indexDigest"] === undefined) return "it has no index of its blocks; build it again with `aether image system`";
   const wrong = Object.entries(manifestChecks).find(([key, isValid]) => !isValid(fields[key]));
   return wrong === undefined ? (fields as unknown as SystemManifest) : `its manifest has no valid ${wrong[0]}`;
 }

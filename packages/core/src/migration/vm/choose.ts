@@ -12,7 +12,6 @@ import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration, isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
 import { isUnheard, tallyText } from "../../workloads/auction/reasons.ts";
@@ -263,8 +262,7 @@ function planArrival(world: World, id: string, lot: Lot, target: Begun["target"]
     incarnation: target.incarnation,
     n: auction.n,
     serial: highestSerial + 1,
-    // The template may need a newer agent than the migration does.
-    level: Math.max(row.level ?? 0, levelFor("liveMigration")),
+    ...(row.level !== undefined && { level: row.level }),
     arrival: { migration: id, wasReady: isServing(row) },
     ...(generation > 1 && { generation }),
     ...(whenCutOff !== undefined && { whenCutOff }),

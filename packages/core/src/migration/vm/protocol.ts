@@ -1,6 +1,6 @@
 /**
  * What the two nodes of a live migration are told, and what they answer (docs/internals/workloads/migration.md). Agents load this file, so
- * it holds no Schema. All of it has feature level 6.
+ * it holds no Schema.
  *
  * Invariant: at most one guest runs. A source that has begun to send memory starts no guest, and continues none that it has handed over,
  * until its view says `aborted`. A target runs its guest only when its view has the new placement. The log commits or aborts, never both.

@@ -12,7 +12,6 @@ import { migrationsInView } from "./view-key.ts";
 export const migrationView: NounView<MigrationRow, MigrationView> = {
   key: migrationsInView,
   to: { index: "view" },
-  needs: () => 6,
   render(row, _level, world): MigrationView {
     const { phase, machine, volumes, limits } = row;
     const assignment = isOpen(row) ? incomingAssignment(world, row) : null;

@@ -1,28 +1,13 @@
-/** The rules for a migration that converts a disk from or to qcow2, or takes snapshots along. Both need feature level 7. */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
+/** The rules for a migration that converts a disk from or to qcow2, or takes snapshots along. */
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { levelFor } from "../../kernel/features.ts";
-import type { World } from "../../kernel/world.ts";
-import { convertsImage, convertsInFolder, keepsImage, type VolumeMove } from "./protocol.ts";
+import { convertsInFolder, type VolumeMove } from "./protocol.ts";
 import type { Volume } from "../../storage/volume/state.ts";
 import { firmwarePath, rootWithoutFiles } from "../../workloads/spec/firmware.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isShared, withStorage, type Storage } from "../../workloads/spec/storage.ts";
 
 /** `spec` is that of the instance which wants the volume, if any does. */
-export function validateConversion(
-  world: World,
-  { id, row }: Volume,
-  spec: WorkloadSpec | undefined,
-  to: Storage,
-): Rejection | null {
-  if (!supports(world, "volumeConversion") || !agentSupports(world, row.node, "volumeConversion"))
-    return reject(
-      "feature_level",
-      `a conversion from or to qcow2 needs feature level ${levelFor("volumeConversion")}, and an agent of 0.7.0 on ${row.node}`,
-      "see: aether cluster upgrade --help",
-    );
+export function validateConversion({ id }: Volume, spec: WorkloadSpec | undefined, to: Storage): Rejection | null {
   if (to.driver !== "qcow2" || spec?.template.vm?.engine === "qemu") return null;
   // Nothing else shows that the volume holds only a disk, and an image has no room for other files.
   if (spec === undefined) return reject("conflict", `no machine has ${id}`, "attach it to its machine, and stop that");
@@ -55,11 +40,7 @@ export function validateFirmware(
 }
 
 /** Why `node` cannot take the content of this volume from `source`, or null. The two may be the same. */
-export function whyNotReceiver(world: World, move: VolumeMove, source: string, node: string): string | null {
-  const isOlder = !agentSupports(world, node, "volumeConversion");
-  // Only the source knows whether an image is a linked clone, which an older agent would refuse to start.
-  const mayBeLinked = keepsImage(move) && supports(world, "vmTemplates") && agentSupports(world, source, "vmTemplates");
-  if (isOlder && (convertsImage(move) || mayBeLinked)) return "its agent is older than 0.7.0";
+export function whyNotReceiver(move: VolumeMove, source: string, node: string): string | null {
   // The folder's own snapshots and backups would include the image that the source keeps in it.
   if (node === source && convertsInFolder(move) && move.from.driver === "qcow2")
     return "the raw disk would lie in the folder of the image; name another node, or another --location";

@@ -18,7 +18,7 @@
  * - The source's copy is deleted only after the full verification and its time, on a person's order, or with the volume.
  */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { isInherited, supports } from "../../cluster/cluster/state.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
 import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
 import { isProven } from "../../fencing/fence/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -99,7 +99,7 @@ function decideDiscard(world: World, { id, confirmVolumes = [] }: typeof command
     return reject("conflict", `the verification of migration ${id} has not ended`, `see: aether operation show ${id}`);
   if (row.phase === "discarding") return nothing;
   // The order names only the migration. A person who means one of its volumes may not know of the others.
-  const needsConsent = row.volumes.length > 1 && !row.source.isReleased && supports(world, "keptCopyConsent");
+  const needsConsent = row.volumes.length > 1 && !row.source.isReleased;
   const unconfirmed = needsConsent ? listInDoubt(world, row).filter((volume) => !confirmVolumes.includes(volume)) : [];
   if (unconfirmed.length === 0) return { events: [events.VolumeMigrationDiscardOrdered.of(id, {})] };
   return reject(

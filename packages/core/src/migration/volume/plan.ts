@@ -11,7 +11,6 @@
  * A volume's storage is its driver with its location, and `isSamePlace` compares those two. The drivers `shared` and `nfs` are shared
  * (`isShared`): every node reaches their data. All others are local.
  */
-import { agentSupports } from "../../cluster/agent/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -62,6 +61,7 @@ import {
 import { validateConversion, validateFirmware, whyNotReceiver } from "./conversion.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { rootDiskRefusal } from "./root-disk.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -218,8 +218,8 @@ function validateRequest(world: World, { id, row }: Volume, { spec }: Owner, des
   if (!row.used) return noDataYet(id);
   if (!isResponding(world, row.node))
     return reject("conflict", `${id} is on ${row.node}, which does not answer`, `see: aether volume show ${id}`);
-  if (hasOldAgent(world, row.node)) return reject("conflict", `the agent of ${row.node} is older than 0.6.0`, "upgrade it first");
-  return null;
+  const unfit = whyAgentIsUnfit(world, row.node);
+  return unfit === null ? null : reject("conflict", `the agent of ${row.node} ${unfit}`, `see: aether node show ${row.node}`);
 }
 
 /** Why the volume cannot leave its place for this storage now, or null. decide.ts asks again until the commit, and aborts on a refusal. */
@@ -261,7 +261,7 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
     const [, message] = locationFault;
     return reject("invalid", message, "see: aether volume migrate --help");
   }
-  const conversionRefusal = convertsImage({ from: row, to: storage }) ? validateConversion(world, volume, spec, storage) : null;
+  const conversionRefusal = convertsImage({ from: row, to: storage }) ? validateConversion(volume, spec, storage) : null;
   if (conversionRefusal !== null) return conversionRefusal;
   if (row.replica !== null || replicationOf(world, id) !== undefined)
     return reject(
@@ -309,12 +309,10 @@ function whyNotOn(world: World, members: readonly Member[], node: string): strin
 
 /**
  * Leftovers are earlier data of the volume that a node has set aside. Such a node also sets aside whatever else it finds at the volume's
- * place: any node of the cluster would do so with data that has become shared, and a source before 0.8.0 with its kept copy.
+ * place, as it would do with data that has become shared.
  */
 function validateNoLeftovers(world: World, { id, row }: Volume, changesStorage: boolean): Rejection | null {
-  const losesKeptCopy = (node: string): boolean => node === row.node && !agentSupports(world, node, "keptCopyBesideLeftovers");
-  const meetsNewPlace = (node: string): boolean => changesStorage && findCandidate(world, node) !== undefined;
-  const leftover = row.leftovers.find(({ node }) => losesKeptCopy(node) || meetsNewPlace(node));
+  const leftover = changesStorage ? row.leftovers.find(({ node }) => findCandidate(world, node) !== undefined) : undefined;
   if (leftover === undefined) return null;
   return reject(
     "conflict",
@@ -362,19 +360,19 @@ function validateNoKeptCopy(world: World, { id }: Volume): Rejection | null {
 
 /** Why the node cannot take the volumes, or null. Its room is not checked: its bid tells that. */
 export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" | "volumes">, node: string): string | null {
-  const contentFault = plan.volumes.flatMap((move) => whyNotReceiver(world, move, plan.from, node) ?? [])[0] ?? null;
+  const contentFault = plan.volumes.flatMap((move) => whyNotReceiver(move, plan.from, node) ?? [])[0] ?? null;
   if (contentFault !== null || node === plan.from) return contentFault;
   const candidate = findCandidate(world, node);
   if (candidate === undefined) return "it has left the cluster";
   // A node is ineligible if it is silent or off duty, takes no new work, or does not meet the workload's constraints.
   const reason = ineligibilityForNew(candidate, plan.spec?.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
-  if (hasOldAgent(world, node)) return "its agent is older than 0.6.0";
+  const unfit = whyAgentIsUnfit(world, node);
+  if (unfit !== null) return `its agent ${unfit}`;
   const named = plan.volumes[0]?.id ?? "";
   const { members } = groupOfVolume(world, named);
   const unmet = whyNotOn(world, members, node);
   if (unmet !== null) return unmet;
-  if (members.length > 0 && !agentSupports(world, node, "applicationVolumes")) return "its agent is older than 0.7.0";
   // A volume stays behind if the instance only reads it, or has got it since the migration began.
   const readByMembers = members.flatMap(({ id, spec }) =>
     localVolumesOn(world, { workload: id, slot: "0", spec }, spec.template.volumes, plan.from),
@@ -445,8 +443,6 @@ const localVolumesOn = (
   entries: readonly VolumeUse[],
   node: string,
 ): readonly Volume[] => volumesOf(world, workload, slot, entries).filter(({ row }) => row.node === node && !isShared(row.driver));
-
-const hasOldAgent = (world: World, node: string): boolean => !agentSupports(world, node, "volumeMigration");
 
 const volumeConflict = (id: string, message: string): Rejection => reject("conflict", message, `see: aether volume show ${id}`);
 

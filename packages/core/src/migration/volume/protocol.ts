@@ -1,6 +1,6 @@
 /**
  * What the nodes of a volume's migration are told, and what they answer (docs/internals/storage/volume-migration.md). Agents load this
- * file, so it holds no Schema. All of it has feature level 6. One node is both source and target when only the driver changes.
+ * file, so it holds no Schema. One node is both source and target when only the driver changes.
  *
  * Invariant: a volume is bound to a copy only when both sides have sealed their data, and have computed the same checksum. A sealed
  * source takes no writer until the log has aborted, and a sealed target takes no further byte.

@@ -8,7 +8,6 @@ import { volumeMigrationsInView } from "./view-key.ts";
 export const volumeMigrationView: NounView<VolumeMigrationRow, VolumeMigrationView> = {
   key: volumeMigrationsInView,
   to: { index: "view" },
-  needs: () => 6,
   render(row): VolumeMigrationView {
     const { phase, mode, source, target, volumes, bytesPerSecond, commit } = row;
     return {

@@ -24,8 +24,7 @@ export const bondFlipRoutes = routeGroup(
       path: "/v1/site/bond-flips/{id}",
       roles: ["operator"],
       summary: "Request the flip whose plan has this digest; the id is 8 hex digits of the caller's choice",
-      description:
-        "`digest` is the first approval. The flip begins when two people have approved. From 0.7.0 on, `digest` may be left out.",
+      description: "`digest` is the first approval. The flip begins when two people have approved. `digest` may be left out.",
       params: { id: Schema.String },
       payload: Schema.Struct(startFields),
       success: Written,

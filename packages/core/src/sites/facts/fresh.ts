@@ -3,7 +3,6 @@
  * `unknown`, and its heartbeats prove that it still can. So the rows alone say whether facts are fresh, and readings need not be events.
  */
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { levelSupports } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { type Facts } from "./events.ts";
 import { nodeFacts } from "./state.ts";
@@ -20,8 +19,6 @@ export function factsOf(world: World, node: string): Facts {
   if (agent === undefined || agentLifecycle(agent) !== "active") return unknownFacts("it has no agent");
   if (agent.report === null) return unknownFacts("its agent has never reported");
   if (agent.contact !== "reachable") return unknownFacts(`its agent is ${agent.contact}`);
-  if (!levelSupports(agent.report.state.level, "hostReports")) return unknownFacts("its agent is older than release 0.6.0");
-  // Below feature level 6 an agent leaves the field out, so that its silence is not taken for "none".
   if (agent.report.state.hasFacts === undefined) return unknownFacts("its agent has not said whether it has any");
   if (!agent.report.state.hasFacts) return { bonds: [], drbd: [], tools: [] };
   const report = world.get(nodeFacts, node)?.row.report;

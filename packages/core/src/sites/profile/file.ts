@@ -15,7 +15,7 @@ const { choice, defaulted, duration, faultIf, list, optional, required, size, ta
 export const profileNamespace = "aether-profile";
 export const profileCharsMax = 32 * 1024;
 
-const release = word(/^\d{1,6}\.\d{1,6}\.\d{1,6}$/, "a version such as 0.6.0");
+const release = word(/^\d{1,6}\.\d{1,6}\.\d{1,6}$/, "a version such as 1.2.0");
 const section = <A>(value: keys.Value<A>, doc: string) => defaulted(value, {}, "{}", doc);
 
 const topology = withCheck(
@@ -96,8 +96,8 @@ const snapshots = withCheck(
 
 const versions = withCheck(
   table({
-    min: optional(release, '"0.6.0"', "A node with an older Aether is a deviation, and going back below it is refused."),
-    max: optional(release, '"0.6.9"', "A node with a newer one is a deviation, and an upgrade beyond it is refused."),
+    min: optional(release, '"1.2.0"', "A node with an older Aether is a deviation, and going back below it is refused."),
+    max: optional(release, '"1.2.9"', "A node with a newer one is a deviation, and an upgrade beyond it is refused."),
     uniform: optional(keys.truth, "true", "With `true`, nodes of different versions are a deviation."),
   }),
   ({ min, max }) => faultIf(compareVersions(min ?? "0.0.0", max ?? min ?? "0.0.0") > 0, ["max"], "it is below min", "raise it"),

@@ -15,7 +15,7 @@ interface Gated {
   readonly needsTwoPeople?: true;
 }
 
-/** What release 0.5.0 let a tenant's people do must have the default `self-service`. */
+/** What a tenant's people may do without a profile must have the default `self-service`. */
 const safe = ["self-service", "window", "operator", "disabled"] as const;
 const inWindow = ["window", "operator", "two-people", "disabled"] as const;
 const approvable = ["operator", "two-people", "disabled"] as const;

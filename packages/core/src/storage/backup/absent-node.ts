@@ -3,7 +3,6 @@
  * time between the plan and the request, the request names the volumes that seemed lost. From then on, the job records the absent node.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
@@ -39,7 +38,6 @@ export function lapsedConsentRefusal(
 
 /** For the event that requests a job. */
 export function absentField(world: World, volume: string, task: JobTask): Pick<VolumeJobRow, "absent"> {
-  if (!supports(world, "lapsingRestores")) return {};
   const row = world.get(volumes, volume)?.row;
   if (row?.wanted !== "kept" || !row.used || isShared(row.driver) || isResponding(world, row.node)) return {};
   const incarnation = findCandidate(world, row.node)?.incarnation;

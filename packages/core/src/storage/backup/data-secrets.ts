@@ -7,8 +7,6 @@
  * Invariant: a secret changes only when all volumes that hold it have come back with the same value. So the restore of one replica, or of a
  * copy that shares the secret, locks nobody out of the other volumes.
  */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { shortNameOf } from "../../workloads/names/names.ts";
@@ -34,9 +32,9 @@ interface RestoredSecret {
   readonly events: readonly DomainEvent[];
 }
 
-export function secretTerms(world: World, { volume, task }: VolumeJobRow, node: string): Pick<Terms, "secrets"> {
+export function secretTerms(world: World, { volume, task }: VolumeJobRow): Pick<Terms, "secrets"> {
   const carriesSecrets = ["backup", "restore"].includes(task.kind) && !isPartial(task);
-  if (!carriesSecrets || !supports(world, "secretsWithData") || !agentSupports(world, node, "secretsWithData")) return {};
+  if (!carriesSecrets) return {};
   // A restore also brings back a secret that was removed, or that a new cluster never had.
   const paths = listHeldSecrets(world, volume).filter((path) => task.kind === "restore" || sealedAt(world, path) !== undefined);
   return paths.length === 0
@@ -60,8 +58,7 @@ function describeUse(world: World, path: string): string {
 export function restoreSecrets(world: World, job: VolumeJobRow, reported: Outcome) {
   const { sealedSecrets: _sealedSecrets, secrets: _secrets, ...outcome } = reported;
   const isRestored = job.state === "swapping" && outcome.fault === undefined && bringsEarlierData(job);
-  const paths =
-    isRestored && supports(world, "secretsWithData") ? listHeldSecrets(world, job.volume).slice(0, carriedSecretsMax) : [];
+  const paths = isRestored ? listHeldSecrets(world, job.volume).slice(0, carriedSecretsMax) : [];
   const restored = paths.flatMap((path) => restoreSecret(world, job, path, reported) ?? []);
   return {
     outcome: { ...outcome, ...(restored.length > 0 && { secrets: restored.map((each) => each.outcome) }) },

@@ -1,5 +1,5 @@
 /**
- * Backups whose dates are wrong. Earlier agents dated a backup by their node's clock, and anybody can write into a repository. Every
+ * Backups whose dates are wrong. A backup may have the date of a node's clock, and anybody can write into a repository. Every
  * reader takes the last of a list for the newest, so the order of the list is what keeps a restore from the wrong one.
  */
 import { dayText } from "../../kernel/text/day-text.ts";
@@ -7,7 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import type { Backup } from "../job/shapes.ts";
 import { catalogOf, catalogs } from "./state.ts";
 
-/** Another cluster's clock, or an earlier agent's, may be this far ahead without being wrong. */
+/** Another cluster's clock, or a node's, may be this far ahead without being wrong. */
 const toleranceMs = 600_000;
 
 /**

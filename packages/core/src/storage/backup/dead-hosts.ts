@@ -1,5 +1,5 @@
 /** restic takes another host's lock for stale only after 30 minutes. A fence proves that sooner, so running jobs are told of fenced hosts. */
-import { agents, agentSupports } from "../../cluster/agent/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { fences, isProven } from "../../fencing/fence/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -11,14 +11,14 @@ import { lockLifeMs } from "../job/lock-step.ts";
 import type { DeadHost } from "../job/shapes.ts";
 import { usesRepository, type VolumeJob } from "../job/state.ts";
 
-/** Keeps the job's list up to date, so a host that returns is taken off it. Agents report host names only to a cluster that has the feature. */
+/** Keeps the job's list up to date, so a host that returns is taken off it. */
 export function nameDeadHosts(world: World, { id, row: { order, task, startedAt } }: VolumeJob): readonly DomainEvent[] {
-  if (order === null || !usesRepository(task) || !agentSupports(world, order.node, "lockReleases")) return [];
+  if (order === null || !usesRepository(task)) return [];
   const hosts = listDeadHosts(world, startedAt ?? 0);
   return isSameJson(hosts, order.deadHosts ?? []) ? [] : [VolumeJobDeadHostsNamed.of(id, { hosts })];
 }
 
-/** A lock names only its host. So a name counts only if every node that has it is off. An older agent may have any name. */
+/** A lock names only its host. So a name counts only if every node that has it is off. A node that reports no name may have any. */
 function listDeadHosts(world: World, startedAt: number): readonly DeadHost[] {
   const newestFirst = [...listFencedHosts(world), ...listReplacedHosts(world, startedAt)].toSorted((a, b) => b.offAt - a.offAt);
   const hosts = [...new Set(newestFirst.map(({ name }) => name))].flatMap((name) => {

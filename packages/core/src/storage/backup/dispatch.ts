@@ -6,7 +6,7 @@ import { agentSupports } from "../../cluster/agent/state.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { computeScore, noBidText } from "../../workloads/bid/score.ts";
-import { theCluster, supports } from "../../cluster/cluster/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
@@ -23,7 +23,6 @@ import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import {
   copyTargetsOf,
-  needsBackupTools,
   parentOf,
   replacesData,
   stemsOfJob,
@@ -37,10 +36,9 @@ import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
-import { listMisdated } from "./dates.ts";
 import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./data-secrets.ts";
-import { keepingTerms, whyNotKept } from "./replaced-data.ts";
+import { keepingTerms } from "./replaced-data.ts";
 import { keptCopyRefusal } from "./set-aside.ts";
 import { catalogOf } from "./state.ts";
 import {
@@ -52,20 +50,19 @@ import {
   resolveBackupPolicy,
   listSnapshots,
 } from "./target.ts";
-import { findOldAgentFault } from "./vm-backups.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
 import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, setLabelTerms, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
-import { isRetentionPaused, ownerTerms, replacedClusterTerms } from "./owner.ts";
+import { ownerTerms, replacedClusterTerms } from "./owner.ts";
 import { timelineTerms } from "./timeline.ts";
 import { findSharedOnlyFault, findWitness, isInClusterStorage, storageTerms } from "./repositories/access.ts";
 import { locateRepository, repositoryOf, sharedRepository } from "../job/repository-names.ts";
 import { findRekeyingMember } from "./repositories/review.ts";
 import { findOwnRepository, findRecord, usesClusterStorage } from "../repository/state.ts";
-import { listJournalEndings } from "../job/journal-files.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -134,7 +131,8 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
     const sibling = task.kind === "restore" ? nodeOfSiblings(world, volume) : undefined;
     return { among: sibling === undefined ? null : [sibling] };
   }
-  if (isTooOld(world, home)) return { waits: `the agent of ${home} is older than 0.4.0; upgrade it` };
+  const unfit = whyAgentIsUnfit(world, home);
+  if (unfit !== null) return { waits: `the agent of ${home} ${unfit}` };
   const other = task.kind === "backup" ? findInitialisingJob(world, volume, home) : undefined;
   return other === undefined ? { node: home } : { waits: `job ${other.id} may be making the repository` };
 }
@@ -152,34 +150,15 @@ function firstInLine(world: World, instance: string, task: JobTask): VolumeJob |
     if (row.task.kind === "drill") return 3;
     return replacesData(row.task) || row.task.kind === "list" || row.task.kind === "read" ? 1 : 2;
   };
-  const open = world.by(volumeJobs, "instance", instance).filter(({ row }) => !runsBeside(world, task, row));
+  const open = world.by(volumeJobs, "instance", instance).filter(({ row }) => !runsBeside(task, row));
   return open.toSorted((a, b) => rank(a) - rank(b) || a.row.requested.index - b.row.requested.index)[0];
 }
 
-/** Whether the task only reads the repository, and the running job changes nothing there. An older agent would make the task wait. */
-export function runsBeside(world: World, task: JobTask, running: VolumeJobRow): boolean {
+/** Whether the task only reads the repository, and the running job changes nothing there. */
+export function runsBeside(task: JobTask, running: VolumeJobRow): boolean {
   const isCheck = ["drill", "verify"].includes(running.task.kind) && !("upkeep" in running.task);
-  if (!isCheck || running.node === null || !["list", "read"].includes(task.kind)) return false;
-  return supports(world, "readingBesideDrills") && agentSupports(world, running.node, "readingBesideDrills");
+  return isCheck && running.node !== null && ["list", "read"].includes(task.kind);
 }
-
-/** Why the node's agent would do the job wrongly, or null. One before 0.7.0 would restore all files, or drop the excluded folders. */
-export function findAgentFault(world: World, volume: string, task: JobTask, node: string): string | null {
-  if ("morePaths" in task && !agentSupports(world, node, "severalPaths"))
-    return `several paths need an agent of 0.8.0, and that of ${node} is older`;
-  if (borrowsClusterSecrets(world, volume, task) && !agentSupports(world, node, "defaultBackups"))
-    return `a tenant's volume needs an agent of 0.8.0 for [volume_backup], and that of ${node} is older`;
-  const isDatabase = task.kind === "restore" && listJournalEndings(task.path ?? "", "").length > 0;
-  // The members see only the name. The command reads the file's header, so a name is refused only where no undo could mend a mistake.
-  if (isDatabase && !agentSupports(world, node, "databaseJournals") && whyNotKept(world, [volume], node) !== null)
-    return `the agent of ${node} is older than 0.8.0, and would leave a database's present journal; upgrade it, or restore the parent folder`;
-  if (agentSupports(world, node, "backupTools")) return null;
-  const usesExclude = ["backup", "restore"].includes(task.kind) && resolveBackupPolicy(world, volume, task).exclude !== undefined;
-  if (!usesExclude && !needsBackupTools(task)) return null;
-  return `${usesExclude ? "exclude in [backup]" : "this job"} needs an agent of 0.7.0, and that of ${node} is older`;
-}
-
-export const isTooOld = (world: World, node: string): boolean => !agentSupports(world, node, "volumeBackups");
 
 const nodeOfSiblings = (world: World, volume: string): string | undefined =>
   listSiblings(world, volume).find(({ row }) => isResponding(world, row.node))?.row.node;
@@ -219,7 +198,7 @@ function findInitialisingJob(world: World, volume: string, node: string): Volume
 export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent {
   const { volume, task, dueAt, vm } = job.row;
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
-  const policy = withHooksOnce(world, job, withSharedPassword(world, job.row, node, policyFor(world, volume, task, node)));
+  const policy = withHooksOnce(world, job, withSharedPassword(world, job.row, node, resolveBackupPolicy(world, volume, task)));
   const scheduled =
     task.kind === "snapshot" && dueAt !== null ? listSnapshots(world, volume).filter((each) => each.scheduled) : [];
   const { location, backups } = catalogOf(world, volume);
@@ -228,7 +207,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
-  const keptSets = "upkeep" in task && agentSupports(world, node, "backupSets") ? listKeptSets(world, volume, policy.keep) : [];
+  const keptSets = "upkeep" in task ? listKeptSets(world, volume, policy.keep) : [];
   const definition = vm !== undefined && ["backup", "drill"].includes(task.kind) ? runningSpecOf(world, volume) : undefined;
   const noted = timelineTerms(world, job, node, policy.repository?.location);
   // A rollback needs the repository only for its note.
@@ -249,10 +228,10 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(borrowsClusterSecrets(world, volume, repositoryTask) && { usesClusterSecrets: true }),
     ...noted,
     ...keepingTerms(world, job, node),
-    ...secretTerms(world, job.row, node),
+    ...secretTerms(world, job.row),
     ...setLabelTerms(world, job, node),
-    ...ownerTerms(world, job.row, node),
-    ...replacedClusterTerms(world, node),
+    ...ownerTerms(world, job.row),
+    ...replacedClusterTerms(world),
     ...(lead !== undefined && { lead }),
     ...(exclude.length > 0 && { exclude }),
     ...(keptSets.length > 0 && { keptSets }),
@@ -262,19 +241,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   return VolumeJobOrdered.of(job.id, { terms: { ...terms, ...storageTerms(world, job.row, terms) } });
 }
 
-/** The volume's policy, changed where an older agent would do harm with it. */
-function policyFor(world: World, volume: string, task: JobTask, node: string): BackupPolicy {
-  const policy = resolveBackupPolicy(world, volume, task);
-  if (task.kind === "verify" && isRetentionPaused(world, volume, node)) return { ...policy, keep: {} };
-  if (agentSupports(world, node, "vmBackups")) return policy;
-  // It would read the disk's file while the guest writes. With this method it copies the file in a pause, or fails.
-  if (task.kind === "backup" && specOfVolume(world, volume)?.template.kind === "vm") return { ...policy, method: "snapshot" };
-  // It would keep the misdated backups in place of the good ones.
-  if (task.kind === "verify" && listMisdated(world, volume).length > 0) return { ...policy, keep: {} };
-  return policy;
-}
-
-/** An agent of 0.8.0 needs the password of the shared repository, which may not have the policy's yet. */
+/** An agent without `ownRepositories` needs the password of the shared repository, which may not have the policy's yet. */
 function withSharedPassword(world: World, job: VolumeJobRow, node: string, policy: BackupPolicy): BackupPolicy {
   const usesShared = isInClusterStorage(world, job) && !agentSupports(world, node, "ownRepositories");
   const password = usesShared ? findRecord(world, sharedRepository)?.password : undefined;
@@ -356,11 +323,9 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   if (why !== null) return `it cannot run the workload (${why})`;
   const unmet = findMismatch(groupOfVolume(world, job.row.volume), candidate);
   if (unmet !== undefined) return `it cannot run ${unmet.member.id}, which shares the volume (${unmet.reason})`;
-  if (isTooOld(world, node)) return "its agent is older than 0.4.0";
-  const agentFault =
-    findAgentFault(world, job.row.volume, job.row.task, node) ??
-    findOldAgentFault(world, job.row, node) ??
-    findSharedOnlyFault(world, job.row, node);
+  const unfit = whyAgentIsUnfit(world, node);
+  if (unfit !== null) return `its agent ${unfit}`;
+  const agentFault = findSharedOnlyFault(world, job.row, node);
   if (agentFault !== null) return agentFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;

@@ -1,8 +1,6 @@
 /** An instance that starts empty gets a job for each of its volumes. The job replaces the data as a restore does, so it can be undone. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
@@ -15,7 +13,6 @@ import type { VolumeAtStake } from "../consent/shapes.ts";
 import { describeVolume } from "../consent/volume.ts";
 import { volumes, writerOf, type Volume } from "../volume/state.ts";
 import { findJobsInTheWay } from "./decide.ts";
-import { findAgentFault } from "./dispatch.ts";
 import { whyNotKept } from "./replaced-data.ts";
 import { queueRefusal, taskRefusal } from "./request-refusals.ts";
 import { jobId, request } from "./review.ts";
@@ -28,7 +25,6 @@ export function requestEmptying(
   slot: string,
   { bits }: DecideContext,
 ): { readonly events: readonly DomainEvent[]; readonly jobs: readonly string[] } | Rejection {
-  if (!supports(world, "emptyStarts")) return refuseFeature("emptyStarts");
   const { template } = workload.row.spec;
   const name = instanceNameOf(world, workload, slot);
   // What the instance only reads is another's data, and so is a volume of the application.
@@ -59,8 +55,6 @@ export function requestEmptying(
 function emptyingRefusal(world: World, workload: Workload, { id, row: { node } }: Volume): Rejection | null {
   if (!isResponding(world, node))
     return reject("conflict", `${id} is on ${node}, which does not answer`, `to give its data up: aether volume remove ${id}`);
-  const agentFault = findAgentFault(world, id, task, node);
-  if (agentFault !== null) return reject("feature_level", agentFault, "upgrade that agent");
   return taskRefusal(world, workload, id, task) ?? queueRefusal(world, id, task);
 }
 

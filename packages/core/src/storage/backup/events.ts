@@ -9,7 +9,6 @@ export const Next = Schema.Struct({ schedule: Schedule, at: Timestamp });
 
 /**
  * Names the next due time, in the entry that requests the job of the previous one. `next` is null if there is no such schedule any more.
- * The kind `drill` is of feature level 7.
  */
 export const VolumeScheduleAdvanced = defineEvent({
   type: "VolumeScheduleAdvanced",
@@ -21,7 +20,7 @@ export const VolumeBackupsListed = defineEvent({
   fields: {
     location: Location,
     backups: listOf(Backup, backupsListedMax),
-    /** Those of other applications under the same id. Without it they stay as they are. Feature level 8. */
+    /** Those of other applications under the same id. Without it they stay as they are. */
     foreign: Schema.optionalKey(listOf(Backup, backupsListedMax)),
     /** The list includes the shared repository at this location. Feature level 9. */
     includesShared: Schema.optionalKey(Schema.Boolean),

@@ -57,9 +57,8 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
-  const known = withFailedDump(world, withUnopenedBackups(world, job, fromNode));
-  const unmarked = supports(world, "volumeTimelines") ? known : withoutTimeline(known);
-  const reported = supports(world, "backupTools") ? unmarked : withoutExcluded(unmarked);
+  const known = withFailedDump(withUnopenedBackups(world, job, fromNode));
+  const reported = supports(world, "volumeTimelines") ? known : withoutTimeline(known);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
   const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;
@@ -70,19 +69,11 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
   return { ...outcome, backups, ...(outcome.foreign && { foreign: outcome.foreign.slice(-backupsListedMax) }) };
 }
 
-/** An agent of 0.8.0 goes on after a failed dump, and only warns. Its job fails all the same. */
-function withFailedDump(world: World, { hookWarning, ...outcome }: Outcome): Outcome {
-  if (hookWarning === undefined) return outcome;
-  return { fault: hookWarning, ...outcome, ...(supports(world, "hookWarnings") && { hookWarning }) };
-}
+/** An agent may go on after a failed dump, and only warn. Its job fails all the same. */
+const withFailedDump = (outcome: Outcome): Outcome =>
+  outcome.hookWarning === undefined ? outcome : { fault: outcome.hookWarning, ...outcome };
 
-/** The repository may hold backups of a newer cluster, and members below level 7 do not know these fields. */
-function withoutExcluded({ excluded: _excluded, ...outcome }: Outcome): Outcome {
-  const backups = outcome.backups?.map(({ machine: _machine, set: _set, ...backup }) => backup);
-  return { ...outcome, ...(backups && { backups }) };
-}
-
-/** The same for members below level 9. */
+/** The repository may hold backups of a newer cluster, and members below level 9 do not know these fields. */
 function withoutTimeline(outcome: Outcome): Outcome {
   const backups = outcome.backups?.map(({ isAfterRestore: _isAfterRestore, isLeftBehind: _isLeftBehind, ...backup }) => backup);
   return { ...outcome, ...(backups && { backups }) };

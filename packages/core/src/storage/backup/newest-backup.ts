@@ -8,7 +8,7 @@ import { catalogOf } from "./state.ts";
 export const marksIncompleteBackup = (world: World, { volume, outcome }: VolumeJobRow): boolean =>
   outcome.hookWarning !== undefined && catalogOf(world, volume).backups.some(({ id }) => id === outcome.backup?.id);
 
-/** Why an ended job has failed, or undefined. 0.8.0 has recorded a job whose dump had failed as a success. */
+/** Why an ended job has failed, or undefined. A stored job may count as a success although its dump has failed. */
 export function findFailure({ state, outcome }: VolumeJobRow): string | undefined {
   return state === "failed" ? (outcome.fault ?? "") : outcome.hookWarning;
 }

@@ -2,8 +2,6 @@
  * Whose a volume's backups are. A repository files them under the volume's id, and that id is free for another application once the volume
  * is deleted (docs/internals/storage/volume-backups.md#owners).
  */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { listDataOwnerNames, listRenamedFrom } from "../../workloads/names/application-names.ts";
 import type { FormerFullName } from "../../workloads/names/former-full-names.ts";
@@ -21,9 +19,8 @@ import { settings } from "../../cluster/setting/state.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 
 /** What the node needs to tell the backups of the job's source from those of its id's other holders. */
-export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow, node: string): Pick<Terms, "owner"> {
+export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow): Pick<Terms, "owner"> {
   if (!usesRepository(task) && task.kind !== "reclaim") return {};
-  if (!supports(world, "dataOwners") || !agentSupports(world, node, "dataOwners")) return {};
   const from = "from" in task ? task.from : volume;
   const source = isAllDisks(from) && parentOf(from) === parentOf(volume) ? volume : from;
   const [application] = ownerNamesOf(world, source) ?? [];
@@ -46,15 +43,9 @@ export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow,
   return { owner };
 }
 
-export function replacedClusterTerms(world: World, node: string): Pick<Terms, "replacedClusters"> {
-  if (!supports(world, "dataOwners") || !agentSupports(world, node, "dataOwners")) return {};
+export function replacedClusterTerms(world: World): Pick<Terms, "replacedClusters"> {
   const replacedClusters = parseReplacedClusters(world.get(settings, replacedClustersKey)?.row.value);
   return replacedClusters.length === 0 ? {} : { replacedClusters };
-}
-
-/** An agent before 0.8.0 prunes by the id alone, and so would remove the backups of the id's earlier holders. */
-export function isRetentionPaused(world: World, volume: string, node: string): boolean {
-  return supports(world, "dataOwners") && !agentSupports(world, node, "dataOwners") && ownerNamesOf(world, volume) !== undefined;
 }
 
 /** Its job has the names from before the volume existed. */

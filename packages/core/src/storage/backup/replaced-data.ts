@@ -2,10 +2,7 @@
  * A restore, a rollback and a machine's revert keep the data that they replace, as a snapshot of each volume. So a rollback to that
  * snapshot undoes them. It is removed after a day, or earlier if room runs short (low-pools.ts).
  */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelFor } from "../../kernel/features.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../failover/volume-failover.ts";
@@ -30,7 +27,6 @@ const retryMs = 3_600_000;
 
 /** Why a job on `node` would not keep the data of these volumes, or null. The node may still lack the room. */
 export function whyNotKept(world: World, disks: readonly string[], node: string): string | null {
-  if (!supports(world, "restoreUndo")) return `that needs feature level ${levelFor("restoreUndo")}`;
   for (const volume of disks) {
     const row = world.get(volumes, volume)?.row;
     if (row?.wanted !== "kept" || !row.used) return "there is none";
@@ -38,7 +34,6 @@ export function whyNotKept(world: World, disks: readonly string[], node: string)
     if (listSnapshots(world, volume).filter(({ scheduled }) => !scheduled).length >= ownSnapshotsMax)
       return `${volume} has ${ownSnapshotsMax} snapshots`;
   }
-  if (!agentSupports(world, node, "restoreUndo")) return `the agent of ${node} is older than 0.7.0`;
   return snapshotExcess(world, disks[0] ?? "", false, disks);
 }
 
@@ -59,9 +54,8 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
   return {
     ...(secrets.length > 0 && { secrets, secretsSetAt }),
     ...(excluded.length > 0 && { excluded }),
-    ...(!agentSupports(world, node, "databaseJournals") && { omitsJournals: true }),
     replaces: formatData(describeVolume(world, volume, "deleted")),
-    ...(!staysThere && supports(world, "reclaims") && { staysOn: node }),
+    ...(!staysThere && { staysOn: node }),
     whyNotKept: staysThere ? whyNotKept(world, [id], node) : `${node} sets it aside if it returns`,
   };
 }

@@ -10,16 +10,13 @@
  * - `needsData`: snapshot, remove-snapshot, rollback, clone, backup, empty, and the restore of one path.
  *   The others can do without the volume's present data.
  */
-import { agents } from "../../cluster/agent/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { findCandidate, ineligibility, mismatch } from "../../workloads/placement/eligibility.ts";
+import { findCandidate, mismatch } from "../../workloads/placement/eligibility.ts";
 import { listInstances, unlistedInstances, type Workload } from "../../workloads/placement/instances.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
@@ -27,16 +24,15 @@ import { noVolume, visibleWorkload } from "../../workloads/tenant/tenant-visibil
 import { readerRefusal } from "../claim/volume-claims.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { workloadOfVolume, formatEmptyStart } from "../../workloads/placement/volume-users.ts";
-import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
+import { isStandalone } from "../../workloads/spec/storage.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { peersOf } from "../drbd/state.ts";
 import { isAllDisks, ownSnapshotsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { needsBackupTools, isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
+import { isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
 import { volumes } from "../volume/state.ts";
 import { isBlankVolume } from "./blank-snapshots.ts";
-import { isTooOld } from "./dispatch.ts";
 import { jobsOf } from "./review.ts";
 import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./target.ts";
 import { disksWith } from "./vm-jobs.ts";
@@ -57,7 +53,7 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
     actorRefusal(world, context) ??
     foreignBackupRefusal(world, context, workload, id, task) ??
     backupToolsRefusal(world, id, task) ??
-    morePathsRefusal(world, task) ??
+    morePathsRefusal(task) ??
     ("afterRestore" in task ? reject("invalid", "only the cluster ends a restore", "leave out afterRestore") : null) ??
     (task.kind === "reclaim" ? reclaimRefusal(world, id, task) : null) ??
     wholeMachineRefusal(world, id, task) ??
@@ -68,8 +64,6 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
 
 /** The tasks that read or restore single files, and the one that empties a volume. */
 function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection | null {
-  if (!needsBackupTools(task)) return null;
-  if (!supports(world, "backupTools")) return refuseFeature("backupTools", "this job");
   if (task.kind === "drill")
     return reject("invalid", "a drill is of a whole machine", "see: aether workload backup verify --help");
   if (task.kind === "read" && task.disk !== undefined && !isAllDisks(task.from))
@@ -99,10 +93,9 @@ function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection 
   return task.node === undefined ? null : reject("invalid", "one path is restored where the volume is", "leave out --node");
 }
 
-function morePathsRefusal(world: World, task: JobTask): Rejection | null {
-  if (!("morePaths" in task)) return null;
-  if (task.path === undefined) return reject("invalid", "morePaths needs path", "give the first path as path");
-  return supports(world, "severalPaths") ? null : refuseFeature("severalPaths");
+function morePathsRefusal(task: JobTask): Rejection | null {
+  if (!("morePaths" in task) || task.path !== undefined) return null;
+  return reject("invalid", "morePaths needs path", "give the first path as path");
 }
 
 /** A restore from another volume's backup chooses what the workload's volume holds. Only a caller who may declare the workload may do that. */
@@ -157,7 +150,7 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
     return reject("conflict", `workload ${workload.id} has no repository`, "add repository and password to [backup] in its file");
 
   if (replacesData(task)) {
-    const refusal = replacementRefusal(world, workload, id);
+    const refusal = replacementRefusal(world, id);
     if (refusal !== null) return refusal;
   }
   if (task.kind === "restore" && !needsData(task)) return restoreRefusal(world, workload, id, task.node);
@@ -207,34 +200,13 @@ function drbdPeerRefusal(world: World, id: string): Rejection | null {
 }
 
 /** The volume's own instance may be running. That is no reason to refuse, because the instance is stopped once the new data is staged. */
-function replacementRefusal(world: World, workload: Workload, id: string): Rejection | null {
+function replacementRefusal(world: World, id: string): Rejection | null {
   // After a recovery the cluster is not settled until all agents have reported.
   if (!isSettled(world)) return unsettledRefusal();
   const volume = world.get(volumes, id);
   if (volume === undefined) return null;
   // `readerRefusal` refuses while an instance of another workload mounts the volume read-only.
-  const refusal = readerRefusal(world, [volume]);
-  if (refusal !== null) return refusal;
-  return isShared(volume.row.driver) ? oldAgentRefusal(world, workload, id) : null;
-}
-
-/**
- * Any node that can run the workload could get a shared volume. An agent older than 0.4.0 would not finish a swap that a crash has cut
- * short. That agent would write to the old data, which the next agent then replaces.
- */
-function oldAgentRefusal(world: World, workload: Workload, id: string): Rejection | null {
-  for (const { id: node } of world.all(agents)) {
-    const candidate = findCandidate(world, node);
-    if (candidate === undefined || !isTooOld(world, node)) continue;
-    const couldGetVolume = isResponding(world, node) && ineligibility(candidate, workload.row.spec.constraints) === null;
-    if (couldGetVolume)
-      return reject(
-        "conflict",
-        `${node} could get ${id}, and its agent is older than 0.4.0`,
-        `upgrade it, or: aether node drain ${node}`,
-      );
-  }
-  return null;
+  return readerRefusal(world, [volume]);
 }
 
 // The checks of a restore from a backup. `chosenNode` is the node that the caller has named with `--node`, if any.

@@ -14,18 +14,10 @@ export interface LossConsent {
   readonly plannedVolumes?: readonly AgreedVolume[];
 }
 
-/** For a volume or a machine. Members of 0.7.0 refuse the field. Their plans have no `staysOn`, so it is never sent to them. */
+/** For a volume or a machine. */
 export function consentToLoss(planned: readonly PlannedVolume[]): LossConsent {
   const lost = planned.filter(({ restorePlan }) => restorePlan?.staysOn !== undefined).map(({ volume }) => volume);
   return lost.length === 0 ? {} : repeatPlan(planned, lost);
-}
-
-/** For an application's backup, or an undo. Members of 0.7.0 do not say `checksPlan`. */
-export function consentToSet(
-  sets: { readonly volumes: readonly PlannedVolume[]; readonly checksPlan?: true },
-  restored: readonly string[],
-): LossConsent {
-  return sets.checksPlan === true ? repeatPlan(sets.volumes, restored) : {};
 }
 
 /** `restored`: the volumes whose data the person has agreed to replace. */

@@ -50,7 +50,7 @@ import type { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
-import { findAgentFault, planDispatch, orderOn } from "./dispatch.ts";
+import { planDispatch, orderOn } from "./dispatch.ts";
 import { isDrillVolume, planScheduledDrill } from "./drills.ts";
 import { requestBackupAfterRestore } from "./after-restore.ts";
 import { listDecisiveRestores } from "./timeline.ts";
@@ -62,17 +62,11 @@ import { recordFailedParts } from "./sets/missed.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
-import {
-  findOldAgentFault,
-  planScheduledBackup,
-  vmBackupFault,
-  vmRestoreCommitEvents,
-  vmRestoreEndEvents,
-} from "./vm-backups.ts";
+import { planScheduledBackup, vmBackupFault, vmRestoreCommitEvents, vmRestoreEndEvents } from "./vm-backups.ts";
 import { isVmJob, vmCommitEvents, vmEndEvents, vmJobFault } from "./vm-jobs.ts";
 import { namingEvents, takesSnapshot, whyNoSnapshot } from "../claim/application-volumes.ts";
 import { advanceSet } from "./sets/advance.ts";
-import { findSetAgentFault, requestBackups, setIdOf } from "./sets/jobs.ts";
+import { requestBackups, setIdOf } from "./sets/jobs.ts";
 import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
 import { absentField, explainLapse } from "./absent-node.ts";
 import { nameDeadHosts } from "./dead-hosts.ts";
@@ -158,11 +152,7 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   const dispatch = planDispatch(world, job);
   if (!("node" in dispatch)) return [];
   // A job that waited for an upgrade would raise no alert, and a volume would go without backups unnoticed.
-  const agentFault =
-    findAgentFault(world, row.volume, row.task, dispatch.node) ??
-    findSetAgentFault(world, job, dispatch.node) ??
-    findSharedOnlyFault(world, row, dispatch.node) ??
-    findOldAgentFault(world, row, dispatch.node);
+  const agentFault = findSharedOnlyFault(world, row, dispatch.node);
   if (agentFault !== null) return endJob(world, job, failure(id, agentFault));
 
   const needsPause = takesSnapshot(row.task, resolveBackupPolicy(world, row.volume));

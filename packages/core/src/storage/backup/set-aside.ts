@@ -1,8 +1,6 @@
 /** Data that a node has set aside when a restore or a promotion made another node the primary. A job of the kind `reclaim` brings it back. */
-import { agents, agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { spareCopyHolders } from "../../migration/volume/state.ts";
 import { isResponding } from "../failover/volume-failover.ts";
@@ -27,15 +25,12 @@ export function listSetAside(world: World, volume: string): readonly SetAside[] 
 }
 
 export function reclaimRefusal(world: World, volume: string, { node, time }: Pick<SetAside, "node" | "time">): Rejection | null {
-  if (!supports(world, "reclaims")) return refuseFeature("reclaims");
   if (world.get(agents, node)?.row.left === true)
     return reject("conflict", `${node} has left the cluster`, "to get data that it has set aside, let that host join again");
   if (!listSetAside(world, volume).some((each) => each.node === node && each.time === time))
     return reject("not_found", `${node} has set no such data of ${volume} aside`, `see: aether volume backup list ${volume}`);
   if (!isResponding(world, node))
     return reject("conflict", `that data of ${volume} is on ${node}, which does not answer`, `see: aether node show ${node}`);
-  if (!agentSupports(world, node, "reclaims"))
-    return reject("feature_level", `the agent of ${node} is older than 0.8.0`, "see: aether cluster upgrade --help");
   return keptCopyRefusal(world, volume, node);
 }
 

@@ -20,7 +20,7 @@ export const JobShown = named(
     node: Schema.NullOr(Text),
     /** What it waits for. */
     waiting: Schema.NullOr(Text),
-    /** It waits because no node can take it. From 0.8.0 on. */
+    /** It waits because no node can take it. */
     unplaced: Schema.optionalKey(Schema.Literal(true)),
     progress: Schema.NullOr(Progress),
     outcome: Outcome,
@@ -40,11 +40,9 @@ export const RestorePlan = Schema.Struct({
   whyNotKept: Schema.NullOr(Text),
   /** The data is not kept beside the volume, because its node does not answer. That node sets it aside if it returns. */
   staysOn: Schema.optionalKey(Text),
-  /** The node's agent restores a database's file without its journals. */
-  omitsJournals: Schema.optionalKey(Schema.Literal(true)),
   /** The folders that new backups leave out. A restore keeps those that its backup has left out. Absent if there are none. */
   excluded: Schema.optionalKey(Schema.Array(Text)),
-  /** The secrets that get the values of the restored data. Absent if there are none. From 0.8.0 on. */
+  /** The secrets that get the values of the restored data. Absent if there are none. */
   secrets: Schema.optionalKey(Schema.Array(Text)),
   /** When each of them was last set. The volume's own data of a later time has the present value. */
   secretsSetAt: Schema.optionalKey(Schema.Record(Text, Count)),
@@ -74,12 +72,12 @@ export const CatalogShown = named(
     jobs: Schema.Array(JobShown),
     /**
      * One line for each of the last snapshot, backup and verification that failed, for dates in the future, for a secret that the last
-     * backup lacks, for paused retention, and for each scheduled job that waits for a node.
+     * backup lacks, and for each scheduled job that waits for a node.
      */
     problems: Schema.Array(Text),
-    /** The cluster has only the record of the data, as after a bootstrap from a backup. From 0.8.0 on. */
+    /** The cluster has only the record of the data, as after a bootstrap from a backup. */
     isDataGone: Schema.optionalKey(Schema.Literal(true)),
-    /** When a restore gave the volume data that its last backup does not have. From 0.8.0 on. */
+    /** When a restore gave the volume data that its last backup does not have. */
     restoredAt: Schema.optionalKey(Count),
     /** What a restore would replace. Only of one volume that has data, and not in lists. */
     restorePlan: Schema.optionalKey(RestorePlan),

@@ -13,7 +13,6 @@ import { fullNameField } from "../../workloads/names/resolve.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
-import { isRetentionPaused } from "./owner.ts";
 import { findFailure } from "./newest-backup.ts";
 import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
@@ -78,7 +77,6 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     problems: [
       ...failures,
       ...explainMissingSecrets(jobs),
-      ...explainPausedRetention(world, volume),
       ...(location === repository ? explainMisdated(world, volume) : []),
       ...overdue.map(({ task, waiting }) => `its scheduled ${task.kind} waits: ${waiting}`),
     ],
@@ -88,13 +86,6 @@ export function showCatalog(world: World, volume: string): CatalogShown {
 function explainMissingSecrets(jobs: readonly VolumeJob[]): readonly string[] {
   const paths = jobs.findLast(({ row }) => row.outcome.backup !== undefined)?.row.outcome.missingSecrets ?? [];
   return paths.map((path) => `its last backup lacks the secret ${path}, which could not be read; see: aether secret list`);
-}
-
-function explainPausedRetention(world: World, volume: string): readonly string[] {
-  const node = world.get(volumes, volume)?.row.node;
-  if (node === undefined || !isResponding(world, node) || !isRetentionPaused(world, volume, node)) return [];
-  const hasRules = Object.keys(resolveBackupPolicy(world, volume).keep).length > 0;
-  return hasRules ? [`no old backups are removed while the agent of ${node} is older than 0.8.0; upgrade it`] : [];
 }
 
 export function showLastDrill(world: World, disks: readonly { readonly volume: string }[]): JobShown | null {

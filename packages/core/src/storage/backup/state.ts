@@ -22,15 +22,15 @@ export interface CatalogRow {
   readonly snapshotsOn: string | null;
   readonly verified: { readonly at: number; readonly percent: number } | null;
   readonly next: Readonly<Record<"backup" | "snapshot", typeof Next.Type | null> & { drill?: typeof Next.Type | null }>;
-  /** The secret whose password has last worked, and the index of the entry that says so. Level 7. */
+  /** The secret whose password has last worked, and the index of the entry that says so. */
   readonly opened?: { readonly location: string; readonly secret: string | null; readonly index: number };
-  /** The backups of other applications under this id, as a node last listed them. Level 8. */
+  /** The backups of other applications under this id, as a node last listed them. */
   readonly foreign?: readonly Backup[];
   /** The address whose shared repository a list has searched for this volume. Level 9. */
   readonly searchedShared?: string;
-  /** Of a volume of `per_node`: the newest sets that had a job for it, and have no part of it. Level 8. */
+  /** Of a volume of `per_node`: the newest sets that had a job for it, and have no part of it. */
   readonly missedSets?: readonly string[];
-  /** While the volume is deleted: its application, and the index of the entry that says so. Level 8. */
+  /** While the volume is deleted: its application, and the index of the entry that says so. */
   readonly keptFor?: { readonly application: string; readonly index: number };
 }
 
@@ -86,7 +86,7 @@ export function catalogOf(world: World, volume: string): CatalogRow {
   return row !== undefined && isOfWorkload(world, volume, row.created) ? row : emptyCatalog;
 }
 
-/** The ids of the backups that an agent of 0.8.0 has made although their dump had failed. Only their jobs say so. */
+/** The ids of the backups that an agent has made although their dump had failed. Only their jobs say so. */
 export function listIncompleteBackups(world: World, volume: string): ReadonlySet<string> {
   // The backup of a machine is one job, which only its first disk lists.
   const machine = catalogOf(world, volume).backups.find((backup) => backup.machine !== undefined)?.machine;

@@ -2,8 +2,6 @@
  * What differs for the backup, upkeep and restore of a whole virtual machine: the schedule's job, when a job fails, and what its commit
  * and its end record (docs/internals/storage/machine-backups.md).
  */
-import { agentSupports } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { asRunning, type Workload } from "../../workloads/placement/instances.ts";
@@ -16,7 +14,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { VolumeJobForgotten, VolumeJobRequested } from "../job/events.ts";
 import { bootFilesOf } from "../job/machine-files.ts";
 import type { Outcome, VmTask } from "../job/shapes.ts";
-import { isVmBackupJob, parentOf, volumeJobs, type VolumeJobRow } from "../job/state.ts";
+import { parentOf, volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { VmRevertEnded } from "../vm-snapshot/events.ts";
 import { vmSnapshots } from "../vm-snapshot/state.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
@@ -58,7 +56,7 @@ export const machineTaskOf = (
 
 /**
  * What a due time of a machine's disk requests: for the first disk the backup of all, and for the others nothing. Undefined if the volume
- * needs a job of its own: it is no machine's own disk, or the cluster or the node's agent is too old.
+ * needs a job of its own, because it is no machine's own disk.
  */
 export function planScheduledBackup(world: World, jobId: string, dueAt: number): Events | undefined {
   const volume = parentOf(jobId);
@@ -72,14 +70,13 @@ export function planScheduledBackup(world: World, jobId: string, dueAt: number):
 /** For a backup of the volume with the machine's other disks that the policy covers. The job is one of the first disk. */
 export function findMachineTask(world: World, volume: string): VmTask | undefined {
   const workload = world.get(workloads, workloadOfVolume(world, volume));
-  if (workload?.row.spec.template.kind !== "vm" || !supports(world, "vmBackups")) return undefined;
+  if (workload?.row.spec.template.kind !== "vm") return undefined;
   const slot = slotOf(volume);
   const { spec } = asRunning(world, workload, slot).row;
   const disks = listMachineDisks(workload.id, slot, spec).filter((disk) => hasData(world, disk) && isScheduled(spec, disk));
   // A disk that a waiting update drops has no due times any more.
-  const first = disks.find((disk) => entryOfVolume(world, disk.volume) !== undefined)?.volume ?? "";
-  const isAgentTooOld = !agentSupports(world, world.get(volumes, first)?.row.node ?? "", "vmBackups");
-  if (isAgentTooOld || !disks.some((disk) => disk.volume === volume)) return undefined;
+  const first = disks.find((disk) => entryOfVolume(world, disk.volume) !== undefined)?.volume;
+  if (!disks.some((disk) => disk.volume === volume) || first === undefined) return undefined;
   const inOrder = disks.toSorted((a, b) => Number(b.volume === first) - Number(a.volume === first));
   return machineTaskOf(workload, slot, inOrder);
 }
@@ -89,11 +86,6 @@ function isScheduled({ backup, template }: WorkloadSpec, disk: MachineDisk): boo
   const isNamed = (name = ""): boolean => backup?.volumes?.includes(name) !== false;
   const nameAt = (path: string) => template.volumes.find((entry) => entry.path === path)?.name;
   return isNamed(disk.name) || (disk.name === nameAt(firmwarePath) && isNamed(nameAt("/")));
-}
-
-export function findOldAgentFault(world: World, job: VolumeJobRow, node: string): string | null {
-  if (!isVmBackupJob(job) || agentSupports(world, node, "vmBackups")) return null;
-  return `backups of whole machines need an agent of 0.7.0, and that of ${node} is older`;
 }
 
 /** Why the job cannot go on, before its commit point. review.ts has checked its first disk. */

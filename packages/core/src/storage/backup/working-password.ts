@@ -1,5 +1,4 @@
 /** Notes which secret has last opened a volume's repository. It may hold the only password that works, whatever the file names by now. */
-import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { passwordPathOf } from "../../workloads/spec/backup.ts";
@@ -12,7 +11,7 @@ import { catalogOf, findWorkingPassword } from "./state.ts";
 export function noteWorkingPassword(world: World, job: VolumeJobRow, outcome: Outcome): readonly DomainEvent[] {
   const { volume, task } = job;
   const repository = job.order?.policy.repository;
-  if (repository === undefined || !supports(world, "backupPasswords")) return [];
+  if (repository === undefined) return [];
   // A job that reads another volume's backups may have gone to another repository.
   if (!usesRepository(task) || ("from" in task && task.from !== volume)) return [];
   if (outcome.fault !== undefined && outcome.backup === undefined) return [];

@@ -19,7 +19,6 @@
  * Invariants: a volume stays with its tenant, and has one writer at a time unless it is an application's. A spec never shrinks a volume or
  * changes its driver or location, which would lose its data. A volume is not deleted while an instance reads it.
  */
-import { supports } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -235,8 +234,7 @@ function* writerEvents(
   // The driver and location of a volume that exists cannot change, so its key differs only if the mount options do.
   if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
     yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
-  if (row !== undefined && sizeBytes > row.sizeBytes && supports(world, "volumeSettings"))
-    yield events.VolumeGrown.of(id, { sizeBytes });
+  if (row !== undefined && sizeBytes > row.sizeBytes) yield events.VolumeGrown.of(id, { sizeBytes });
   if (isApplicationVolume(world, id)) return yield* sharingEvents(world, spec, entry, id, node);
   // A volume belongs to the workload in its id until it is adopted. So a new volume with another's name in `from` is adopted at once.
   if (workloadOfVolume(world, id) !== workload) yield events.VolumeAdopted.of(id, { workload });

@@ -9,10 +9,7 @@ import { volumeEffects, type Stakes } from "./shapes.ts";
 
 export const confirmedVolumesMax = 5_000;
 
-/**
- * `confirmVolumes`: the ids of the volumes at stake that a person has agreed to. A member of release 0.6.0 refuses a command with this
- * field, so a client sends it only when the list is not empty.
- */
+/** `confirmVolumes`: the ids of the volumes at stake that a person has agreed to. */
 export const consentFields = { confirmVolumes: Schema.optionalKey(listOf(text(128), confirmedVolumesMax)) };
 
 export interface Consent {

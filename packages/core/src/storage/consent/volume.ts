@@ -1,5 +1,4 @@
 /** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
-import { supports } from "../../cluster/cluster/state.ts";
 import { failedOverVolumesOn, volumesOn } from "../../cluster/member/removal-risks.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -34,7 +33,6 @@ export function ownerOfVolume(world: World, volume: Volume): string | null {
 
 /** For the entry that removes a service, whose row is the last to say which application its volumes are of. */
 export function recordOwner(world: World, service: string, application: string): readonly DomainEvent[] {
-  if (!supports(world, "dataProtection")) return [];
   // A volume with another application's record is an earlier one's, which this service has never used.
   const own = world.by(volumes, "workload", service).filter(({ row }) => (row.keptFor ?? application) === application);
   const name = shortNameField(service, shortNameOf(world, service));

@@ -50,12 +50,12 @@ export const Terms = Schema.Struct({
   ...storageFields,
   machine: Schema.Boolean,
   policy: BackupPolicy,
-  /** The repository's secrets are not those of the volume's tenant. Feature level 8. */
+  /** The repository's secrets are not those of the volume's tenant. */
   usesClusterSecrets: Schema.optionalKey(Schema.Boolean),
   /** With it, the policy's repository is only the address, and the node does not get the policy's password. Feature level 9. */
   storage: Schema.optionalKey(JobStorage),
   cluster: text(64),
-  /** See ../backup/replaced-clusters.ts. Feature level 8. */
+  /** See ../backup/replaced-clusters.ts. */
   replacedClusters: Schema.optionalKey(listOf(Schema.Struct({ id: text(64), at: Index }), ownerListMax)),
   /** No backup in this repository is known, so the node may create the repository if it is missing. */
   mayInit: Schema.Boolean,
@@ -66,28 +66,28 @@ export const Terms = Schema.Struct({
   root: Schema.optionalKey(Root),
   /** Snapshots to delete once the new one is taken. */
   expired: listOf(SnapshotName, snapshotsMax),
-  /** Of a job on a whole machine, in the order of its `disks`; or the volume that a clone goes `into`. Feature level 6. */
+  /** Of a job on a whole machine, in the order of its `disks`; or the volume that a clone goes `into`. */
   disks: Schema.optionalKey(listOf(Schema.Struct({ volume: VolumeId, ...storageFields }), machineVolumesMax)),
-  /** The name of the snapshot in which the node keeps the data that the job replaces. Feature level 7. */
+  /** The name of the snapshot in which the node keeps the data that the job replaces. */
   keepAs: Schema.optionalKey(SnapshotName),
-  /** Only of an application's volume: the workload in one of whose instances the hooks run. Feature level 7. */
+  /** Only of an application's volume: the workload in one of whose instances the hooks run. */
   lead: Schema.optionalKey(Name),
-  /** The folders of this volume that a backup leaves out, each below its top. Feature level 7. */
+  /** The folders of this volume that a backup leaves out, each below its top. */
   exclude: Schema.optionalKey(listOf(text(255), excludedMax)),
-  /** Of an upkeep: the sets whose backups stay, whatever the retention rules say of this volume alone. Feature level 7. */
+  /** Of an upkeep: the sets whose backups stay, whatever the retention rules say of this volume alone. */
   keptSets: Schema.optionalKey(listOf(SetId, backupsListedMax)),
   /** Of a set's backup: the digests of all volumes of nodes that the set has a job for. Feature level 9. */
   setNodeVolumes: Schema.optionalKey(listOf(hex(8, 8), setVolumesMax)),
-  /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. Feature level 7. */
+  /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. */
   definition: Schema.optionalKey(WorkloadSpec),
   owner: Schema.optionalKey(Owner),
   /** Of a restore: each volume's last backup, and the one that is the newest after the swap, if any. Feature level 9. */
   timeline: Schema.optionalKey(
     listOf(Schema.Struct({ volume: VolumeId, last: BackupId, newest: Schema.NullOr(BackupId) }), machineVolumesMax),
   ),
-  /** What a drill holds of its node. Feature level 7. */
+  /** What a drill holds of its node. */
   room: Schema.optionalKey(Schema.Struct({ memoryBytes: Index, diskBytes: Index })),
-  /** Of a backup or a restore: the secrets that go with the data. Feature level 8. */
+  /** Of a backup or a restore: the secrets that go with the data. */
   secrets: Schema.optionalKey(listOf(CarriedSecret, carriedSecretsMax)),
 });
 export type Terms = typeof Terms.Type;
@@ -101,7 +101,7 @@ export const VolumeJobRequested = defineEvent({
     dueAt: Schema.NullOr(Timestamp),
     vm: Schema.optionalKey(VmTask),
     set: Schema.optionalKey(SetTask),
-    /** The volume's host, if it does not answer when its data is given up. Feature level 8. */
+    /** The volume's host, if it does not answer when its data is given up. */
     absent: Schema.optionalKey(Schema.Struct({ node: NodeName, incarnation: Index })),
     /** An operator of the whole cluster has asked for it. Feature level 9. */
     isByOperator: Schema.optionalKey(Schema.Boolean),

@@ -10,6 +10,3 @@ export function listJournalEndings(path: string, header: string): readonly strin
   const isDatabase = header.startsWith(sqliteHeader) || /\.(?:db|sqlite)3?$/.test(path);
   return isDatabase ? ["-wal", "-shm", "-journal"] : [];
 }
-
-/** Such a database has a journal for as long as it is open. Byte 18 is its write version (sqlite.org/fileformat.html, "The Database Header"). */
-export const hasWriteAheadLog = (header: string): boolean => header.startsWith(sqliteHeader) && header.charCodeAt(18) === 2;

@@ -33,7 +33,7 @@ export const unsureSwapAdvice = "; the data may be the old or the new: restore a
 /** Begins the fault of a job that has failed only because another of its set has. */
 export const followedFault = "it was given up with the other volumes, because ";
 
-/** In place of a volume's id, this names the backups of a whole machine. Level 7. */
+/** In place of a volume's id, this names the backups of a whole machine. */
 export const allDisksOf = (instance: string): string => `${instance}.all-disks`;
 export const isAllDisks = (id: string): boolean => id.endsWith(".all-disks");
 

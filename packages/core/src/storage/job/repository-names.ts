@@ -1,7 +1,7 @@
 /** The names of the repositories below the address of `[volume_backup]`. Each is a folder there. An agent imports this without a Schema. */
 import { digestOfVolume } from "./volume-digest.ts";
 
-/** Stands for the repository at the address itself, which all volumes shared up to feature level 8. */
+/** Stands for the repository at the address itself, which all volumes share below feature level 9. */
 export const sharedRepository = "shared";
 
 /** Each other name has a dot, so none is that of one of restic's own folders, and restic ignores them in the shared repository. */

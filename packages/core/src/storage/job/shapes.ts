@@ -40,7 +40,7 @@ export const JobTask = Schema.Union([
   Schema.Struct({ kind: kind("snapshot"), name: optional(SnapshotName) }),
   Schema.Struct({ kind: kind("remove-snapshot"), name: SnapshotName }),
   Schema.Struct({ kind: kind("rollback"), name: SnapshotName }),
-  /** From this snapshot: of a whole machine, or `into` a standalone volume. Feature level 6. */
+  /** From this snapshot: of a whole machine, or `into` a standalone volume. */
   Schema.Struct({ kind: kind("clone"), name: SnapshotName, into: optional(VolumeId) }),
   /** Only the leader asks for one with `afterRestore`. Feature level 9. */
   Schema.Struct({ kind: kind("backup"), afterRestore: optional(Schema.Literal(true)) }),
@@ -50,30 +50,30 @@ export const JobTask = Schema.Union([
    */
   Schema.Struct({ kind: kind("verify"), upkeep: optional(Schema.Literal(true)) }),
   Schema.Struct({ kind: kind("list"), from: VolumeId }),
-  /** With `path` (feature level 7), only that file or folder is replaced. */
+  /** With `path`, only that file or folder is replaced. */
   Schema.Struct({
     kind: kind("restore"),
     from: VolumeId,
     backup: BackupId,
     node: optional(NodeName),
     path: optional(BackupPath),
-    /** Those besides `path`. Feature level 8. */
+    /** Those besides `path`. */
     morePaths: optional(listOf(BackupPath, pathsMax - 1)),
   }),
-  /** Goes on with the data that this node has set aside. Feature level 8. */
+  /** Goes on with the data that this node has set aside. */
   Schema.Struct({
     kind: kind("reclaim"),
     node: NodeName,
     time: matching(asideTimePattern, "a time such as 20261231T054220.000Z"),
   }),
-  /** Replaces the volume's data with none. Feature level 7. */
+  /** Replaces the volume's data with none. */
   Schema.Struct({ kind: kind("empty") }),
   /**
    * Has a node serve one stream that lists or downloads files of the backup. With `disk` they are the guest's files on that disk of a
-   * machine. Feature level 7.
+   * machine.
    */
   Schema.Struct({ kind: kind("read"), from: VolumeId, backup: BackupId, disk: optional(Name) }),
-  /** Boots a copy of a machine's backup, by default of the newest. Feature level 7. */
+  /** Boots a copy of a machine's backup, by default of the newest. */
   Schema.Struct({ kind: kind("drill"), backup: optional(BackupId) }),
 ]);
 export type JobTask = typeof JobTask.Type;
@@ -84,7 +84,7 @@ export type AgreedVolume = typeof AgreedVolume.Type;
 
 /**
  * Of a request that replaces data. It is refused if a volume with `staysOn` is available again. An application's restore is also refused
- * if it would replace a volume that is not listed. Feature level 8.
+ * if it would replace a volume that is not listed.
  */
 export const lossConsentFields = { plannedVolumes: optional(listOf(AgreedVolume, setVolumesMax)) };
 
@@ -92,7 +92,7 @@ export const lossConsentFields = { plannedVolumes: optional(listOf(AgreedVolume,
 export const machineVolumesMax = 17;
 export const Disks = listOf(VolumeId, machineVolumesMax);
 
-/** Makes a job one on all disks of a virtual machine (docs/internals/storage/machine-backups.md). Feature level 6. */
+/** Makes a job one on all disks of a virtual machine (docs/internals/storage/machine-backups.md). */
 export const VmTask = Schema.Struct({
   /** WORKLOAD.SLOT. */
   instance: text(128),
@@ -101,17 +101,17 @@ export const VmTask = Schema.Struct({
   /** The first is the job's own volume. */
   disks: Disks,
   keepsDefinition: optional(Schema.Literal(true)),
-  /** The snapshot is a template. Feature level 7. */
+  /** The snapshot is a template. */
   isTemplate: optional(Schema.Literal(true)),
-  /** `disks`: the new volume for each of the machine's. `isLinked` (feature level 7): they may share the snapshot's blocks. */
+  /** `disks`: the new volume for each of the machine's. `isLinked`: they may share the snapshot's blocks. */
   clone: optional(
     Schema.Struct({ workload: text(40), disks: Disks, keepsTpm: Schema.Boolean, isLinked: optional(Schema.Literal(true)) }),
   ),
-  /** Of a backup or a restore: the name of each disk, in the machine's definition and in the backup. Feature level 7. */
+  /** Of a backup or a restore: the name of each disk, in the machine's definition and in the backup. */
   names: optional(Schema.Array(Name)),
-  /** Of a restore: the template that the machine gets with its disks. Feature level 7. */
+  /** Of a restore: the template that the machine gets with its disks. */
   template: optional(Template),
-  /** Of a restore: the workload was declared for it. Feature level 7. */
+  /** Of a restore: the workload was declared for it. */
   isNew: optional(Schema.Literal(true)),
 });
 export type VmTask = typeof VmTask.Type;
@@ -130,7 +130,7 @@ export type Consistency = typeof Consistency.Type;
 /** Owner and octal mode of the top folder. */
 export const Root = matching(/^\d{1,10}:\d{1,10}:[0-7]{1,4}$/, "UID:GID:MODE");
 
-/** A set: the backups, or the restores, of all volumes of an application (docs/internals/storage/volume-backups.md#sets). Feature level 7. */
+/** A set: the backups, or the restores, of all volumes of an application (docs/internals/storage/volume-backups.md#sets). */
 export const SetId = hex(8, 8);
 
 export const SetLabel = Schema.Struct({
@@ -141,7 +141,7 @@ export const SetLabel = Schema.Struct({
   inStep: Schema.Boolean,
   /** Its application's name then. A new cluster may give the volume's id to another application. */
   application: optional(text(64)),
-  /** Digests of the ids of some other volumes of `per_node` that the set had a job for. A reader joins those of all parts. Feature level 8. */
+  /** Digests of the ids of some other volumes of `per_node` that the set had a job for. A reader joins those of all parts. */
   nodeVolumes: optional(listOf(hex(8, 8), labelVolumesMax)),
 });
 export type SetLabel = typeof SetLabel.Type;
@@ -164,11 +164,11 @@ export const Backup = Schema.Struct({
   consistency: Consistency,
   root: optional(Root),
   set: optional(SetLabel),
-  /** It holds all disks of this instance, and `bytes` is their sum. Feature level 7. */
+  /** It holds all disks of this instance, and `bytes` is their sum. */
   machine: optional(text(128)),
-  /** It is of another application, whose volume had the same id. "" stands for a workload of no application. Feature level 8. */
+  /** It is of another application, whose volume had the same id. "" stands for a workload of no application. */
   madeFor: optional(text(64)),
-  /** It does not say whose it is, and is older than the volume's catalog. Feature level 8. */
+  /** It does not say whose it is, and is older than the volume's catalog. */
   isOwnerUnknown: optional(Schema.Boolean),
   /** It has ended a restore, and the retention rules do not count it. Feature level 9. */
   isAfterRestore: optional(Schema.Literal(true)),
@@ -210,7 +210,7 @@ export const JobStorage = Schema.Struct({
   probesShared: optional(Schema.Boolean),
 });
 
-/** The volume whose backups a job makes or reads (docs/internals/storage/volume-backups.md#owners). Feature level 8. */
+/** The volume whose backups a job makes or reads (docs/internals/storage/volume-backups.md#owners). */
 export const Owner = Schema.Struct({
   /** "" for a workload of no application. */
   application: text(64),
@@ -231,12 +231,12 @@ export const Snapshot = Schema.Struct({
   at: Timestamp,
   consistency: Consistency,
   scheduled: Schema.Boolean,
-  /** These two are of a standalone volume. `blank`: it had no data yet, and no node has the snapshot. Feature level 6. */
+  /** These two are of a standalone volume. `blank`: it had no data yet, and no node has the snapshot. */
   sizeBytes: optional(Index),
   blank: optional(Schema.Literal(true)),
-  /** It holds the data that a restore has replaced, and is removed at this time. Feature level 7. */
+  /** It holds the data that a restore has replaced, and is removed at this time. */
   keptUntil: optional(Timestamp),
-  /** It is a part of an application's snapshot. Feature level 8. */
+  /** It is a part of an application's snapshot. */
   set: optional(SetLabel),
 });
 export type Snapshot = typeof Snapshot.Type;
@@ -267,41 +267,41 @@ export const Outcome = Schema.Struct({
   backup: optional(
     Schema.Struct({ id: BackupId, bytes: Index, addedBytes: Index, consistency: Consistency, root: optional(Root) }),
   ),
-  /** Of a machine's backup: what was read of its disks. Feature level 7. */
+  /** Of a machine's backup: what was read of its disks. */
   readBytes: optional(Index),
   snapshot: optional(Schema.Struct({ name: SnapshotName, consistency: Consistency })),
-  /** The snapshot or backup is of all disks of a machine. Feature level 6. */
+  /** The snapshot or backup is of all disks of a machine. */
   capture: optional(VmCapture),
   /** All that the volume has now. */
   snapshots: optional(listOf(SnapshotName, 2 * snapshotsMax)),
   /** The newest, oldest first. */
   backups: optional(listOf(Backup, backupsListedMax)),
-  /** Of a list: those of other applications under the same id. Feature level 8. */
+  /** Of a list: those of other applications under the same id. */
   foreign: optional(listOf(Backup, backupsListedMax)),
-  /** Of a list: the newest sets whose labels name the volume, and that have no part of it. Feature level 8. */
+  /** Of a list: the newest sets whose labels name the volume, and that have no part of it. */
   missedSets: optional(listOf(SetId, backupsListedMax)),
-  /** Of a list: there is no repository at the location. Feature level 8. */
+  /** Of a list: there is no repository at the location. */
   isRepositoryMissing: optional(Schema.Literal(true)),
   /** Of a list: those of the order's repositories that exist. Feature level 9. */
   repositories: optional(listOf(RepositoryName, jobRepositoriesMax)),
   /** Of a backup whose order has `probesShared`. Feature level 9. */
   isSharedMissing: optional(Schema.Literal(true)),
-  /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. Feature level 8. */
+  /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. */
   isRepositoryLocal: optional(Schema.Literal(true)),
   /** Other volumes of its tenant that the repository has backups of. */
   others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),
-  /** The backup that a drill has tried, and how long its guest took to pass. Feature level 7. */
+  /** The backup that a drill has tried, and how long its guest took to pass. */
   drill: optional(Schema.Struct({ backup: BackupId, bootMs: optional(Index) })),
-  /** Of a job whose order has `keepAs`: the volumes that have this snapshot now, and why another has none. Feature level 7. */
+  /** Of a job whose order has `keepAs`: the volumes that have this snapshot now, and why another has none. */
   kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
-  /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. Feature level 7. */
+  /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. */
   excluded: optional(Schema.Struct({ kept: listOf(BackupPath, excludedMax), missing: listOf(BackupPath, excludedMax) })),
-  /** From an agent of 0.8.0: a command in a pipe of the `before` hook has failed, and the job went on. Feature level 8. */
+  /** A command in a pipe of the `before` hook has failed, and the job went on. */
   hookWarning: optional(Fault),
-  /** Of a backup: the secrets that the node could not read. Feature level 8. */
+  /** Of a backup: the secrets that the node could not read. */
   missingSecrets: optional(listOf(SecretPath, carriedSecretsMax)),
-  /** From the node of a restore: the secrets of the backup. The leader stores `secrets` in their place. Feature level 8. */
+  /** From the node of a restore: the secrets of the backup. The leader stores `secrets` in their place. */
   sealedSecrets: optional(listOf(Schema.Struct({ path: SecretPath, sealed: Sealed }), carriedSecretsMax)),
   secrets: optional(listOf(SecretOutcome, carriedSecretsMax)),
 });

@@ -4,7 +4,6 @@ import type { Epoch, Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { locateRepository, sharedRepository } from "./repository-names.ts";
 import type { Terms, VolumeJobEvent } from "./events.ts";
-import { isAllDisks } from "./limits.ts";
 import type { DeadHost, CaptureStep, SetStep, SetTask, JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
 
 export const jobStates = ["queued", "running", "staged", "swapping", "succeeded", "failed", "cancelled"] as const;
@@ -36,10 +35,7 @@ export interface VolumeJobRow {
   readonly startedAt: number | null;
   readonly endedAt: number | null;
   readonly outcome: Outcome;
-  /**
-   * A machine's restore has failed, and its disks may be of two moments, or it is new and has none. The instance gets no placement.
-   * Level 7.
-   */
+  /** A machine's restore has failed, and its disks may be of two moments, or it is new and has none. The instance gets no placement. */
   readonly isTorn?: boolean;
 }
 export type VolumeJob = Stored<VolumeJobRow>;
@@ -51,10 +47,7 @@ export const usesRepository = ({ kind }: JobTask): boolean =>
   ["backup", "verify", "list", "restore", "read", "drill"].includes(kind);
 export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty", "reclaim"].includes(kind);
 
-/** Whether only members and agents of feature level 7 know the task. */
-export const needsBackupTools = (task: JobTask): boolean =>
-  ["empty", "read", "drill"].includes(task.kind) || isPartial(task) || ("from" in task && isAllDisks(task.from));
-/** Whether it backs up, verifies, tries or restores a whole machine. Level 7. */
+/** Whether it backs up, verifies, tries or restores a whole machine. */
 export const isVmBackupJob = ({ vm, task }: Pick<VolumeJobRow, "vm" | "task">): boolean =>
   vm !== undefined && usesRepository(task);
 /** Whether it restores one file or folder. */

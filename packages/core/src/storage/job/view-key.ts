@@ -10,8 +10,8 @@ export type JobOrder = NonNullable<VolumeJobRow["order"]> &
     readonly at: number;
     /** No person has asked for it. */
     readonly scheduled?: true;
-    /** Of a verification: the id of the backup that a job has reported last. Level 7. */
+    /** Of a verification: the id of the backup that a job has reported last. */
     readonly lastBackup?: string;
-    /** Of an application's volume: "shop/db.0.data" or "shop/uploads". Unlike its id, that is the same in every cluster. Level 7. */
+    /** Of an application's volume: "shop/db.0.data" or "shop/uploads". Unlike its id, that is the same in every cluster. */
     readonly fullName?: string;
   };

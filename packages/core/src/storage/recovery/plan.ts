@@ -108,11 +108,8 @@ export const findOpenRestore = ({ jobs }: CatalogShown): JobShown | undefined =>
 const unplacedMs = 30_000;
 
 /** Such a job would wait for ever, so whoever follows it cancels it. */
-export function isUnplaceable({ unplaced, waiting }: Pick<JobShown, "unplaced" | "waiting">, followedMs: number): boolean {
-  // Members up to 0.7.0 give only the text.
-  const isUnplaced = unplaced === true || waiting?.startsWith("no node can take it") === true;
-  return isUnplaced && followedMs > unplacedMs;
-}
+export const isUnplaceable = ({ unplaced }: Pick<JobShown, "unplaced">, followedMs: number): boolean =>
+  unplaced === true && followedMs > unplacedMs;
 
 export function formatRecovery({ name, source, secrets = [] }: VolumeRecovery, now: number): string {
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;

@@ -1,15 +1,13 @@
 /**
  * Decides whether a whole virtual machine is backed up or restored (docs/internals/storage/machine-backups.md). A command that is accepted
- * requests one job for all disks. The cluster's level and the caller are checked first, then the machine, and then each disk as if it were
+ * requests one job for all disks. The caller is checked first, then the machine, and then each disk as if it were
  * asked alone.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifacts, tagsFor } from "../../workloads/artifact/state.ts";
@@ -55,11 +53,6 @@ export const vmBackupRules = [
   OpenVmRepository.decidedBy(withNewName(openRepository)),
 ];
 
-function callerRefusal(world: World, context: DecideContext): Rejection | null {
-  if (supports(world, "vmBackups")) return actorRefusal(world, context);
-  return refuseFeature("vmBackups");
-}
-
 export const noMachine = (name: string): Rejection =>
   reject("conflict", `${name} is no virtual machine`, "for its volumes, see: aether volume backup --help");
 
@@ -70,13 +63,13 @@ function withMachine<C extends Command>(rule: (subject: Subject, command: C) => 
     const workload = visibleWorkload(world, context.actor, name);
     if (workload === undefined) return noWorkload(name);
     if (workload.row.spec.template.kind !== "vm") return noMachine(name);
-    return callerRefusal(world, context) ?? rule({ world, context, workload, slot }, command);
+    return actorRefusal(world, context) ?? rule({ world, context, workload, slot }, command);
   };
 }
 
 function withNewName<C extends Command>(rule: Decide<C>): Decide<C> {
   return (world, command, context) => {
-    const refusal = callerRefusal(world, context);
+    const refusal = actorRefusal(world, context);
     if (refusal !== null) return refusal;
     const isTaken = world.get(workloads, command.id) !== undefined || world.countBy(volumes, "name", command.id) > 0;
     return isTaken

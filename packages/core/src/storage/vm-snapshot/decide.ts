@@ -3,7 +3,7 @@
  * A command that is accepted requests one job for all disks, and answers with that job's id. The checks come in three stages, and the first
  * refusal is the answer:
  *
- * 1. `withMachine` and `withSnapshot`: the caller can see the workload, the cluster has feature level 6, and the caller is not revoked.
+ * 1. `withMachine` and `withSnapshot`: the caller can see the workload, and is not revoked.
  *    Except for a new snapshot, the snapshot must exist.
  * 2. The command's own checks, in `takeSnapshot`, `removeSnapshot`, `revertMachine` and `cloneMachine`.
  * 3. `requestJob`: each disk allows the task.
@@ -11,12 +11,9 @@
  * None of the commands needs the machine to be stopped.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { agents } from "../../cluster/agent/state.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { levelSupports, refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { asRunning, type Workload } from "../../workloads/placement/instances.ts";
@@ -68,7 +65,6 @@ function withMachine<C extends Command>(rule: (subject: Subject, command: C) => 
     // Another tenant's workload gets the same answer as a workload that does not exist.
     const workload = visibleWorkload(world, context.actor, workloadName);
     if (workload === undefined) return noWorkload(workloadName);
-    if (!supports(world, "vmSnapshots")) return refuseFeature("vmSnapshots");
     const revokedRefusal = actorRefusal(world, context);
     if (revokedRefusal !== null) return revokedRefusal;
 
@@ -96,7 +92,6 @@ function withSnapshot<C extends Command>(rule: (subject: Subject, snapshot: VmSn
 
 function takeSnapshot(subject: Subject, { id, isTemplate }: typeof TakeVmSnapshot.Type): Decision {
   const { world, workload, instance, slot, snapshotName } = subject;
-  if (isTemplate === true && !supports(world, "vmTemplates")) return refuseFeature("vmTemplates");
   if (world.get(vmSnapshots, id) !== undefined)
     return reject("conflict", `${instance} has a snapshot ${snapshotName} already`, "choose another name");
 
@@ -228,8 +223,7 @@ function cloneMachine(subject: Subject, snapshot: VmSnapshot, command: typeof Cl
 
   const workloadEvents = [...declaration.events];
   if (stopped === true) workloadEvents.push(WorkloadStopped.of(cloneName, {}));
-  // An older agent ignores the link, and makes a full copy.
-  const isLinked = full !== true && supports(world, "vmTemplates");
+  const isLinked = full !== true;
   const clone = {
     workload: cloneName,
     disks: ownVolumes(cloneName, "0", spec.template),
@@ -264,7 +258,7 @@ function requestJob(
   // Each disk must allow the task as if it were asked alone: `taskRefusal` checks the disk's state and its own snapshots, and `queueRefusal`
   // refuses a full queue, and a revert while another revert or a restore of the disk is open.
   for (const disk of machineTask.disks) {
-    const refusal = taskRefusal(world, workload, disk, task) ?? queueRefusal(world, disk, task) ?? oldAgentRefusal(world, disk);
+    const refusal = taskRefusal(world, workload, disk, task) ?? queueRefusal(world, disk, task);
     if (refusal !== null) return refusal;
   }
 
@@ -282,18 +276,6 @@ function requestJob(
   const vm = { instance, revision, ...machineTask };
   const request = VolumeJobRequested.of(job, { task, tenant: spec.tenant ?? null, dueAt: null, vm });
   return { events: [...precedingEvents, request], answer: { job } };
-}
-
-/** An older agent would not get the job in its view. An agent whose level is not known is not refused. */
-function oldAgentRefusal(world: World, disk: string): Rejection | null {
-  const node = world.get(volumes, disk)?.row.node ?? "";
-  const level = world.get(agents, node)?.row.report?.state.level;
-  if (level === undefined || levelSupports(level, "vmSnapshots")) return null;
-  return reject(
-    "feature_level",
-    `snapshots of machines need release 0.6.0, and the agent of ${node} is older`,
-    "upgrade that agent",
-  );
 }
 
 const comesFirst = (job: string): Rejection =>

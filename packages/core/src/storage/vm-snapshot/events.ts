@@ -4,7 +4,7 @@ import { Timestamp } from "../../kernel/fields.ts";
 import { Name, Template } from "../../workloads/spec/spec.ts";
 import { Disks, VmCapture } from "../job/shapes.ts";
 
-/** Each of the disks has a snapshot of this name and time in its catalog. `isTemplate` is of feature level 7. */
+/** Each of the disks has a snapshot of this name and time in its catalog. */
 export const VmSnapshotTaken = defineEvent({
   type: "VmSnapshotTaken",
   fields: {

@@ -4,17 +4,15 @@
  *
  * The command is first completed with its defaults. Then the first of these steps that has an answer decides:
  *
- * 1. The request itself: the feature level, the tenant, the driver and the location.
+ * 1. The request itself: the tenant, the driver and the location.
  * 2. The caller's rights, and whether the name is free for this tenant.
  * 3. A repetition: if the volume exists, the command changes nothing or is refused. The later checks do not apply to it, so that a repetition
  *    still succeeds when the quota is used up, or the node or the snapshot is gone.
  * 4. What a new volume needs: its node, its snapshot, and room within the limits.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { supports } from "../../cluster/cluster/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
-import { refuseFeature } from "../../kernel/features.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
@@ -52,7 +50,7 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   const request = withDefaults(world, command, tenant, snapshot);
 
   const refusal =
-    requestRefusal(world, context.actor, request) ?? callerRefusal(world, context, request) ?? nameRefusal(world, request);
+    requestRefusal(context.actor, request) ?? callerRefusal(world, context, request) ?? nameRefusal(world, request);
   if (refusal !== null) return refusal;
 
   const existing = world.get(volumes, request.id);
@@ -82,8 +80,7 @@ const isTiedToNode = ({ isBlank, source }: OriginSnapshot): boolean => !isBlank 
 
 // Step 1.
 
-function requestRefusal(world: World, actor: Identity, request: VolumeRequest): Rejection | null {
-  if (!supports(world, "standaloneVolumes")) return refuseFeature("standaloneVolumes");
+function requestRefusal(actor: Identity, request: VolumeRequest): Rejection | null {
   // The site's operators may act for any tenant, and a tenant's people only for their own.
   if (!sees(actor, request.tenant))
     return reject("forbidden", `${actor.name} may not act for tenant ${request.tenant}`, "leave the tenant out");

@@ -50,7 +50,7 @@ export const VolumePromotionOrdered = defineEvent({
   type: "VolumePromotionOrdered",
   fields: { lossMs: Index, generation: Index },
 });
-/** `isFailover`: the volume has `failover`, which needs level 8. */
+/** `isFailover`: the volume has `failover`. */
 export const VolumePromoted = defineEvent({
   type: "VolumePromoted",
   fields: { isFailover: Schema.optionalKey(Schema.Boolean) },

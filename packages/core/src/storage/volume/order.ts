@@ -12,19 +12,19 @@ export interface VolumeOrder extends Storage {
   readonly used?: boolean;
   /** When it was made as a new volume. Data with an older epoch mark is an earlier volume's. Level 9. */
   readonly madeAt?: Epoch;
-  /** Of a standalone volume that has one. Level 6. */
+  /** Of a standalone volume that has one. */
   readonly tenant?: string;
-  /** The aborted migrations whose note `closed` on shared storage is void. Level 6. */
+  /** The aborted migrations whose note `closed` on shared storage is void. */
   readonly reopened?: readonly string[];
   /** Which nodes hold a volume that is or was replicated. Former primaries and replicas get this too. */
   readonly holders?: Holders;
-  /** Its synchronous copies. Level 6. */
+  /** Its synchronous copies. */
   readonly drbd?: DrbdOrder;
-  /** The slot of its only DRBD copy, unless that is 0. Level 6. */
+  /** The slot of its only DRBD copy, unless that is 0. */
   readonly drbdSlot?: number;
-  /** It is an application's volume, so several tasks may have it. Level 7. */
+  /** It is an application's volume, so several tasks may have it. */
   readonly hasSeveralUsers?: true;
-  /** Null until a node has reported them. Level 7. */
+  /** Null until a node has reported them. */
   readonly processPaths?: ProcessPaths | null;
 }
 
@@ -52,11 +52,11 @@ export interface CopyOrder {
   readonly volume: string;
   readonly index: number;
   readonly maxPauseMs: number;
-  /** The volume is one of a machine's `size` disks, whose copies have this `id` and show one moment. Level 7. */
+  /** The volume is one of a machine's `size` disks, whose copies have this `id` and show one moment. */
   readonly set?: {
     readonly id: string;
     readonly size: number;
-    /** They are the folders of processes or containers instead. Level 8. */
+    /** They are the folders of processes or containers instead. */
     readonly isOfFolders?: true;
   };
 }

@@ -267,7 +267,7 @@ function decideByBid(
   return lack === null ? takeStep(volume, lot.outcome) : waitFor(volume, lack);
 }
 
-/** A node that lacks the volume's driver, or whose agent is too old, will not change by waiting. So the attachment is refused. */
+/** A node that lacks the volume's driver will not change by waiting. So the attachment is refused. */
 function findAttachmentRefusal(world: World, { row }: Volume, node: string, bid: unknown): string | null {
   if (row.attachedTo === undefined || !isBidAnswer(bid)) return null;
   // A node that has the volume already has had its driver, and may only be importing its pool. The volume waits for that node.

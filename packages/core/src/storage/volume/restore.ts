@@ -91,15 +91,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     const { deleted: _deleted, ...desired } = wanted as typeof Desired.Type;
     return { ...unreplicated, ...desired, ...(observed as Pick<VolumeRow, "wanted" | "index">) };
   },
-  level: (wanted) => {
-    const { driver, requestedNode, formerly, keptFor, ownerNames, formerFullNames, begunAt } = wanted as typeof Desired.Type;
-    if (begunAt !== undefined) return levelFor("guardedVolumes");
-    if ((ownerNames ?? formerFullNames) !== undefined) return levelFor("ownerNames");
-    if (keptFor !== undefined) return levelFor("dataProtection");
-    if (formerly !== undefined || driver === "drbd") return levelFor("volumeMigration");
-    if (requestedNode !== undefined) return levelFor("standaloneVolumes");
-    return driver === "qcow2" ? levelFor("volumeSettings") : levelFor("volumes");
-  },
+  level: (wanted) => ((wanted as typeof Desired.Type).begunAt === undefined ? 0 : levelFor("guardedVolumes")),
   restore: (id, now, wanted, world) => {
     // The record of a deleted volume would ask for its data, and a rebuild would restore that.
     if (isDeletedVolume(wanted)) return now?.wanted === "kept" ? "a restore never deletes or moves a volume" : [];

@@ -58,14 +58,14 @@ export const VolumeShown = named(
   "Volume",
   Schema.Struct({
     ...volumeFields,
-    /** Of a volume in an application, such as `shop/uploads` or `shop/db.0.data`. From 0.7.0 on. */
+    /** Of a volume in an application, such as `shop/uploads` or `shop/db.0.data`. */
     fullName: Schema.optionalKey(Schema.String),
     tenant: TextOrNull,
     findings: Schema.optionalKey(ListedFindings),
     inUse: Schema.Boolean,
     /** What it holds, to about 5 %. Absent until its node has measured it, and for shared storage. */
     usedBytes: Schema.optionalKey(Count),
-    /** The `hostname` of the removed container that has written to it, or null if that had none. From 0.8.0 on. */
+    /** The `hostname` of the removed container that has written to it, or null if that had none. */
     lastHostName: Schema.optionalKey(TextOrNull),
     replication: Schema.NullOr(ReplicationShown),
     promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),

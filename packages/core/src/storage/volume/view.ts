@@ -9,11 +9,6 @@ import { volumesInView } from "./view-key.ts";
 export const volumeView: NounView<VolumeRow, VolumeOrder> = {
   key: volumesInView,
   to: { index: "view" },
-  needs: ({ driver, location, replica, created }) => {
-    if (created !== undefined || driver === "drbd") return 6;
-    if (replica !== null && (driver === "qcow2" || driver === "lvm")) return 6;
-    return driver === "qcow2" || location !== undefined || (driver === "zfs" && replica !== null) ? 4 : 1;
-  },
   render: (row, level): VolumeOrder => {
     const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd } = row;
     const hasHolders = replica !== null || promoted !== null || leftovers.length > 0 || drbd !== undefined;
@@ -27,12 +22,12 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),
-      ...(levelSupports(level, "volumePaths") && { processPaths: row.processPaths ?? null }),
-      ...(levelSupports(level, "applicationVolumes") && row.shortName !== undefined && { hasSeveralUsers: true }),
+      processPaths: row.processPaths ?? null,
+      ...(row.shortName !== undefined && { hasSeveralUsers: true }),
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),
-      ...(hasHolders && { holders: { ...holdersOf(row), ...(levelSupports(level, "volumeSettings") && { reclaims: true }) } }),
+      ...(hasHolders && { holders: { ...holdersOf(row), reclaims: true } }),
     };
   },
   receipt: ReportVolume.type,

@@ -1,7 +1,7 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { explainNoNewest, findNewestSet } from "@aether/core/internal/storage/backup/newest";
-import { consentToSet } from "@aether/core/internal/storage/backup/restore-consent";
+import { repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
 import {
   formatSetRestorePlan,
   hintAtFormerName,
@@ -33,7 +33,10 @@ export function RestoreApplication(props: Props) {
       path={path}
       read={() => readPlan(props)}
       apply={({ sets, source, restored }) =>
-        request(path, { method: "POST", body: { backup: source.id, ...(undo && { undo }), ...consentToSet(sets, restored) } })
+        request(path, {
+          method: "POST",
+          body: { backup: source.id, ...(undo && { undo }), ...repeatPlan(sets.volumes, restored) },
+        })
       }
       done="The restore has begun."
     >

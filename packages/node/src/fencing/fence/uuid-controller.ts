@@ -6,13 +6,7 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { RecordUuidMatch } from "@aether/core/internal/fencing/levels/commands";
 import type { UuidMatch } from "@aether/core/internal/fencing/levels/events";
 import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
-import {
-  deviceName,
-  isComparedByUuid,
-  keyOf,
-  listSecretPaths,
-  verifiesDevices,
-} from "@aether/core/internal/fencing/levels/state";
+import { deviceName, isComparedByUuid, keyOf, listSecretPaths } from "@aether/core/internal/fencing/levels/state";
 import { powerFenceLevels } from "@aether/core/internal/fencing/power/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { subjectsOf, type Wakeup } from "@aether/core/internal/kernel/controller";
@@ -129,7 +123,7 @@ class UuidChecks implements Reconciler {
 
 /** None while the node is silent: a fence may need its BMC then, and a BMC allows few sessions. */
 function comparedLevels(world: World, node: string): readonly PowerFenceLevel[] {
-  if (!verifiesDevices(world) || world.get(agents, node)?.row.contact !== "reachable") return [];
+  if (world.get(agents, node)?.row.contact !== "reachable") return [];
   return powerFenceLevels(world, node).filter((level) => isComparedByUuid(world, node, level));
 }
 

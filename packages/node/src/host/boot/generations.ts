@@ -65,7 +65,7 @@ export const blankParameters = parametersText({ root: "aether-root-00000000", ge
 
 export interface FoundParameters extends BootParameters {
   readonly at: number;
-  /** False for a system of before 0.6.0, which has only the root. */
+  /** False for a system that has only the root. */
   readonly hasTrials: boolean;
 }
 

@@ -30,7 +30,7 @@ export async function packSystem(folder: string, about: Pick<SystemManifest, "ke
   };
   await writeFile(join(folder, systemEntries.manifest), `${JSON.stringify(manifest)}\n`);
   await writeFile(join(folder, systemEntries.index), zstdCompressSync(index, zstdOptions));
-  // One frame, which is all that the installer of 0.5.0 is known to read.
+  // One frame, which is all that every image's installer is known to read.
   await pipeline(
     createReadStream(image, { highWaterMark: pieceBytes }),
     createZstdCompress(zstdOptions),

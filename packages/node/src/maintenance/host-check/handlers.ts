@@ -6,7 +6,7 @@ import { agents as agentRows } from "@aether/core/internal/cluster/agent/state";
 import { reject } from "@aether/core/internal/kernel/command";
 import { hostCheckTopic, hostFixTopic, type HostCheckQuestion } from "@aether/core/internal/maintenance/host-check/protocol";
 import { hostCheckRoutes, HostReportAnswer } from "@aether/core/internal/maintenance/host-check/routes";
-import { supports, theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { wantedPackagesIn } from "@aether/core/internal/config/package-settings";
 import { submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
@@ -31,7 +31,6 @@ export const hostCheckHandlers: readonly Handler<OperationDeps & AgentParts>[] =
 ];
 
 function buildQuestion(world: World, again: boolean): HostCheckQuestion {
-  if (!supports(world, "packages")) return { again };
   return { again, packages: wantedPackagesIn(theCluster(world)?.row.configuration, "agent") };
 }
 

@@ -2,7 +2,6 @@
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { RecordPublicAddress } from "@aether/core/internal/cluster/public-address/commands";
 import { publicAddresses } from "@aether/core/internal/cluster/public-address/state";
 import { entrances } from "@aether/core/internal/delivery/ingress/state";
@@ -33,10 +32,7 @@ export function publicAddressScan({ cluster, world, compute, now }: PublicAddres
     listedFor = boots;
     return { ...nothing, receipts: asked.value.flatMap((instance) => recordIfNew(world, instance)) };
   };
-  const nextAt = (): number => {
-    if (!supports(world, "publicAddresses")) return Infinity;
-    return listedAt + (describeBoots(world) === listedFor ? pollEveryMs : listGapMs);
-  };
+  const nextAt = (): number => listedAt + (describeBoots(world) === listedFor ? pollEveryMs : listGapMs);
   return { name: "public addresses", nextAt, due: () => (now() >= nextAt() ? work : null) };
 }
 

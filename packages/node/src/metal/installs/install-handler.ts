@@ -1,9 +1,7 @@
 /** Answers the calls of installers, on any member. It knows no sockets, so the simulator runs it too (docs/internals/metal/machines.md). */
 import { createHmac, hash } from "node:crypto";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
-import type { Feature } from "@aether/core/internal/kernel/features";
 import type { AgentCredentials, CallAnswer } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import * as commands from "@aether/core/internal/metal/machine/commands";
@@ -40,7 +38,7 @@ const sha256 = (text: unknown): string => hash("sha256", typeof text === "string
  */
 const installToken = (key: string, nonce: string): string => createHmac("sha256", key).update(nonce).digest("hex");
 const notReady = reject("not_ready", "the cluster is not ready for agents yet");
-const oldImage = reject("conflict", "its image is older than 0.6.0, and would drop the user data", "build a new image");
+const oldImage = reject("conflict", "its image would drop the user data", "build a new image");
 
 export class InstallHandler {
   readonly #ports: InstallHandlerPorts;
@@ -102,7 +100,7 @@ export class InstallHandler {
         });
       }
       case "certify": {
-        const fields = { plan, ...this.#ifSupported("hostKeys", { hostKey: body["hostKey"] }) };
+        const fields = { plan, hostKey: body["hostKey"] };
         return this.#certify(body["request"], (agentKey) => submit(commands.CertifyMachineAgent, { ...fields, agentKey }));
       }
       case "receipt":
@@ -119,11 +117,6 @@ export class InstallHandler {
     if (known !== undefined) return known;
     const barrier = await this.#ports.gateway.barrier(deadlineMs);
     return typeof barrier === "number" ? (find() ?? announceAgain) : barrier;
-  }
-
-  /** Below that level the leader may be of a release that refuses these fields of a command. */
-  #ifSupported(feature: Feature, fields: object): object {
-    return supports(this.#ports.store.world, feature) ? fields : {};
   }
 
   #userDataOf(id: string): string | undefined {
@@ -150,7 +143,7 @@ export class InstallHandler {
       identity,
       boot,
       address: address.slice(0, 64),
-      ...this.#ifSupported("hardwareTests", { canTest }),
+      canTest,
     };
     const answer =
       tokenRefusal(store.world, tokenHash) ?? (await this.#submit(commands.AnnounceMachine, tokenIdOf(tokenHash), fields));

@@ -5,12 +5,12 @@ import { payloadOf, type RawEntry } from "../../cluster/audit/raw-entry.ts";
 
 /** Each line begins so, which finds it behind whatever a syslog server has put in front. */
 export const recordStart = '{"aetherAudit":1,';
-/** A refusal has a line of its own. A verifier of 0.6.0 skips such a line, and would take a new field in a record for a forgery. */
+/** A refusal has a line of its own. A verifier skips a line that it does not know, and would take a new field in a record for a forgery. */
 export const refusalStart = '{"aetherRefusal":1,';
 
 export interface RefusalLine {
   readonly text: string;
-  /** False for an event from below feature level 7, which a member of 0.6.0 may have sent without this line. */
+  /** False for an event without a gate, which a sink may have got without this line. */
   readonly isRequired: boolean;
 }
 

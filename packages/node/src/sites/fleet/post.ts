@@ -37,7 +37,7 @@ export async function postSummary(address: string, ca: string, envelope: Envelop
       signal,
     });
     const answer = parseJson(body.toString());
-    if (!isRecord(answer)) return failed(status === 426 ? "the hub is older than 0.6.0" : `it answers with status ${status}`);
+    if (!isRecord(answer)) return failed(`it answers with status ${status}`);
     const { now, ca: announced, isStale, message } = answer;
     if (status !== 200) {
       const why = typeof message === "string" ? message : `status ${status}`;

@@ -1,6 +1,6 @@
 /** The volumes of a service with `per_node`, in the backups and snapshots of its application. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { consentToSet, repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
+import { repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
 import { formatSetRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
 import { showSnapshots } from "@aether/core/internal/storage/backup/sets/routes";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
@@ -94,7 +94,7 @@ describe("a node that returns between the plan of a restore and its request", ()
     await expectRefusalOnReturn(site, "RestoreApplication", () => {
       const sets = site.sets();
       const restored = sets.backups[0]!.volumes.map(({ volume }) => volume);
-      return { backup, ...consentToSet(sets, restored) };
+      return { backup, ...repeatPlan(sets.volumes, restored) };
     });
   });
 
@@ -103,7 +103,7 @@ describe("a node that returns between the plan of a restore and its request", ()
     await site.finishSwaps(await site.restoreUntilSwap(await site.backUp()));
     await expectRefusalOnReturn(site, "RestoreApplication", () => {
       const sets = site.sets();
-      return { backup: sets.undo?.id, undo: true, ...consentToSet(sets, planUndo(sets).volumes) };
+      return { backup: sets.undo?.id, undo: true, ...repeatPlan(sets.volumes, planUndo(sets).volumes) };
     });
   });
 

@@ -2,7 +2,7 @@
  * The leader's controller of replicated volumes: it finds replicas, has copies made when they are due, and promotes within `max_loss`. To
  * promote a replica is to make its node the volume's own.
  */
-import { agents, agentSupports } from "@aether/core/internal/cluster/agent/state";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { isSettled } from "@aether/core/internal/cluster/generation/state";
@@ -29,6 +29,7 @@ import type { Copied, CopyRequest } from "./relay.ts";
 import { needsOfGroup } from "@aether/core/internal/storage/claim/volume-group";
 import { groupOfVolume } from "@aether/core/internal/storage/claim/application-volumes";
 import { isDataGone } from "@aether/core/internal/storage/backup/gone-data";
+import { whyAgentIsUnfit } from "@aether/core/internal/old-data/old-agent-work";
 
 export interface ReplicationPorts extends AuctionPorts {
   readonly copyVolume: (request: CopyRequest, signal: AbortSignal) => Promise<Copied>;
@@ -219,8 +220,8 @@ class Replicas implements Reconciler {
     const began = this.#ports.timers.now();
     const isOfFolders = specOfVolume(this.#world, id)?.template.kind !== "vm";
     const set = disks.length === 1 ? undefined : { id: `${id} ${now}`, size: disks.length, ...(isOfFolders && { isOfFolders }) };
-    const older = set && [node, to].find((name) => !agentSupports(this.#world, name, isOfFolders ? "failover" : "volumeSets"));
-    if (older !== undefined) throw new Error(`the agent of ${older} cannot copy several disks at one moment; upgrade it`);
+    const unfit = set && [node, to].find((name) => whyAgentIsUnfit(this.#world, name) !== null);
+    if (unfit !== undefined) throw new Error(`the agent of ${unfit} ${whyAgentIsUnfit(this.#world, unfit)}`);
     // The other copies of a set would wait for ever for one that has failed.
     const ending = new AbortController();
     const copies = disks.map((disk) => {

@@ -153,7 +153,7 @@ export function findKeyFault(world: World, job: VolumeJobRow): string | null {
   return `backup ${backup.id} is in the repository of an earlier owner, which only an operator of the whole cluster can restore from`;
 }
 
-/** Why a node's agent of 0.8.0, which knows only the shared repository, cannot do the job, or null. */
+/** Why an agent that knows only the shared repository cannot do the job, or null. */
 export function findSharedOnlyFault(world: World, job: VolumeJobRow, node: string): string | null {
   if (!usesRepository(job.task) || !isInClusterStorage(world, job) || agentSupports(world, node, "ownRepositories")) return null;
   const backup = findNamedBackup(world, job);

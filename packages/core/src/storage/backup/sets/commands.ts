@@ -1,4 +1,4 @@
-/** The commands on all volumes of an application, or of one of its services. Their id is the application's name. Feature level 7. */
+/** The commands on all volumes of an application, or of one of its services. Their id is the application's name. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../../kernel/define.ts";
 import { Name } from "../../../workloads/spec/spec.ts";
@@ -24,6 +24,6 @@ export const AcceptPartialRestore = defineCommand({ ...operator, type: "AcceptPa
 
 export const snapshotFields = { ...scopeFields, snapshot: SnapshotName };
 export const revertFields = { ...snapshotFields, ...lossConsentFields };
-/** Feature level 8. The answer of these two is `{id, jobs}`. */
+/** The answer of these two is `{id, jobs}`. */
 export const SnapshotApplication = defineCommand({ ...operator, type: "SnapshotApplication", fields: snapshotFields });
 export const RevertApplication = defineCommand({ ...operator, type: "RevertApplication", fields: revertFields });

@@ -1,10 +1,8 @@
 /** Decides people's requests for the backup and the restore of all volumes of an application, or of one of its services. */
 import { actorRefusal } from "../../../cluster/cluster/access.ts";
-import { supports } from "../../../cluster/cluster/state.ts";
 import { deploymentsOf } from "../../../delivery/deployment/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../../kernel/command.ts";
 import type { Identity } from "../../../kernel/event.ts";
-import { refuseFeature } from "../../../kernel/features.ts";
 import { sees } from "../../../kernel/tenancy.ts";
 import type { World } from "../../../kernel/world.ts";
 import { fullNameOf } from "../../../workloads/names/names.ts";
@@ -62,7 +60,6 @@ export function withMembers<C extends ScopedCommand>(rule: Rule<C>, chooseMember
     const scope = scopeOf(command);
     const refusal = unknownScopeRefusal(world, context.actor, scope) ?? actorRefusal(world, context);
     if (refusal !== null) return refusal;
-    if (!supports(world, "backupSets")) return refuseFeature("backupSets", "this");
     const name = nameOf(world, scope);
     const members = chooseMembers(world, command);
     if (members.length > setVolumesMax)

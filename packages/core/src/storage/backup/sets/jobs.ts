@@ -2,7 +2,6 @@
 import { agentSupports } from "../../../cluster/agent/state.ts";
 import { supports } from "../../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
-import { levelFor } from "../../../kernel/features.ts";
 import type { World } from "../../../kernel/world.ts";
 import { isApplicationVolume, workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { isResponding } from "../../failover/volume-failover.ts";
@@ -18,6 +17,7 @@ import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
 import { nodeVolumesField, scopeOfVolume, type Member } from "./scope.ts";
 import { absentField } from "../absent-node.ts";
+import { whyAgentIsUnfit } from "../../../old-data/old-agent-work.ts";
 
 /** `bits` are random. The set's id is also the end of the id of each of its jobs. */
 export const setIdOf = (bits: string): string => bits.slice(0, 8);
@@ -61,23 +61,15 @@ export function setLabelTerms(world: World, job: VolumeJob, node: string): Pick<
 
 /** Why no set of these volumes can be backed up now, or null. */
 export function explainUnfit(world: World, members: readonly Member[]): string | null {
-  if (!supports(world, "backupSets")) return `that needs feature level ${levelFor("backupSets")}`;
   if (members.length > setVolumesMax) return `a backup has at most ${setVolumesMax} volumes`;
   for (const { volume } of members) {
     const row = world.get(volumes, volume)?.row;
     if (row?.wanted !== "kept" || !row.used) return `${volume} has no data yet`;
     if (!isResponding(world, row.node)) return `${volume} is on ${row.node}, which does not answer`;
-    if (!agentSupports(world, row.node, "backupSets")) return `the agent of ${row.node} is older than 0.7.0`;
+    const unfit = whyAgentIsUnfit(world, row.node);
+    if (unfit !== null) return `the agent of ${row.node} ${unfit}`;
   }
   return null;
-}
-
-/** The volume may have moved since the request. An older agent would neither wait for the other jobs nor mark the backup. */
-export function findSetAgentFault(world: World, { row }: VolumeJob, node: string): string | null {
-  if (row.set !== undefined && row.task.kind === "snapshot" && !agentSupports(world, node, "applicationSnapshots"))
-    return `the agent of ${node} is older than 0.8.0`;
-  const isTooOld = row.set !== undefined && row.task.kind === "backup" && !agentSupports(world, node, "backupSets");
-  return isTooOld ? `the agent of ${node} is older than 0.7.0` : null;
 }
 
 /** The open jobs of sets on the members' instances. Two sets at once could wait for each other, since an instance's jobs take turns. */

@@ -2,7 +2,6 @@
  * A set is whole without a node's volume for which it had no job. The labels of other parts name the volumes that had one, but those parts
  * go with their nodes. So the volume also remembers by itself which sets it has missed: by its job, and after that in its catalog.
  */
-import { supports } from "../../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
 import type { World } from "../../../kernel/world.ts";
 import { volumeJobs, type VolumeJob } from "../../job/state.ts";
@@ -26,6 +25,6 @@ export function recordFailedParts(world: World, volume: string, jobs: readonly V
 
 export function recordMissedSets(world: World, volume: string, missed: readonly string[]): readonly DomainEvent[] {
   const sets = missed.filter((id) => catalogOf(world, volume).missedSets?.includes(id) !== true);
-  if (sets.length === 0 || !supports(world, "dataOwners") || specOfVolume(world, volume)?.type !== "daemon") return [];
+  if (sets.length === 0 || specOfVolume(world, volume)?.type !== "daemon") return [];
   return [VolumeSetsMissed.of(volume, { sets })];
 }

@@ -48,7 +48,6 @@ export function planUndo({ undo, volumes: planned, leftOut }: SetsShown): {
   readonly plan: string;
 } {
   const all = planned.map(({ volume }) => volume);
-  // A member of 0.7.0 names no volumes.
   const volumes = undo?.volumes ?? all;
   const unchanged = [...all, ...leftOut].filter((volume) => !volumes.includes(volume));
   const warning =

@@ -1,5 +1,4 @@
 import * as Schema from "effect/Schema";
-import { supports } from "../../../cluster/cluster/state.ts";
 import type { Rejection } from "../../../kernel/command.ts";
 import { consistency, named, Written, writtenWith } from "../../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../../kernel/route.ts";
@@ -134,7 +133,7 @@ export function showSets(world: World, scope: Scope): SetsShown {
     undo: findUndo(world, withData),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
     obstacle: showObstacle(restoreRefusal(world, scope, members)),
-    ...(supports(world, "lapsingRestores") && { checksPlan: true }),
+    checksPlan: true,
   };
 }
 

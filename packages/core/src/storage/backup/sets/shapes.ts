@@ -42,13 +42,13 @@ export const SetsShown = named(
     /** Oldest first. */
     backups: Schema.Array(SetShown),
     /** The last restore whose replaced data all `volumes` still have. An undo leaves the others as they are. */
-    undo: Schema.NullOr(Schema.Struct({ id: Text, at: Count, volumes: Schema.optionalKey(Schema.Array(Text)) })),
+    undo: Schema.NullOr(Schema.Struct({ id: Text, at: Count, volumes: Schema.Array(Text) })),
     /** The jobs of a restore that is under way, or has failed part-way. Their instances do not start. */
     restoring: Schema.Array(JobShown),
     /** Why nothing can be restored now. */
     obstacle: Obstacle,
-    /** The request for a restore may have `plannedVolumes`. Feature level 8. */
-    checksPlan: Schema.optionalKey(Schema.Literal(true)),
+    /** The request for a restore may have `plannedVolumes`. Some clients send them only if they see this. */
+    checksPlan: Schema.Literal(true),
   }),
 );
 export type SetsShown = typeof SetsShown.Type;

@@ -1,11 +1,7 @@
 /** The snapshots of an application: one of the same name on each volume. They are taken and restored in the steps of advance.ts. */
-import { agentSupports } from "../../../cluster/agent/state.ts";
-import { supports } from "../../../cluster/cluster/state.ts";
 import { reject, type DecideContext, type Decision, type Rejection } from "../../../kernel/command.ts";
-import { refuseFeature } from "../../../kernel/features.ts";
 import type { World } from "../../../kernel/world.ts";
 import type { Snapshot } from "../../job/shapes.ts";
-import { volumes } from "../../volume/state.ts";
 import { snapshotExcess } from "../snapshot-quota.ts";
 import { listSnapshots } from "../target.ts";
 import { RevertApplication, SnapshotApplication } from "./commands.ts";
@@ -39,10 +35,9 @@ export function listKnownSnapshots(world: World, scope: Scope): readonly KnownSn
 }
 
 function decideSnapshot(world: World, command: SnapshotCommand, context: DecideContext, members: readonly Member[]): Decision {
-  if (!supports(world, "applicationSnapshots")) return refuseFeature("applicationSnapshots");
   const name = nameOf(world, scopeOf(command));
   const ids = members.map(({ volume }) => volume);
-  const unfit = explainUnfit(world, members) ?? explainOldAgent(world, ids) ?? snapshotExcess(world, ids[0] ?? "", false, ids);
+  const unfit = explainUnfit(world, members) ?? snapshotExcess(world, ids[0] ?? "", false, ids);
   if (unfit !== null)
     return reject(
       "conflict",
@@ -62,12 +57,6 @@ function decideSnapshot(world: World, command: SnapshotCommand, context: DecideC
     return requestJob(world, member, label, task, null);
   });
   return { events, answer: { id, jobs: events.map((event) => event.id) } };
-}
-
-function explainOldAgent(world: World, ids: readonly string[]): string | null {
-  const nodes = ids.flatMap((id) => world.get(volumes, id)?.row.node ?? []);
-  const old = nodes.find((node) => !agentSupports(world, node, "applicationSnapshots"));
-  return old === undefined ? null : `the agent of ${old} is older than 0.8.0`;
 }
 
 function decideRevert(world: World, command: RevertCommand, context: DecideContext, members: readonly Member[]): Decision {
