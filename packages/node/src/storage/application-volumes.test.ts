@@ -1,7 +1,5 @@
 /** A volume that belongs to an application, from its blueprint to the placements of its users. */
 import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { findUsers, planMove } from "@aether/core/internal/migration/volume/plan";
 import { findVolumesWithoutBackup } from "@aether/core/internal/monitoring/health/checklist";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -36,9 +34,6 @@ const shop = (more = ""): string => volume(more) + user("web", "instances = 2") 
 class Shop extends Site {
   constructor() {
     super();
-    const from = featureLevelOf(this.world);
-    if (from < 7) this.apply([FeatureLevelRaised.of("home", { from, level: 7 })]);
-    for (const node of ["a1", "a2"]) this.reportAgent(node, { level: 7 });
     this.onEntry = () => {
       for (const { id: each, row } of this.world.all(volumes)) {
         const stray = liveUsersOf(this.world, each).find((placement) => placement.row.node !== row.node);
@@ -202,7 +197,7 @@ describe("an application's volume", () => {
       volumes = [{ name = "uploads", path = "up" }, { name = "data", path = "data", size = "1GiB" }]\n`;
     const site = await deployed(shop() + own);
     site.join("a3");
-    site.reportAgent("a3", { level: 7 });
+    site.reportAgent("a3", { level: 8 });
     for (const named of [id, "db.0.data"]) {
       const plan = planMove(site.world, { volume: named });
       if ("rejected" in plan) throw new Error(plan.message);

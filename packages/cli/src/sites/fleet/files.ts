@@ -56,7 +56,7 @@ async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Sen
         const { site, key, envelope } = await readEnvelope(file);
         files.push({ file, site, key, changed: (await send(api, site, envelope)).changed, error: null });
       } catch (error) {
-        if (!(error instanceof Failure) || isOutage(error)) throw error;
+        if (isOutage(error) || !(error instanceof Failure)) throw error;
         failures.push(error);
         files.push({ file, site: null, key: null, changed: false, error: error.message });
       }

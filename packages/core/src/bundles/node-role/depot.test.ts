@@ -6,10 +6,7 @@ import { AgentLabelled } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { planRollout } from "../../maintenance/rollout/plan.ts";
-import { checkKeyLevels } from "../../metal/fleet-file/decide.ts";
-import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { secretGrants } from "../../registry.ts";
-import { RulesBench } from "../../testing/rules-bench.ts";
 import { artifactBackup } from "../../workloads/artifact/restore.ts";
 import { artifacts } from "../../workloads/artifact/state.ts";
 import { RemoveRoleBundle } from "../catalogue/commands.ts";
@@ -138,8 +135,4 @@ describe("a node's role", () => {
     expect([granted, secretGrants.flatMap((grant) => grant.usersOf(bench.world, path))]).toEqual([[[path], []], ["role gnb"]]);
   });
 
-  it("is refused in a class below feature level 6", () => {
-    const refusal = checkKeyLevels(new RulesBench().world, fleetIn('[classes.radio]\nrole_bundle = "gnb"'));
-    expect(refusal?.message).toContain("role_bundle of class radio needs feature level 6");
-  });
 });

@@ -1,14 +1,11 @@
 import { expect, it } from "vitest";
 import { AgentLabelled } from "../../cluster/agent/events.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { ApplyFleet } from "../../metal/fleet-file/commands.ts";
-import { checkKeyLevels } from "../../metal/fleet-file/decide.ts";
 import { planFleet } from "../../metal/fleet-file/plan.ts";
 import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { holderOf } from "../../maintenance/operation/state.ts";
 import { planRollout } from "../../maintenance/rollout/plan.ts";
-import { RulesBench } from "../../testing/rules-bench.ts";
 import { roleOf } from "../node-role/state.ts";
 import { DepotBench, gnb } from "../node-role/testing/depot-bench.ts";
 import { RemoveNodeRole, ReportRoleRemoval } from "./commands.ts";
@@ -20,13 +17,12 @@ class RemovalBench extends DepotBench {
   constructor() {
     super();
     this.controllers.push(roleRemovalController);
-    this.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
     this.push(1, []);
   }
 
   joinNew(node: string, labels: Record<string, string>): void {
     this.join(node, labels);
-    this.report(node, { level: 7 });
+    this.report(node, { level: 8 });
   }
 
   declare(file: string): void {
@@ -88,7 +84,7 @@ it("a class removes the role from its nodes, except from those that are given it
 it("a class waits for the operation that holds a node, as the command does", () => {
   const bench = new RemovalBench();
   bench.install("a");
-  bench.report("a", { level: 7 });
+  bench.report("a", { level: 8 });
   bench.label("a", {}, "radio");
   bench.deploy('system = { driver = "bundle", role = "gnb" }');
   bench.until(() => holderOf(bench.world, "a") !== undefined);
@@ -98,20 +94,16 @@ it("a class waits for the operation that holds a node, as the command does", () 
   expect(bench.orderOf("a")).toBeDefined();
 });
 
-it("is refused for a member, for an older agent, and below feature level 7", () => {
+it("is refused for a member", () => {
   const bench = new RemovalBench();
   bench.joinNew("n9", {});
   expect(bench.try(RemoveNodeRole.of("n9", { role: "gnb" }))).toMatchObject({ message: expect.stringContaining("is a member") });
-  bench.join("old");
-  expect(bench.try(RemoveNodeRole.of("old", { role: "gnb" }))).toMatchObject({ reason: "feature_level" });
-  const refusal = checkKeyLevels(new RulesBench().world, fleetIn('[classes.radio]\nremove_role_bundle = "gnb"'));
-  expect(refusal?.message).toContain("feature level 7");
 });
 
 it("a host deployment does not bring the role back", () => {
   const bench = new RemovalBench();
   bench.install("a");
-  bench.report("a", { level: 7 });
+  bench.report("a", { level: 8 });
   bench.must(RemoveNodeRole.of("a", { role: "gnb" }));
   bench.deploy('system = { driver = "bundle", role = "gnb" }');
   bench.settle();

@@ -1,6 +1,5 @@
 import { expect, it } from "vitest";
 import { lostMs, suspectedMs } from "../../cluster/agent-protocol/times.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { StartUpgrade } from "../../cluster/upgrade/commands.ts";
 import { ReviewFences } from "../../fencing/fence/commands.ts";
 import { fences } from "../../fencing/fence/state.ts";
@@ -13,14 +12,13 @@ import { OperationBench, operationId } from "../operation/testing/operation-benc
 import { UpgradeAgents } from "./commands.ts";
 import { mayReadBundle } from "./kind.ts";
 
-const release = "0.7.0+bbbbbbbbbbbb";
+const release = "0.9.0+bbbbbbbbbbbb";
 const digest = `sha256:${"ab".repeat(32)}`;
 const tag = { name: "aether", version: "1", file: "1", temporary: true, uploaded: 1, by: "operator", bytes: 9 };
 
-function fleet(nodes: readonly string[], level = 6) {
+function fleet(nodes: readonly string[], level = 8) {
   const bench = new OperationBench(nodes);
-  if (level > 6) bench.apply([FeatureLevelRaised.of("home", { from: 6, level })]);
-  for (const node of level > 6 ? nodes : []) bench.report(node, { level });
+  for (const node of nodes) bench.report(node, { level });
   bench.apply([ArtifactTagged.of(digest, tag)]);
   const order = { release, bundles: [{ platform: "linux-x64", digest }], allowOlder: false, withinMs: 60_000, nodes };
   return { bench, start: (changes = {}) => bench.try(UpgradeAgents.of(operationId, { ...order, ...changes })) };
@@ -57,13 +55,13 @@ function groupsOnTrial(bench: OperationBench): readonly string[] {
 }
 
 it("the members' agents go together once one of them has passed, which a plain agent does not prove", () => {
-  const { bench, start } = fleet(["a1", "n1", "n2", "n3"], 8);
+  const { bench, start } = fleet(["a1", "n1", "n2", "n3"]);
   start();
   expect(groupsOnTrial(bench)).toEqual(["a1", "n1", "n2 n3"]);
 });
 
 it("the agent of a member with a singleton goes alone, and so does one of an earlier release", () => {
-  const withSingleton = fleet(["n1", "n2", "n3"], 8);
+  const withSingleton = fleet(["n1", "n2", "n3"]);
   const { incarnation } = withSingleton.bench.agent("n3");
   const singleton = { id: "db.0.5f3a9c1e", node: "n3", incarnation, workloadType: "service", exclusive: true };
   withSingleton.bench.world.apply([{ ...placementSamples[0]!, ...singleton }]);
@@ -81,14 +79,14 @@ function placeMovable(bench: OperationBench, node: string): void {
 }
 
 it("the agent of a member goes alone if its silence would make a fence switch the machine off", () => {
-  const { bench, start } = fleet(["n1", "n2", "n3"], 8);
+  const { bench, start } = fleet(["n1", "n2", "n3"]);
   for (const node of ["n1", "n2", "n3"]) placeMovable(bench, node);
   start();
   expect(groupsOnTrial(bench).map((group) => group.split(" ").length)).toEqual([1, 1, 1]);
 });
 
 it("the agents of members whose fences have no power switch go together", () => {
-  const { bench, start } = fleet(["n1", "n2", "n3"], 8);
+  const { bench, start } = fleet(["n1", "n2", "n3"]);
   for (const node of ["n1", "n2", "n3"]) {
     placeMovable(bench, node);
     const levels = [{ type: "lease", by: "epochs" }] as const;
@@ -115,7 +113,7 @@ it.each([
 });
 
 it("all agents stage the release while the members are upgraded, and none restarts", () => {
-  const { bench, start } = fleet(["a1", "n1", "n2", "n3"], 8);
+  const { bench, start } = fleet(["a1", "n1", "n2", "n3"]);
   const steps = new Set<string>();
   bench.answer = (node, { step }) => (steps.add(`${node} ${step}`), { outcome: "done" });
   bench.must(StartUpgrade.of("home", { to: release, back: false }));
@@ -124,9 +122,6 @@ it("all agents stage the release while the members are upgraded, and none restar
   expect([bench.show().state, ...[...steps].toSorted()]).toEqual(["completed", "a1 stage", "n1 stage", "n2 stage", "n3 stage"]);
 });
 
-it("staging alone is refused while a leader of 0.7.0 may take over, which would begin the trials", () => {
-  expect(fleet(["a1"], 7).start({ stageOnly: true })).toMatchObject({ reason: "feature_level" });
-});
 
 it("drained nodes take nothing from its budget, and add nothing to it", () => {
   const names = Array.from({ length: 101 }, (_, at) => `a${at}`);

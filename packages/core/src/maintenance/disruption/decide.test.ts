@@ -1,13 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { votersNeeded } from "../../cluster/disruption/quorum-can-spare.ts";
 import { disruptionOf } from "../../cluster/disruption/state.ts";
 import { FenceLevelStarted } from "../../fencing/fence/events.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { memberOf, operator, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { disruptionController } from "./decide.ts";
-import { disruptionRoutes } from "./routes.ts";
 
 const n1 = memberOf("n1");
 const other: Identity = { name: "oncall", role: "operator" };
@@ -154,10 +152,3 @@ it("no order of requests by two operators takes a quorum down, however late the 
   fc.assert(property, { seed: 26, numRuns: 300 });
 });
 
-it("below level 6 a member refuses the budget by itself: a script would hold nothing, and the leader may not know the command", () => {
-  const request = { payload: { purpose: "replace", node: "n2", forMs: 60_000 } };
-  const asked = ({ world }: RulesBench) => disruptionRoutes.routes.begin.command?.(world, request as never);
-  const older = readyCluster(3);
-  older.world.apply([FeatureLevelRaised.of("home", { from: 6, level: 5 })], { actor: operator });
-  expect([asked(older), asked(readyCluster(3))]).toMatchObject([{ reason: "feature_level" }, { type: "BeginDisruption" }]);
-});

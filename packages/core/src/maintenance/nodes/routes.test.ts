@@ -12,7 +12,7 @@ describe("a drained member whose agent is still draining", () => {
   const node = () => showNode(bench.world, "n2") as NodeAnswer;
   const report = (running: number, obeys: number | null = null) => {
     const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: ++sequence };
-    const state = { version: "0.3.0", level: 3, running, strays: [], refused: [], obeys };
+    const state = { version: "0.8.0", level: 8, running, strays: [], refused: [], obeys };
     bench.try({ type: "ReportAgent", id: "n2", stamp, state }, { name: "n2", role: "agent" });
   };
   const lose = () => {

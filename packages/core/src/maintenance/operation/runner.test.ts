@@ -49,7 +49,7 @@ describe("a plan", () => {
     const bench = new PatchBench("a", "b");
     bench.report("b", { level: 5 });
     expect(bench.patch()).toMatchObject({
-      message: "node b cannot take part in the patch: its agent is older than release 0.6.0",
+      message: "node b cannot take part in the patch: its agent is too old, and must be upgraded first",
     });
     bench.start(patch, request(["a"]));
     expect(bench.start(patch, request(["a"]), "0000eeee")).toMatchObject({ message: `node a is part of operation ${id}` });

@@ -113,12 +113,11 @@ describe("a place without room", () => {
   });
 });
 
-describe.each([
-  [2, ["StopInstance n2", "stop n2", "RemoveInstance n2"]],
-  [3, ["RequestHealingFence n2", "ReplaceFencedMachine n2"]],
-])("at feature level %i a lost node", (level, fencing) => {
+describe("a lost node", () => {
+const fencing = ["RequestHealingFence n2", "ReplaceFencedMachine n2"];
+
   it("whose machine is gone gets another after two looks a window apart, and not before heal_after", () => {
-    const cloud = new ModelledCloud(3, level);
+    const cloud = new ModelledCloud(3);
     loseMachine(cloud, "n2");
     cloud.live();
     const lostAt = cloud.now;
@@ -137,7 +136,7 @@ describe.each([
   });
 
   it("whose machine still runs is stopped, seen stopped and removed before another is wanted", () => {
-    const cloud = new ModelledCloud(3, level);
+    const cloud = new ModelledCloud(3);
     cloud.cutOff.add("n2");
     const done = run(
       cloud,
@@ -152,7 +151,7 @@ describe.each([
   });
 
   it("whose daemon answers when it is dialled keeps its machine: it lives, whatever keeps it from being heard", () => {
-    const cloud = new ModelledCloud(3, level);
+    const cloud = new ModelledCloud(3);
     cloud.cutOff.add("n2");
     cloud.awake.add("n2");
     expect(run(cloud, undefined, 400)).toEqual([]);
@@ -166,12 +165,12 @@ describe.each([
       (cloud: ModelledCloud) => cloud.cutOff.add("n1"),
       (cloud: ModelledCloud) => cloud.submit({ type: "DrainNode", id: "n2" }),
     ]) {
-      const cloud = new ModelledCloud(3, level);
+      const cloud = new ModelledCloud(3);
       change(cloud);
       cloud.cutOff.add("n2");
       expect(run(cloud, undefined, 200).filter((word) => /Fence|Stop|Want|Remove/.test(word))).toEqual([]);
     }
-    const cloud = new ModelledCloud(3, level);
+    const cloud = new ModelledCloud(3);
     cloud.cutOff.add("n2");
     run(cloud, undefined, 20);
     cloud.cutOff.clear();
@@ -179,7 +178,7 @@ describe.each([
   });
 
   it("that a new leader finds lost in the rows has heal_after to be heard: all may just have been switched on again", () => {
-    const cloud = new ModelledCloud(3, level);
+    const cloud = new ModelledCloud(3);
     cloud.cutOff.add("n2");
     cloud.live();
     cloud.now += 3_600_000;
@@ -189,7 +188,7 @@ describe.each([
   });
 
   it("has heal_after to come back once its new machine is enrolled", () => {
-    const cloud = new ModelledCloud(3, level);
+    const cloud = new ModelledCloud(3);
     loseMachine(cloud, "n2");
     cloud.live();
     const act = (): void => {
@@ -207,7 +206,7 @@ describe.each([
   });
 
   it("waits for the one that is being healed", () => {
-    const cloud = new ModelledCloud(7, level);
+    const cloud = new ModelledCloud(7);
     loseMachine(cloud, "n2");
     loseMachine(cloud, "n3");
     const order: string[] = [];
@@ -319,8 +318,8 @@ function take(cloud: ModelledCloud, one: Step): void {
 describe("whatever happens, in whatever order", () => {
   it("no node has two machines, every effect has its intent, no member loses a machine that may run; in the end all is as wanted", () => {
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), fc.constantFrom(2, 3), (steps, level) => {
-        const cloud = new ModelledCloud(3, level);
+      fc.property(fc.array(step, { maxLength: 60 }), fc.constantFrom(2, 3), (steps) => {
+        const cloud = new ModelledCloud(3);
         cloud.lagMs = 20_000;
         for (const one of steps) take(cloud, one);
         expect(cloud.faults).toEqual([]);

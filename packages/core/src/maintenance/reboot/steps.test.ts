@@ -119,7 +119,7 @@ class Fleet {
       world.apply([AgentEvacuated.of(name, {})]);
     }
     const obeys = duty === "draining" && !this.stuck.has(name) ? since.index : null;
-    const state = { version: "0.5.0", level: 5, running: 0, strays: [], refused: [], obeys };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys };
     this.#must({ type: "ReportAgent", id: name, stamp, state }, actor);
     const { handover } = this.agent(name);
     if (handover !== null) this.#must({ type: "CompleteHandover", id: name, since: handover }, n1);

@@ -7,10 +7,7 @@ import { planFleet } from "../../metal/fleet-file/plan.ts";
 import { faultsIn, fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { MachineRestored } from "../../metal/machine/events.ts";
 import { samples as machineSamples } from "../../metal/machine/testing/samples.ts";
-import { hostDeployments } from "../../metal/objects/state.ts";
 import { registry } from "../../registry.ts";
-import { readyCluster } from "../../testing/rules-bench.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { ApproveOperation, ResumeOperation } from "../operation/commands.ts";
 import { PinNode, StartRollout, UnpinNode } from "./commands.ts";
 import { rolloutBlocked, systemDrift } from "./conditions.ts";
@@ -35,7 +32,7 @@ const alertOf = (bench: RolloutBench, condition = systemDrift) => {
   const finding = condition.check(bench.world.get(rollouts, "workers")!.row, "workers", bench.world, bench.now);
   return finding === "unknown" ? finding : finding?.summary;
 };
-/** As 0.5.0 or a restore writes it. */
+/** As a restore writes it. */
 function store(bench: RolloutBench, version: number): void {
   const [change] = planFleet(bench.world, fleetIn(`[host_deployments.workers]\n${image(version)}`), false).changes;
   bench.apply([changeToEvent(change!, "restore")]);
@@ -54,7 +51,7 @@ describe("a person's word", () => {
     expect(bench.deploy(image(2), "max_unavailable = 2")).toEqual([]);
   });
 
-  it("a deployment that 0.5.0 has stored starts nothing before rollout start", () => {
+  it("a deployment that is only stored starts nothing before rollout start", () => {
     const bench = new RolloutBench("a1");
     store(bench, 2);
     bench.rounds(60);
@@ -64,7 +61,7 @@ describe("a person's word", () => {
     expect(bench.versions).toEqual(["2"]);
   });
 
-  it("nor does one that a client of 0.5.0 applies, and no new warning stops that client", () => {
+  it("nor does one that a client applies without rollOut, and no new warning stops that client", () => {
     const bench = deployed("a1");
     const objects = fleetIn(`[host_deployments.workers]\n${image(2)}`);
     const { revision, warnings } = planFleet(bench.world, objects, false);
@@ -185,7 +182,7 @@ describe("nodes that come later", () => {
     bench.report("a2", { level: 5 });
     bench.deploy(image(2));
     bench.settle();
-    expect(planOf(bench).leftOut).toEqual([{ node: "a2", why: "its agent is older than release 0.6.0" }]);
+    expect(planOf(bench).leftOut).toEqual([{ node: "a2", why: "its agent is too old, and must be upgraded first" }]);
     bench.report("a2");
     bench.settle();
     expect(bench.versions).toEqual(["2", "2"]);
@@ -326,37 +323,7 @@ it("an artifact is not deleted while a node runs it or keeps it as its way back"
 describe("the keys of a deployment", () => {
   const nixos = 'system = { driver = "nixos", flake = "github:a/b", attribute = "c" }';
 
-  it("of 0.5.0 are stored as before, and below level 6 start nothing; the new ones are refused there", () => {
-    const bench = readyCluster(1);
-    bench.world.apply([FeatureLevelRaised.of("home", { from: 1, level: 5 })]);
-    const apply = (lines: string) => {
-      const objects = fleetIn(`[host_deployments.a]\n${lines}`);
-      return bench.outcome({
-        type: "ApplyFleet",
-        id: "fleet",
-        objects,
-        prune: false,
-        rollOut: true,
-        revision: planFleet(bench.world, objects, false).revision,
-      });
-    };
-    expect(apply(nixos)).toEqual(["HostDeploymentDeclared"]);
-    expect(Object.keys(bench.world.get(hostDeployments, "a")?.row ?? {}).join()).toBe(
-      "system,classes,labels,activation,maxUnavailable,confirmWithinMs,rollback",
-    );
-    expect([apply(`${nixos}\nsoak = "1m"`), apply('system = { driver = "packages", packages = { aa = "1" } }')]).toEqual([
-      "feature_level",
-      "feature_level",
-    ]);
-  });
 
-  it("of 0.6.0 need level 6 in a restore too", () => {
-    const levelOf = (lines: string) =>
-      registry
-        .noun(hostDeployments.name)
-        ?.backup?.level?.({ spec: fleetIn(`[host_deployments.a]\n${lines}`).hostDeployments?.["a"] });
-    expect([levelOf(nixos), levelOf(`${nixos}\nattempts = 1`)]).toEqual([5, 6]);
-  });
 
   it.each([
     [`${nixos}\nwaves = [0]`, "waves must be"],

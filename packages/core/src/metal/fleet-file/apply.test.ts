@@ -3,7 +3,6 @@ import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, it } from "vitest";
 import { DeployApplication } from "../../delivery/application/commands.ts";
 import { DeleteArtifact } from "../../workloads/artifact/commands.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { enrollmentRules, installProfiles } from "../objects/state.ts";
 import { anInventory } from "../hardware/testing/inventories.ts";
 import { MachineRestored } from "../machine/events.ts";
@@ -71,10 +70,8 @@ describe("applying", () => {
     expect(disruptedWorkloads(bench.world, [restored])).toEqual([{ name: "web", effect: "moved" }]);
   });
 
-  it("changes nothing when one object is wrong, or below feature level 5", () => {
+  it("changes nothing when one object is wrong", () => {
     expect(applyText(bench, '[classes.a]\n[classes.b]\nprofile = "debain"')).toMatchObject({ hint: "did you mean debian?" });
-    bench.world.apply([FeatureLevelRaised.of("home", { from: 5, level: 4 })]);
-    expect(applyText(bench, "[pools.a]")).toMatchObject({ reason: "feature_level" });
   });
 
   it("removes only when asked, and nothing that another object names", () => {

@@ -36,7 +36,7 @@ function anActiveNode(installed?: string) {
   const report = (key?: string, host?: string): void => {
     const stamp = { epoch: { generation: 1, index: bench.world.index }, boot: box.row.report?.stamp.boot ?? "", sequence: 99 };
     const ssh = key === undefined ? {} : { ssh: { hostKey: key, port: 22 } };
-    const state = { version: "0.7.0", level: 7, running: 0, strays: [], refused: [], obeys: null, ...ssh, ...(host && { host }) };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null, ...ssh, ...(host && { host }) };
     expect(outcome(bench.do(ReportAgent.of(node, { stamp, state }), { name: node, role: "agent" }))).toBe("ok");
     review();
   };

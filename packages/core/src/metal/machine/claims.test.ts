@@ -39,7 +39,6 @@ describe("a claim", () => {
     expect(box.shown).toMatchObject({ phase: "active", claim: "a" });
     const [restored] = machineBackup.restore(box.name, undefined, machineBackup.wanted(box.row));
     expect(restored).toMatchObject({ serving: { claim: { name: "a" } } });
-    expect(machineBackup.level?.(machineBackup.wanted(box.row))).toBe(6);
 
     expect([end("a"), end("a")]).toEqual(["ok", "ok"]);
     box.returnToImage();

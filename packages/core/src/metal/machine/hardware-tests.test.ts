@@ -1,7 +1,4 @@
 import { describe, expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
-import { checkKeyLevels } from "../fleet-file/decide.ts";
-import { fleetIn } from "../fleet-file/testing/files.ts";
 import type { TestResult } from "../install-protocol/hardware-tests.ts";
 import * as commands from "./commands.ts";
 import { showDetails } from "./show.ts";
@@ -12,7 +9,6 @@ const bad: TestResult = { part: "disks", passed: false, text: "disk /dev/sda:\n\
 
 function booted(fleet = fleetWith(), canTest = true) {
   const bench = new MachineBench(fleet);
-  bench.record([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
   const box = bench.box();
   box.canTest = canTest;
   box.bootImage();
@@ -76,7 +72,6 @@ describe("a new machine", () => {
 
   it("does not get past its tests by failing before them", () => {
     const bench = new MachineBench();
-    bench.record([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
     const box = bench.box();
     box.canTest = true;
     box.key = "a".repeat(64);
@@ -89,14 +84,6 @@ describe("a new machine", () => {
     expect(box.order.order).toBe("test");
   });
 
-  it("cannot be asked for tests below feature level 7", () => {
-    const bench = new MachineBench();
-    bench.record([FeatureLevelRaised.of("home", { from: 5, level: 6 })]);
-    expect(checkKeyLevels(bench.world, fleetIn("[classes.a.tests]"))?.reason).toBe("feature_level");
-    const box = bench.box();
-    box.bootImage();
-    expect(box.ask(commands.AcceptMachine, { reason: "x" })).toBe("feature_level");
-  });
 });
 
 describe("a machine that has failed its tests", () => {

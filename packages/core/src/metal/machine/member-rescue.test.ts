@@ -16,7 +16,7 @@ function drainedMember(members: number) {
   const box = bench.box();
   const profile = { class: "worker", pool: "default", labels: {}, limits: {} };
   const stamp = { epoch: { generation: 1, index: 1 }, boot: "b", sequence: 1 };
-  const state = { version: "0", level: 5, running: 0, strays: [], refused: [], obeys: null };
+  const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null };
   bench.record([
     AgentJoined.of("n2", { key: sha("n2"), token: "0".repeat(12), profile, address: "" }),
     AgentReported.of("n2", { stamp, state }),

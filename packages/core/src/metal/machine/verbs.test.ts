@@ -22,7 +22,7 @@ function active() {
   return { bench, box, duty, view };
 }
 
-function join(bench: MachineBench, node: string, level = 5): void {
+function join(bench: MachineBench, node: string, level = 8): void {
   const profile = { class: "worker", pool: "default", labels: { rack: "r1" }, limits: {} };
   const stamp = { epoch: { generation: 1, index: 1 }, boot: "b", sequence: 1 };
   const state = { version: "0", level, running: 0, strays: [], refused: [], obeys: null };
@@ -201,7 +201,7 @@ describe("adopt", () => {
     const bench = new MachineBench();
     join(bench, "old", 4);
     expect(["old", "n1", "none"].map((node) => outcome(bench.do(verbs.AdoptMachine.of(node, {}))))).toEqual([
-      "feature_level",
+      "conflict",
       "not_found",
       "not_found",
     ]);

@@ -1,6 +1,5 @@
 /** `force` names no volume, so a verb that gives up a node must name those that it has. */
 import { expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { VolumeBound, VolumeUsed } from "../../storage/volume/events.ts";
 import * as verbs from "./commands.ts";
 import { fleetWith, MachineBench } from "./testing/machine-bench.ts";
@@ -48,8 +47,3 @@ it("a rescue keeps the node and its disks, and needs no consent", () => {
   expect(withVolume().box.ask(verbs.RescueMachine, forced)).toBe("ok");
 });
 
-it("force is enough below feature level 7, where a member may not pass a consent on", () => {
-  const { bench, box } = withVolume();
-  bench.record([FeatureLevelRaised.of("home", { from: 5, level: 6 })]);
-  expect(box.ask(verbs.ReleaseMachine, forced)).toBe("ok");
-});

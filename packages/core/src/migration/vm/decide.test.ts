@@ -41,7 +41,6 @@ it("the target holds room for the machine and its volumes, and after the commit 
 
 it("a machine with a new key asks for the same level of agent on its target", () => {
   const bench = new MigrationBench();
-  bench.upgradeTo(9, nodeNames);
   bench.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...disklessTemplate, cloudMetadata: true }) });
   bench.settle();
   bench.migrate("a2");

@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { AgentRevoked } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import { buildBidRequest } from "../../storage/backup/dispatch.ts";
@@ -159,19 +158,15 @@ describe("a volume's migration", () => {
     const bench = new Bench();
     const storage = { driver: "qcow2" } as const;
     const snapshots = [{ name: "s", at: 1, consistency: "none", scheduled: false }] as const;
-    expect(bench.request({ storage, cold: true })).toContain("needs feature level 7");
-    bench.upgrade("a1");
     bench.apply([VolumeSnapshotsListed.of(volume, { node: "a1", snapshots })]);
     expect(bench.request({ storage })).toContain("add --cold");
     expect(bench.request({ storage: { driver: "zfs" } })).toContain("its snapshots get another driver only while it is stopped");
-    expect(bench.request({ storage, to: "a2", cold: true })).toContain("older than 0.7.0");
     bench.seal({ storage, cold: true });
     expect([bench.volume?.driver, listSnapshots(bench.world, volume)]).toEqual(["qcow2", snapshots]);
   });
 
   it("mirrors a running machine's qcow2 image to another driver", () => {
     const bench = new Bench({ volumes: [{ ...localVolume, driver: "qcow2" }] });
-    bench.upgrade("a1");
     expect(bench.request({ storage: { driver: "qcow2", location: "/mnt/ssd" } })).toContain("add --cold");
     bench.seal({ storage: { driver: "zfs" } });
     expect(bench.volume?.driver).toBe("zfs");
@@ -179,7 +174,6 @@ describe("a volume's migration", () => {
 
   it("lists an image's snapshots on its new node, also what a restore has kept", () => {
     const bench = new Bench({ volumes: [{ ...localVolume, driver: "qcow2" }] });
-    bench.upgrade("a1", "a2");
     bench.apply([keptByRestore(volume, "a1")]);
     expect(bench.request({ storage: { driver: "folder" }, cold: true })).toContain("would lie in the folder of the image");
     bench.seal({ to: "a2", cold: true });
@@ -247,7 +241,6 @@ describe("a volume's migration", () => {
       const bench = new Bench();
       bench.redeclare({ volumes: [localVolume, { ...localVolume, name: "wal", path: "/wal" }] });
       bench.bind("db.0.wal", "a1");
-      bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 8 })]);
       bench.seal({ to: "a2", cold: true });
       if (target === "disputed") bench.sendReceipt("target", { state: "verified", digest: other });
       else bench.verify();
@@ -323,23 +316,16 @@ describe("a volume's migration", () => {
       expect([bench.move?.phase, bench.move?.why]).toEqual(["aborted", "a1 is lost"]);
       if (phase !== "sealing") return;
       expect([bench.plan.vacancies, bench.volume?.reopened]).toMatchObject([[{ node: undefined }], [id]]);
-      expect(volumeView.render(bench.volume!, 6, bench.world)).toMatchObject({ reopened: [id] });
+      expect(volumeView.render(bench.volume!, 8, bench.world)).toMatchObject({ reopened: [id] });
     },
   );
 
   it("leaves a node that has set earlier data aside, and that data stays listed", () => {
     const bench = new Bench();
-    bench.upgradeTo(8, ["a1"]);
     bench.apply([VolumeLeftoversReported.of(volume, { node: "a1", folders: ["/old"] })]);
     bench.seal({ to: "a2", cold: true });
     bench.step();
     expect(bench.volume).toMatchObject({ node: "a2", leftovers: [{ node: "a1", folders: ["/old"] }] });
-  });
-
-  it("is refused while its own node has set data aside, if its agent is so old that it would do so with the kept copy too", () => {
-    const bench = new Bench();
-    bench.apply([VolumeLeftoversReported.of(volume, { node: "a1", folders: ["/old"] })]);
-    expect(bench.request({ to: "a2", cold: true })).toContain("a1 has set earlier data");
   });
 
   it("to another driver aborts if the volume gets a replica meanwhile", () => {

@@ -28,7 +28,7 @@ function join(id: "a" | "b" | "c", more: object = {}): void {
   const hash = id.repeat(64);
   bench.try({ type: "CreateAgentToken", id: hash.slice(0, 12), hash });
   byLeader({ type: "JoinAgent", id, hash, key: hash, address: "", ...more });
-  receipt("ReportAgent", id, { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, hasFacts: true });
+  receipt("ReportAgent", id, { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null, hasFacts: true });
   byLeader({ type: "ReviewNodeFacts", id });
 }
 
@@ -88,7 +88,7 @@ describe("facts", () => {
     report("a", { drbd: [deviceWith({ ...apart, splitBrain: true })] });
     report("a", { drbd: [] });
     for (const hasFacts of [false, true]) {
-      receipt("ReportAgent", "a", { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, hasFacts });
+      receipt("ReportAgent", "a", { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null, hasFacts });
       byLeader({ type: "ReviewNodeFacts", id: "a" });
     }
     report("a", { drbd: [deviceWith(apart)] });

@@ -21,8 +21,8 @@ function planned(withoutRestic?: string) {
     const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 };
     const drbd = { address: `10.0.0.${name[1]}`, version: "8.4.11" };
     const state = {
-      version: "0.6.0",
-      level: 6,
+      version: "0.8.0",
+      level: 8,
       running: 0,
       strays: [],
       refused: [],

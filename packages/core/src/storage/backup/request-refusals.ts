@@ -29,7 +29,7 @@ import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { peersOf } from "../drbd/state.ts";
 import { isAllDisks, ownSnapshotsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
+import { isPartial, isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
 import { volumes } from "../volume/state.ts";
 import { isBlankVolume } from "./blank-snapshots.ts";
@@ -64,6 +64,8 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
 
 /** The tasks that read or restore single files, and the one that empties a volume. */
 function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection | null {
+  const from = "from" in task ? task.from : "";
+  if (!["empty", "read", "drill"].includes(task.kind) && !isPartial(task) && !isAllDisks(from)) return null;
   if (task.kind === "drill")
     return reject("invalid", "a drill is of a whole machine", "see: aether workload backup verify --help");
   if (task.kind === "read" && task.disk !== undefined && !isAllDisks(task.from))
@@ -73,7 +75,7 @@ function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection 
     const hint = formatEmptyStart(world, id) ?? `use: aether workload start ${parentOf(id)} --empty`;
     return reject("invalid", "only an instance's own volumes are emptied, at its start", hint);
   }
-  if ("from" in task && isAllDisks(task.from))
+  if (isAllDisks(from))
     return task.kind === "restore"
       ? reject("invalid", "a whole machine is no volume", "see: aether workload restore --help")
       : null;

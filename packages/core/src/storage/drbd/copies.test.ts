@@ -115,7 +115,7 @@ describe("the only current copy", () => {
     site.reportDisk("a2", "missing");
     site.ask("DrainAgent", "a3", {});
     const obeys = site.world.get(agents, "a3")!.row.since.index;
-    const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys };
     const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 };
     site.try({ type: "ReportAgent", id: "a3", stamp, state }, { name: "a3", role: "agent" });
     expect(site.ask("ShutDownAgent", "a3", {})).toBe(`only a3 has the data of ${id}`);

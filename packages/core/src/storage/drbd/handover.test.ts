@@ -1,7 +1,6 @@
 /** How a machine's volume changes its primary: in a drain, and in a live migration. */
 import { describe, expect, it } from "vitest";
 import { agents } from "../../cluster/agent/state.ts";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { MigrationBench, type NodeName } from "../../migration/vm/testing/migration-bench.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
 import { localVolume } from "../../migration/vm/testing/machine.ts";
@@ -126,7 +125,7 @@ describe("a drain", () => {
   });
 
   it("chooses the node of the other copy as the successor's, before the instance stops", () => {
-    const site = drained((each) => each.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]));
+    const site = drained();
     expect(site.world.get(successors, "db.0")?.row.node).toBe("a2");
   });
 

@@ -60,11 +60,8 @@ describe("a lost volume", () => {
 });
 
 it("only a job that no node can take is given up, after 30 s", () => {
-  expect(isUnplaceable({ unplaced: true, waiting: "no room" }, 29_000)).toBe(false);
-  expect(isUnplaceable({ unplaced: true, waiting: "no room" }, 31_000)).toBe(true);
-  expect(isUnplaceable({ waiting: "n2 does not answer" }, 31_000)).toBe(false);
+  expect(isUnplaceable({ unplaced: true }, 29_000)).toBe(false);
+  expect(isUnplaceable({ unplaced: true }, 31_000)).toBe(true);
+  expect(isUnplaceable({}, 31_000)).toBe(false);
 });
 
-it("such a job is also known by the words of a member of 0.7.0", () => {
-  expect(isUnplaceable({ waiting: "no node can take it: n2: restic is not installed" }, 31_000)).toBe(true);
-});

@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { nodeNames, type NodeName } from "../../migration/vm/testing/migration-bench.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -49,7 +48,6 @@ describe("a standalone volume", () => {
 
   it("does not lower the level that a machine with a new key asks of its agent", () => {
     const bench = AttachmentBench.of();
-    bench.upgradeTo(9, ["a1", "a2", "a3"]);
     const runningLevels = () =>
       bench.world.by(placements, "workload", "db").flatMap(({ row }) => (row.ended === null ? [row.level] : []));
     expect(bench.redeclare({ cloudMetadata: true }, { replicas: 1 })).toBe("ok");
@@ -236,7 +234,6 @@ describe("an attached volume", () => {
 
   it("does not stand in the way of its own machine's successor", () => {
     const bench = attached();
-    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
     bench.declare({ environment: { RELEASE: "2" } });
     bench.settle();
     const { instances } = showWorkload(bench.world, bench.world.get(workloads, "db")!, bench.now);

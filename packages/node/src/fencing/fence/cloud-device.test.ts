@@ -132,7 +132,7 @@ describe("healing", () => {
   });
 
   it("leaves the machine that a volume has failed over from, until a person names the volume", async () => {
-    const world = await withAgents(await worldOf(hetzner(5), ["fsn1"], undefined, 8), "a1");
+    const world = await withAgents(await worldOf(hetzner(5), ["fsn1"]), "a1");
     const { id } = volume;
     lose(world, "a1");
     apply(world, volume, VolumeUsed.of(id, {}));

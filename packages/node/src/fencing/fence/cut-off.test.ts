@@ -28,14 +28,13 @@ function does(name: string): string {
 
 async function cutOff(ms = 60_000): Promise<void> {
   r.join("a2");
-  r.reportAgent("a2", { level: 6 });
   await r.contact("a1", "lost");
   await r.pass(ms);
 }
 
 beforeEach(() => {
   r = new Rack("a1");
-  r.reportAgent("a1", { level: 7, systemUuid: "4c4c4544-0042-3510-8052-b4c04f385931" });
+  r.reportAgent("a1", { level: 8, systemUuid: "4c4c4544-0042-3510-8052-b4c04f385931" });
 });
 
 describe("a new singleton", () => {
@@ -167,7 +166,7 @@ it("a proof by the lease says what may still run, and an operator's fence goes p
 it("a stray of a recovery may be one that runs on, so only a statement frees its instance", async () => {
   setLevels(lease);
   await run("lock");
-  r.reportAgent("a1", { level: 6, strays: ["placement/db.0.00000001"] });
+  r.reportAgent("a1", { strays: ["placement/db.0.00000001"] });
   await cutOff();
   await run("db");
   expect(r.where("db")).toEqual([]);

@@ -1,6 +1,4 @@
 /** An application with `failover` on nodes without a fence level, from its blueprint to the return of the lost node. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { showFence } from "@aether/core/internal/fencing/fence/show";
 import type { Condition } from "@aether/core/internal/kernel/condition";
@@ -24,10 +22,8 @@ const uploads = '[[volumes]]\nname = "uploads"\nsize = "1GiB"\n';
 const mount = '{ name = "uploads", path = "uploads" }';
 
 class Servers extends Site {
-  constructor(level = 8) {
+  constructor() {
     super();
-    this.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(this.world), level })]);
-    for (const node of ["a1", "a2"]) this.reportAgent(node, { level });
   }
 
   /** All runs on a1, and the replicas are on a2. */

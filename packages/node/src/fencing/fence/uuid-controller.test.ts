@@ -1,4 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { showFenceLevels } from "@aether/core/internal/fencing/fence/show";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { noPauses } from "../bmc/testing/fake-device.ts";
@@ -12,8 +11,7 @@ const systemUuid = "4c4c4544-0042-3510-8052-b4c04f385931";
 
 async function rackOf(nodes: readonly string[]): Promise<Rack> {
   const rack = new Rack(...nodes);
-  rack.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
-  for (const node of nodes) rack.reportAgent(node, { level: 7, systemUuid });
+  for (const node of nodes) rack.reportAgent(node, { level: 8, systemUuid });
   await rack.pass();
   return rack;
 }

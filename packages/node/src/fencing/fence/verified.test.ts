@@ -39,7 +39,7 @@ async function verify(boot = "second"): Promise<void> {
 
 async function cutOff(): Promise<void> {
   rack.join("a2");
-  rack.reportAgent("a2", { level: 7 });
+  rack.reportAgent("a2", { level: 8 });
   await rack.contact("a1", "lost");
   await rack.pass(60_000);
 }
@@ -50,7 +50,7 @@ async function choiceOf(name: string): Promise<string | undefined> {
 
 beforeEach(() => {
   rack = new Rack("a1");
-  rack.reportAgent("a1", { level: 7 });
+  rack.reportAgent("a1", { level: 8 });
   rack.faults = { read: async () => ({ power: rack.off.has("a1") ? "off" : "on", evidence: "read", isUnverified: true }) };
   setLevels(ipmi);
 });
@@ -107,7 +107,7 @@ describe("a Redfish BMC of a host that reports its UUID", () => {
   const notes = () => evaluateHealth(rack.world, 0).notes?.filter((note) => note.includes("aether node power a1 reset")) ?? [];
 
   async function declareBmc(): Promise<void> {
-    rack.reportAgent("a1", { level: 7, systemUuid: "4c4c4544-0042-3510-8052-b4c04f385931" });
+    rack.reportAgent("a1", { level: 8, systemUuid: "4c4c4544-0042-3510-8052-b4c04f385931" });
     setLevels(bmc);
     await rack.pass();
   }

@@ -9,7 +9,7 @@ import { fail } from "effect/Effect";
 import { describe, expect, it } from "vitest";
 import { cluster, type FleetWorld } from "./testing/fleet-world.ts";
 import { servedFleet } from "./testing/served-fleet.ts";
-import { hetzner, nodesAt, settle, vendors } from "./testing/vendors.ts";
+import { nodesAt, settle, vendors } from "./testing/vendors.ts";
 
 const context = { provider: "hetzner", op: "get", message: "no" } as const;
 const notFound: CloudError = { ...context, _tag: "NotFound", eventual: false };
@@ -104,13 +104,6 @@ it("a deleted agent's replica comes first in the advice, and healing keeps its v
   expect(fleet.world.get(volumes, "db.0.data")?.row).toMatchObject({ node: "a1", used: true });
 });
 
-it("below feature level 8 an agent's row stays as a leader of 0.7.0 expects it", async () => {
-  const { fleet, recordContact, pass } = await servedFleet(hetzner(1), ["fsn1"], 7);
-  fleet.vendor.destroy("a1");
-  recordContact("a1", "lost");
-  await pass(120);
-  expect(fleet.rowOf("a1")?.state).toBe("enrolled");
-});
 
 it("among twenty lost agents, a deletion is found within a minute, without a lookup of the others", async () => {
   const { fleet, leader, pass } = await servedFleet();

@@ -47,7 +47,7 @@ it("a cloud's load balancer holds the entrances on duty that name it, and none a
   await settle(world, leader, 20);
   for (const name of ["a1", "a2"]) {
     world.joinAgent(name);
-    const state = { version: "0.4.0", level: 4, running: 0, strays: [], refused: [], obeys: null };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null };
     const stamp = { epoch: { generation: 1, index: world.world.index }, boot: "boot", sequence: 1 };
     world.submitAs({ type: "ReportAgent", id: name, stamp, state }, { name, role: "agent" });
   }

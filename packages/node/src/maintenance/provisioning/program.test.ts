@@ -41,14 +41,13 @@ function installRelease(daemon: string): string {
 }
 
 /** A cluster whose leader runs the release "first", and has written the intent for the machine of a1. */
-async function wantAgent(level = 8, settings: JoinsGiven["settings"] = { ...given.settings, agentLogin: true }) {
+async function wantAgent(settings: JoinsGiven["settings"] = { ...given.settings, agentLogin: true }) {
   const vendor = hetzner(1);
   const world = new FleetWorld(vendor, await makeJoins({ ...given, settings }), {
     zones: ["fsn1"],
     sizes: [vendor.machine.size],
     healAfterMs: null,
   });
-  world.level = level;
   world.programDigest = (await digestProgram(installRelease("first"))) ?? "";
   await world.begin();
   world.submitAs({ type: "ScaleAgents", id: cluster.name, count: 1 });
@@ -73,12 +72,11 @@ function startMember(store: FleetWorld, folders: () => Promise<readonly string[]
 const fetchStatus = async (url: string): Promise<string> =>
   (await run("curl", ["-sk", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", `https://${url}`])).stdout;
 
-it.each([7, 8])("an attempt of level %i is adopted by a leader with another release and other members", async (level) => {
-  const { world, spec, path } = await wantAgent(level);
-  expect(path !== "").toBe(level === 8);
+it("an attempt is adopted by a leader with another release and other members", async () => {
+const { world, spec, path } = await wantAgent();
+expect(path).not.toBe("");
   await ask(world.vendor.client().compute.ensure(spec), new AbortController().signal);
   world.submitAs({ type: "RejoinNode", id: "n3", member: 3, verdict: "wiped", address: "10.0.0.77:7600" });
-  expect(world.submitAs({ type: "RaiseFeatureLevel", id: cluster.name, level: 8 }).ok).toBe(true);
   world.programDigest = "b".repeat(64);
   world.leader = 2;
   world.term = 2;
@@ -161,7 +159,7 @@ it("an agent's workloads are kept from the user data, which has the host key", a
 });
 
 it("without agent_login, workloads keep the metadata service, and it has no host key for them", async () => {
-  const { spec, path } = await wantAgent(8, given.settings);
+  const { spec, path } = await wantAgent(given.settings);
   expect(reveal(spec.userData)).not.toMatch(/AETHER_WORKLOAD_DENY|PRIVATE KEY/);
   expect(spec.labels).not.toHaveProperty("aether-host-key");
   expect(path).not.toBe("");

@@ -11,7 +11,7 @@ const atStake = (node: string) => ({
 
 /** Three members and the agent a1, each on a machine of the vendor. */
 async function withVolumeOn(node: string) {
-  const world = await worldOf(hetzner(1), ["fsn1"], undefined, 7);
+  const world = await worldOf(hetzner(1), ["fsn1"]);
   const leader = world.executor(1);
   world.submitAs({ type: "ScaleAgents", id: cluster.name, count: 1 });
   await settle(world, leader, 20);

@@ -1,4 +1,3 @@
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { showSnapshots } from "@aether/core/internal/storage/backup/sets/routes";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { describe, expect, it } from "vitest";
@@ -11,7 +10,6 @@ const listed = (site: Shop) => showSnapshots(site.world, { application: "shop" }
 
 async function deployedWithoutRepository(agentLevel = 8): Promise<Shop> {
   const site = new Shop();
-  site.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
   for (const node of ["a1", "a2"]) site.reportAgent(node, { level: agentLevel });
   await site.deploy(blueprint().slice(blueprint().indexOf("[[volumes]]")));
   await site.pass(20_000);
@@ -81,8 +79,8 @@ describe("the snapshot of an application", () => {
     expect(site.refusal({ type: "SnapshotApplication", id: "shop", service: "db", snapshot })).toContain("already");
   });
 
-  it("is refused with an older agent, which would not wait for the others", async () => {
+  it("is refused with an agent below the floor", async () => {
     const site = await deployedWithoutRepository(7);
-    expect(site.refusal({ type: "SnapshotApplication", id: "shop", snapshot })).toContain("older than 0.8.0");
+    expect(site.refusal({ type: "SnapshotApplication", id: "shop", snapshot })).toContain("is too old");
   });
 });

@@ -230,21 +230,17 @@ it("a key that only a service without volumes names belongs to all data of the a
   expect(listHoldingVolumes(world, "shop/key").toSorted()).toEqual(["db.0.data", uploads]);
 });
 
-it.for([
-  [{}, ["db PASSWORD 0", "worker KEY 0"]],
-  [{ level: 7 }, undefined],
-  [{ agentLevel: 7 }, undefined],
-] as const)("the order of a backup names secrets only where all know them: %j", async ([levels, uses]) => {
-  const shop = await deployed(levels);
-  const { order } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!.row;
-  expect(order!.secrets?.map(({ use }) => use)).toEqual(uses);
+it("the order of a backup names the secrets", async () => {
+const shop = await deployed();
+const { order } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!.row;
+expect(order!.secrets?.map(({ use }) => use)).toEqual(["db PASSWORD 0", "worker KEY 0"]);
 });
 
 it("the backup of a whole machine has the secrets of its disks", async () => {
   const shop = await deployed();
   const { row } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!;
   const vm = { instance: "db.0", revision: 1, disks: [row.volume] };
-  expect(secretTerms(shop.world, { ...row, vm }, "a1").secrets?.[0]?.path).toBe(path);
+  expect(secretTerms(shop.world, { ...row, vm }).secrets?.[0]?.path).toBe(path);
 });
 
 describe("the restore of the cluster", () => {

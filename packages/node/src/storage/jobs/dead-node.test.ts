@@ -122,7 +122,7 @@ it("a backup that waits for a lock is a finding, whose remedy is the fence of th
 
 it("no host counts as dead while a living agent does not tell its host's name", async () => {
   const { site, job } = await restoringWithoutA1("a volume");
-  site.reportAgent("edge", { level: 7 });
+  site.reportAgent("edge", { level: 8 });
   await site.order("ConfirmFence", "a1", { because: "unplugged" });
   expect(site.world.get(volumeJobs, job)?.row.order).not.toHaveProperty("deadHosts");
 });

@@ -6,7 +6,7 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
 import { describe, expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";
-import { ask, made, ordered, plain, refusal, report, shown } from "./testing/job-market.ts";
+import { ask, made, ordered, plain, refusal, report } from "./testing/job-market.ts";
 
 const section = { repository: "/default", password: "${secrets:backup/password}", schedule: "* * * * *" };
 
@@ -17,9 +17,8 @@ async function configure(market: Market): Promise<void> {
 }
 
 /** The policy comes after the workload. */
-async function runWith(spec: Partial<WorkloadSpec>, level = 8): Promise<Market> {
+async function runWith(spec: Partial<WorkloadSpec>): Promise<Market> {
   const market = new Market("a1");
-  market.reportAgent("a1", { level });
   market.must("SetTenant", "acme", { tenant: { quota: {}, vlan: null } });
   await market.run("db", spec, { volumes: [plain] });
   await configure(market);
@@ -48,12 +47,10 @@ describe("the default backup policy", () => {
     expect(ordered(market)).toEqual([]);
   });
 
-  it("backs up a tenant's volume with the cluster's password, which an older agent cannot", async () => {
+  it("backs up a tenant's volume with the cluster's password", async () => {
     const market = await runWith({ tenant: "acme" });
     await ask(market, { kind: "backup" });
     expect(volumeJobGrant.pathsFor(market.world, "a1")).toEqual(["backup/password"]);
-    const older = await runWith({ tenant: "acme" }, 7);
-    expect(shown(older, await ask(older, { kind: "backup" })).outcome.fault).toContain("needs an agent of 0.8.0");
   });
 
   it.each(["a1", "a2"])("sends a new instance to the node with restic: %s", async (complete) => {

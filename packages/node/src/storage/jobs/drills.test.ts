@@ -1,11 +1,9 @@
 /** Drills of a machine's backups: the real rules and controllers, with nodes that report what the test says. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showLastDrill } from "@aether/core/internal/storage/backup/show";
 import { drillTemplateOf } from "@aether/core/internal/storage/job/drill-template";
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
-import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { uncheckedLack } from "@aether/core/internal/workloads/bid/protocol";
 import { machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { sumAccount } from "@aether/core/internal/workloads/capacity/ledger";
@@ -22,8 +20,7 @@ const backup = "11111111";
 
 async function running(changes: Partial<BackupPolicy> = {}, memoryBytes = GiB, tenant?: string): Promise<MachineMarket> {
   const m = new MachineMarket("a1");
-  m.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
-  m.reportAgent("a1", { level: 7 });
+  m.reportAgent("a1", { level: 8 });
   const resources = { cpuMillis: 1_000, memoryBytes, diskBytes: 0 };
   if (tenant !== undefined) m.must("SetTenant", tenant, { tenant: { vlan: null, quota: {} } });
   await m.runMachine(
@@ -54,7 +51,7 @@ describe("a drill", () => {
     const before = reserved();
     await m.order("DrillVm", "pc.0");
     await m.pass(3_000);
-    expect([openJob(m).row.order?.definition, volumeJobView.needs?.(openJob(m).row)]).toEqual([m.show("pc").spec, 7]);
+    expect(openJob(m).row.order?.definition).toEqual(m.show("pc").spec);
     expect(reserved()).toEqual({ ...before, memoryBytes: before.memoryBytes + GiB, diskBytes: before.diskBytes + 500 });
     await answer(m, { drill: { backup, bootMs: 9 } });
     expect([reserved(), lastDrill(m)?.outcome]).toEqual([before, { drill: { backup, bootMs: 9 } }]);
@@ -113,21 +110,16 @@ describe("a drill", () => {
     expect(drillsOf(m)[0]?.row.cancelling).toBe(true);
   });
 
-  it.for([
-    ["goes on when somebody reads the guest's files", { disk: "data" }, false],
-    ["on an agent of 0.7.0 makes way for the reading of the definition, with which a restore begins", {}, true],
-  ] as const)("%s", async ([, part, cancelling]) => {
+  it("goes on when somebody reads the guest's files", async () => {
     const m = await running();
     await m.order("DrillVm", "pc.0");
     await m.pass(3_000);
-    await m.order("RequestVolumeJob", "pc.0.root", { task: { kind: "read", from: allDisksOf("pc.0"), backup, ...part } });
-    expect(drillsOf(m)[0]?.row.cancelling).toBe(cancelling);
+    await m.order("RequestVolumeJob", "pc.0.root", { task: { kind: "read", from: allDisksOf("pc.0"), backup, disk: "data" } });
+    expect(drillsOf(m)[0]?.row.cancelling).toBe(false);
   });
 
   it("goes on while somebody lists the backup's disks, who need not wait", async () => {
     const m = await running();
-    m.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
-    m.reportAgent("a1", { level: 8 });
     await m.order("DrillVm", "pc.0");
     await m.pass(3_000);
     const reading = await ask(m, { kind: "read", from: allDisksOf("pc.0"), backup }, "pc.0.root");

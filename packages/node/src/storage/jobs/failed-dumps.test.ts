@@ -1,5 +1,4 @@
 /** An agent of 0.8.0 makes a backup although its dump has failed, and reports that as a warning. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { findNewest } from "@aether/core/internal/storage/backup/newest";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
@@ -11,7 +10,6 @@ const ofFailedDump = { backup: { ...made.backup, id: "0000dead" }, hookWarning: 
 
 async function withGoodBackup() {
   const shop = new Shop();
-  shop.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
   await shop.deploy(blueprint());
   await shop.backUp();
   await shop.pass(1_000);

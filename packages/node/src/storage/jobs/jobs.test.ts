@@ -79,15 +79,20 @@ describe("backups", () => {
     expect(dueMinutes()).toEqual([1, 2, 3, 4, 5, 64]);
   });
 
-  it("tell a node of level 6 which of them are scheduled", async () => {
-    const m = await running({ schedule: everyMinute });
-    const order = (level: number) => volumeJobView.render(ordered(m)[0]!.row, level, m.world);
-    await ask(m, { kind: "backup" });
-    expect(order(6)).not.toHaveProperty("scheduled");
-    await finishAll(m);
-    await m.pass(60_000);
-    expect(order(6)).toHaveProperty("scheduled", true);
-    expect(order(5)).not.toHaveProperty("scheduled");
+  it("tell the node which of them are scheduled", async () => {
+  const m = await running({ schedule: everyMinute });
+  const order = () => volumeJobView.render(ordered(m)[0]!.row, 8, m.world);
+  await ask(m, { kind: "backup" });
+  expect(order()).not.toHaveProperty("scheduled");
+  await finishAll(m);
+  await m.pass(60_000);
+  expect(order()).toHaveProperty("scheduled", true);
+  });
+  
+  it("wait for an agent below the floor, and say so", async () => {
+  const m = await running({ schedule: everyMinute }, {}, 7);
+  await m.pass(60_000);
+  expect(showCatalog(m.world, id).problems).toEqual(["its scheduled backup waits: the agent of a1 is too old, and must be upgraded first"]);
   });
 
   it("wait for a node that is silent, and say so", async () => {
@@ -147,7 +152,7 @@ it("a low pool loses its scheduled snapshots, the oldest first and only while it
   const names = () => showCatalog(m.world, id).snapshots.map(({ name }) => name);
   const [own, busy, second, ...rest] = names();
   const reportLow = (key: string) =>
-    m.reportAgent("a1", { level: 6, poolFaults: [{ key, name: key, isLow: true, lostSnapshots: [] }] });
+    m.reportAgent("a1", { poolFaults: [{ key, name: key, isLow: true, lostSnapshots: [] }] });
   const nextRemoval = async (fault?: string) => {
     await m.pass(15_000);
     const [job] = ordered(m);
@@ -243,7 +248,6 @@ describe("a restore", () => {
     const promoted = m.world.get(volumes, id)?.row.promoted?.epoch;
     await fence("a2");
     m.join("a3");
-    m.reportAgent("a3", { level: 4 });
     await report(m, await ask(m, restore), { staged: true });
     recover(m);
     m.receipt("a2", "ReportVolume", id, { promoted });
@@ -274,17 +278,6 @@ describe("a restore", () => {
     expect([m.where("pg"), m.where("report")]).toEqual([["a1 running"], ["a1 running"]]);
     expect(refusal(m, "RequestVolumeJob", id, { task: restore })).toContain("reads volume");
     expect(shown(m, await ask(m, { kind: "backup" })).state).toBe("running");
-  });
-
-  it("of a shared volume is refused while an agent that cannot finish it could get the volume", async () => {
-    const m = await running();
-    await m.run("web", { backup: policy }, { singleton: true, volumes: [{ ...plain, driver: "shared" }] });
-    const request = () => refusal(m, "RequestVolumeJob", "web.0.data", { task: restore });
-    m.join("a3");
-    m.reportAgent("a3", { level: 3 });
-    expect(request()).toBe("conflict: a3 could get web.0.data, and its agent is older than 0.4.0");
-    await m.order("DrainAgent", "a3");
-    expect(request()).toBe("ok");
   });
 
   it("binds a volume that is only declared", async () => {

@@ -24,7 +24,7 @@ const listSpools = (jobs: readonly VolumeJob[]): readonly string[] =>
 
 async function deployed(): Promise<Shop> {
   const site = new Shop();
-  site.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
+  site.apply([FeatureLevelRaised.of("home", { from: 9, level: 8 })]);
   await site.deploy(blueprint() + logs);
   await site.pass(20_000);
   return site;

@@ -1,6 +1,4 @@
 /** The leader's side of the data that restores keep, and of the drain before a restore. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { planRestore } from "@aether/core/internal/storage/backup/replaced-data";
 import { listSnapshots } from "@aether/core/internal/storage/backup/target";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
@@ -15,11 +13,6 @@ const hourMs = 3_600_000;
 const keepAsOf = (m: Market, job: string) => m.world.get(volumeJobs, job)?.row.order?.keepAs;
 const tasks = (m: Market) => ordered(m).map(({ row }) => row.task);
 
-function raiseLevel<M extends Market>(m: M, level = 7): M {
-  if (featureLevelOf(m.world) !== level) m.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(m.world), level })]);
-  return m;
-}
-
 /** Resolves with the name of the kept snapshot. */
 async function finish(m: Market, job: string, volumes = [id]): Promise<string> {
   const name = keepAsOf(m, job) ?? expect.unreachable();
@@ -29,7 +22,7 @@ async function finish(m: Market, job: string, volumes = [id]): Promise<string> {
 }
 
 async function restored(volume: object = {}) {
-  const m = raiseLevel(await running({ schedule: yearly }, volume, 7));
+  const m = await running({ schedule: yearly }, volume);
   return { m, name: await finish(m, await ask(m, restore)) };
 }
 
@@ -59,7 +52,7 @@ describe("the data that a restore replaces", () => {
     ["zfs", { poolFaults: [{ key: "zfs", name: "tank", isLow: true, lostSnapshots: [] }] }],
   ])("on %s gives way when room runs short", async (driver, state) => {
     const { m, name } = await restored({ driver });
-    m.reportAgent("a1", { level: 7, ...state });
+    m.reportAgent("a1", { ...state });
     await m.pass(5_000);
     expect(tasks(m)).toEqual([{ kind: "remove-snapshot", name }]);
   });
@@ -67,42 +60,33 @@ describe("the data that a restore replaces", () => {
   it("holds up no migration", async () => {
     const migrate = (m: Market) => refusal(m, "MigrateVolume", "0000000a", { volume: id, to: "a2" });
     expect(migrate((await restored()).m)).toBe("ok");
-    const m = raiseLevel(new MachineMarket("a1"));
+    const m = new MachineMarket("a1");
     await m.runMachine("db", { backup: policy }, { volumes: [{ ...plain, path: "/", driver: "qcow2" }] });
     m.add("a2");
-    m.reportAgent("a1", { level: 7 });
     await finish(m, await ask(m, restore));
     await m.order("StopWorkload", "db");
     expect(migrate(m)).toBe("ok");
   });
 
-  it("is named by the plan, which says if it will not be kept", async () => {
-    const m = raiseLevel(await running({}, {}, 7), 6);
-    expect(planRestore(m.world, id)).toEqual({
-      replaces: "1 GiB on a1, no backup",
-      omitsJournals: true,
-      whyNotKept: "that needs feature level 7",
-    });
-    expect(planRestore(raiseLevel(m).world, id)?.whyNotKept).toBeNull();
-    m.reportAgent("a1", { level: 6 });
-    expect(planRestore(m.world, id)?.whyNotKept).toBe("the agent of a1 is older than 0.7.0");
-    expect(keepAsOf(m, await ask(m, restore))).toBeUndefined();
+  it("is named by the plan", async () => {
+  const m = await running();
+  expect(planRestore(m.world, id)).toEqual({ replaces: "1 GiB on a1, no backup", whyNotKept: null });
   });
 
   it("is kept on DRBD too", async () => {
-    const m = raiseLevel(await running({}, {}, 7));
+    const m = await running();
     m.apply([VolumeRebound.of(id, { storage: { driver: "drbd" } })]);
     expect(planRestore(m.world, id)?.whyNotKept).toBeNull();
   });
 
   it("is not taken from what another node has left over", async () => {
-    const m = raiseLevel(await running({}, {}, 7));
+    const m = await running();
     const job = await ask(m, { ...restore, node: "a2" });
     expect([shown(m, job).node, keepAsOf(m, job)]).toEqual(["a2", undefined]);
   });
 
   it("is kept on each disk of a reverted machine", async () => {
-    const m = raiseLevel(new MachineMarket("a1"));
+    const m = new MachineMarket("a1");
     const disks = ["pc.0.root", "pc.0.data"];
     await m.runMachine(
       "pc",
@@ -114,7 +98,6 @@ describe("the data that a restore replaces", () => {
         ],
       },
     );
-    m.reportAgent("a1", { level: 7 });
     await m.order("TakeVmSnapshot", "pc.0.one");
     const outcome = { snapshot: { name: "one", consistency: "snapshot" }, capture: { consistency: "quiesced", pauseMs: 9 } };
     await report(m, ordered(m)[0]!.id, { outcome });
@@ -128,7 +111,6 @@ it("a restore stops a service's only instance when it is drained, and a cancella
   const volumes = 'volumes = [{ name = "data", path = "data", size = "1GiB" }]';
   const backup = 'backup = { repository = "/backups", password = "${secrets:restic}" }';
   const site = await servingSite(serviceText(1, `${volumes}\n${backup}`).replace("instances = 4", "instances = 1"));
-  for (const node of ["a1", "a2", "edge"]) site.reportAgent(node, { level: 4 });
   site.busy.add(site.routing()!.sides[0]!.instances[0]!.id);
   async function stage(): Promise<string> {
     const job = await ask(site, { ...restore, from: "web.0.data" }, "web.0.data");

@@ -65,7 +65,6 @@ describe("the id of a removed service", () => {
 
   it("brings no backups whose owner an earlier release has not recorded", async () => {
     const site = new Site();
-    site.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
     for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 8 });
     await site.deploy(blueprintOf("blog"));
     await report(site, await ask(site, { kind: "backup" }), { outcome: made });
@@ -73,7 +72,7 @@ describe("the id of a removed service", () => {
     await removeBlog(site);
     await site.pass();
     expect(catalogOf(site.world, id).backups).toHaveLength(1);
-    site.apply([FeatureLevelRaised.of("home", { from: 7, level: 8 })]);
+    site.apply([FeatureLevelRaised.of("home", { from: 9, level: 8 })]);
     await site.pass();
     await site.deploy(blueprintOf("wiki"));
     expect(await ownerInOrder(site, id)).not.toHaveProperty("firstBackup");

@@ -221,7 +221,7 @@ describe("the restore of an application", () => {
     const site = await deployed();
     const backup = await site.backUp();
     site.join("a3");
-    site.reportAgent("a3", { level: 7 });
+    site.reportAgent("a3", { level: 8 });
     const dead = site.world.get(volumes, "db.0.data")!.row.node;
     await site.contact(dead, "lost");
     const before = site.running();

@@ -1,12 +1,10 @@
 /** The leader's part in true backups: what earlier agents are told, the order of backups, and the repository's password. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { describe, expect, it } from "vitest";
-import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
 import type { Market } from "../../workloads/scheduler/testing/market.ts";
 import {
   ask,
@@ -46,13 +44,6 @@ it("a password that has changed in an outside store raises the alert, and the ba
   expect(ordered(m)).toEqual([]);
 });
 
-it("an agent before level 7 is told to copy a machine's disk in a pause, whatever the policy says", async () => {
-  const m = new MachineMarket("a1");
-  await m.runMachine("pc", { backup: { ...policy, method: "live" } }, { volumes: [{ ...plain, path: "/data" }] });
-  m.reportAgent("a1", { level: 6 });
-  await ask(m, { kind: "backup" }, "pc.0.data");
-  expect(ordered(m)[0]?.row.order).toMatchObject({ machine: true, policy: { method: "snapshot" } });
-});
 
 describe("a backup with a wrong date", () => {
   const ids = (m: Market) => showCatalog(m.world, id).backups.map((backup) => backup.id);
@@ -78,19 +69,12 @@ describe("a backup with a wrong date", () => {
     expect(ids(m)).toEqual(["aaaaaaaa", made.backup.id]);
   });
 
-  it("keeps an earlier agent from removing any, and a newer one is told which must stay", async () => {
+  it("does not push out the last one, which the upkeep's order names", async () => {
     const m = await running({ schedule: yearly, keep: { last: 1 } });
     await backUp(m, [listed("ffffffff", yearMs)]);
-    async function upkeepAt(level: number) {
-      m.reportAgent("a1", { level });
-      await report(m, await ask(m, { kind: "backup" }), { outcome: made });
-      const upkeep = ordered(m)[0]!;
-      const order = volumeJobView.render(upkeep.row, level, m.world);
-      await report(m, upkeep.id, { outcome: {} });
-      return [order?.policy.keep, order?.lastBackup];
-    }
-    expect(await upkeepAt(6)).toEqual([{}, undefined]);
-    expect(await upkeepAt(8)).toEqual([{ last: 1, daily: 7, weekly: 4, monthly: 6 }, made.backup.id]);
+    await report(m, await ask(m, { kind: "backup" }), { outcome: made });
+    const order = volumeJobView.render(ordered(m)[0]!.row, 8, m.world);
+    expect([order?.policy.keep, order?.lastBackup]).toEqual([{ last: 1, daily: 7, weekly: 4, monthly: 6 }, made.backup.id]);
   });
 });
 
@@ -100,9 +84,8 @@ describe("the password of a repository", () => {
   const remove = (m: Market, force: boolean) => refusal(m, "RemoveSecret", "restic", { force });
   const locked = expect.stringMatching(/^conflict: secret restic is the password of a repository/);
 
-  async function backedUp(level = 6): Promise<Market> {
+  async function backedUp(): Promise<Market> {
     const m = await running();
-    m.apply([FeatureLevelRaised.of("home", { from: 1, level })]);
     expect([set(m, "Z"), set(m, "A")]).toEqual(["ok", "ok"]);
     await m.pass(1_000);
     await backUp(m);
@@ -144,7 +127,7 @@ describe("the password of a repository", () => {
       report(m, await ask(m, { kind: "list", from: id }), { outcome: { backups: [listed(made.backup.id, 0)] } });
 
     it("stays until a job has succeeded with the new one", async () => {
-      const m = await backedUp(7);
+      const m = await backedUp();
       await rename(m);
       expect([set(m, "B"), remove(m, true)]).toEqual([stillNeeded, stillNeeded]);
       await failToList(m, "restic snapshots failed: the password does not open the repository; check the secret");
@@ -154,7 +137,7 @@ describe("the password of a repository", () => {
     });
 
     it("is freed by a job on any volume of the workload", async () => {
-      const m = await backedUp(7);
+      const m = await backedUp();
       await m.run("db", { replicas: 2, backup: policy }, { volumes: [plain] });
       await report(m, await ask(m, { kind: "backup" }, "db.1.data"), { outcome: made });
       await rename(m, 2);
@@ -171,18 +154,12 @@ describe("the password of a repository", () => {
     });
 
     it("is free if the file names no repository", async () => {
-      const m = await backedUp(7);
+      const m = await backedUp();
       await m.run("db", {}, { volumes: [plain] });
       expect(remove(m, false)).toBe("ok");
     });
   });
 
-  it("is free once the file names another secret, below feature level 7", async () => {
-    const m = await backedUp();
-    const next = { ...repository, password: "${secrets:restic-2}" };
-    await m.run("db", { backup: { ...policy, repository: next } }, { volumes: [plain] });
-    expect(remove(m, false)).toBe("ok");
-  });
 
   it("is not proved wrong by a job that has tried another secret", async () => {
     const m = await backedUp();
@@ -194,7 +171,7 @@ describe("the password of a repository", () => {
   });
 
   it("is changed once after a job has shown that it is wrong, or that no member can read it", async () => {
-    const m = await backedUp(7);
+    const m = await backedUp();
     await failToList(m, "restic snapshots failed: the server does not answer");
     expect(set(m, "B")).toEqual(locked);
     await failToList(m, "restic snapshots failed: the password does not open the repository; check the secret");

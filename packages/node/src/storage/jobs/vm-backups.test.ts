@@ -4,7 +4,6 @@ import { buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
-import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { machineTemplate } from "@aether/core/internal/migration/vm/testing/machine";
 import { sealedSample } from "@aether/core/internal/workloads/secret/testing/samples";
@@ -25,15 +24,10 @@ const made = (id: string) => ({ outcome: { backup: { id, bytes: 1, addedBytes: 1
 const more = { resources: { cpuMillis: 2_000, memoryBytes: GiB, diskBytes: 0 } };
 const definition = specOf({ backup: policy }, { ...machineTemplate, volumes: [root, data] });
 
-function cluster(agentLevel = 7): MachineMarket {
-  const m = new MachineMarket("a1");
-  m.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
-  m.reportAgent("a1", { level: agentLevel });
-  return m;
-}
+const cluster = (): MachineMarket => new MachineMarket("a1");
 
-async function running(changes: Partial<BackupPolicy> = {}, agentLevel = 7, spec: Partial<WorkloadSpec> = {}) {
-  const m = cluster(agentLevel);
+async function running(changes: Partial<BackupPolicy> = {}, spec: Partial<WorkloadSpec> = {}) {
+const m = cluster();
   if (spec.tenant !== undefined) m.must("SetTenant", spec.tenant, { tenant: { vlan: null, quota: {} } });
   await m.runMachine("pc", { ...spec, backup: { ...policy, ...changes } }, { volumes: [root, data] });
   return m;
@@ -71,7 +65,7 @@ describe("a machine's backup", () => {
     const m = await running();
     await m.order("BackUpVm", "pc.0");
     const { row } = openJob(m);
-    expect([row.vm?.disks, row.order?.definition, volumeJobView.needs?.(row)]).toEqual([disks, m.show("pc").spec, 7]);
+    expect([row.vm?.disks, row.order?.definition]).toEqual([disks, m.show("pc").spec]);
     await answer(m, made("11111111"));
     expect(openJob(m).row).toMatchObject({ task: { kind: "verify", upkeep: true }, vm: { instance: "pc.0" } });
     await answer(m, { outcome: { verifiedPercent: 10 } });
@@ -83,11 +77,10 @@ describe("a machine's backup", () => {
   });
 
   it.for([
-    ["all disks in one job", 7, {}, [disks]],
-    ["the disks that the file names", 7, { volumes: ["data"] }, [["pc.0.data"]]],
-    ["each disk alone on an older agent", 6, {}, [undefined, undefined]],
-  ] as const)("by a schedule has %s", async ([, agentLevel, changes, expected]) => {
-    const m = await running({ schedule: everyMinute, ...changes }, agentLevel);
+    ["all disks in one job", {}, [disks]],
+    ["the disks that the file names", { volumes: ["data"] }, [["pc.0.data"]]],
+  ] as const)("by a schedule has %s", async ([, changes, expected]) => {
+    const m = await running({ schedule: everyMinute, ...changes });
     await m.pass(61_000);
     expect([...m.world.all(volumeJobs)].map(({ row }) => row.vm?.disks)).toEqual(expected);
   });
@@ -114,10 +107,8 @@ describe("a machine's backup", () => {
     expect(ordered(m).map(({ row }) => row.vm?.disks)).toEqual([disks]);
   });
 
-  it("fails on an older agent, and needs a repository and a machine", async () => {
-    const m = await running({}, 6);
-    await m.order("BackUpVm", "pc.0");
-    expect([...m.world.all(volumeJobs)][0]?.row.outcome.fault).toContain("need an agent of 0.7.0");
+  it("needs a repository and a machine", async () => {
+  const m = await running();
     await m.runMachine("bare", {}, { volumes: [root] });
     await m.run("web");
     expect(refusal(m, "BackUpVm", "bare.0")).toContain("has no repository");
@@ -150,7 +141,7 @@ describe("a restore in place", () => {
 
   it("from an older backup ends with one backup of all disks", async () => {
     const m = await running({}, 9);
-    m.apply([FeatureLevelRaised.of("home", { from: 7, level: 9 })]);
+    m.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
     for (const id of [backup, "11111111"]) {
       await m.order("BackUpVm", "pc.0");
       await answer(m, made(id));
@@ -169,7 +160,7 @@ describe("a restore in place", () => {
   it("takes all disks to another node", async () => {
     const m = await running();
     m.add("a2");
-    m.reportAgent("a2", { level: 7 });
+    m.reportAgent("a2", { level: 8 });
     await m.order("RestoreVm", "pc.0", { backup, node: "a2" });
     await m.pass(2_000);
     await stage(m, "a2");
@@ -181,7 +172,7 @@ describe("a restore in place", () => {
   it("is refused on another node if the backup lacks a disk, because the machine could start on neither", async () => {
     const m = await running();
     m.add("a2");
-    m.reportAgent("a2", { level: 7 });
+    m.reportAgent("a2", { level: 8 });
     expect(refusal(m, "RestoreVm", "pc.0", { backup, names: ["root"], node: "a2" })).toContain("pc.0.data, which stays on a1");
     await m.order("RestoreVm", "pc.0", { backup, names: ["root"], node: "a1" });
     expect(openJob(m).row.vm?.names).toEqual(["root"]);
@@ -236,7 +227,7 @@ describe("a restore as a new workload", () => {
 
   it("reads the source's repository below the cluster's address, and backs up into its own", async () => {
     const m = cluster(9);
-    m.apply([FeatureLevelRaised.of("home", { from: 7, level: 9 })]);
+    m.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
     const section = { repository: "/default", password: repository.password };
     m.apply([ClusterConfigured.of("home", { configuration: { volume_backup: section } })]);
     const names = () => openJob(m).row.order?.storage?.repositories.map(({ name }) => name);
@@ -277,7 +268,7 @@ describe("a restore as a new workload", () => {
   });
 
   it("gives a tenant's people only their own machines, and no repository of their choice", async () => {
-    const m = await running({}, 7, { tenant: "acme" });
+    const m = await running({}, { tenant: "acme" });
     m.must("SetTenant", "other", { tenant: { vlan: null, quota: {} } });
     const stranger = { name: "eve@other", role: "operator" } as const;
     expect(refusal(m, "RestoreVmAs", "stolen", request, stranger)).toContain("no repository is known");

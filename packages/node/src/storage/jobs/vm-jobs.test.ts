@@ -1,12 +1,9 @@
 /** Snapshots, reverts and clones of machines: the real rules and controllers, with nodes that report what the test says. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { showSnapshot } from "@aether/core/internal/storage/vm-snapshot/routes";
 import { vmSnapshots } from "@aether/core/internal/storage/vm-snapshot/state";
 import { showJob } from "@aether/core/internal/storage/backup/show";
 import { listSnapshots } from "@aether/core/internal/storage/backup/target";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
-import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { findUsers } from "@aether/core/internal/workloads/artifact/state";
@@ -59,7 +56,6 @@ function refusal(m: MachineMarket, type: string, id: string, fields = {}, actor 
 describe("a snapshot", () => {
   it("of a machine whose update waits for its restart has the disks and the template that it runs with", async () => {
     const m = await running();
-    m.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
     const { spec } = m.show("pc");
     const next = {
       ...spec,
@@ -71,12 +67,11 @@ describe("a snapshot", () => {
     expect(m.world.get(vmSnapshots, "pc.0.one")?.row).toMatchObject({ disks, template: spec.template });
   });
 
-  it("is one job that holds all disks, and that no older agent sees", async () => {
+  it("is one job that holds all disks", async () => {
     const m = await running();
     await m.order("TakeVmSnapshot", "pc.0.one");
     await m.order("RequestVolumeJob", "pc.0.data", { task: { kind: "snapshot", name: "alone" } });
     expect(ordered(m).map(({ row }) => row.order?.disks?.map(({ volume }) => volume))).toEqual([disks]);
-    expect(volumeJobView.needs?.(ordered(m)[0]!.row)).toBe(6);
     await report(m, { outcome: taken });
     expect([namesOn(m), m.world.get(vmSnapshots, "pc.0.one")?.row.template]).toEqual([[["one"], ["one"]], templateOf(m)]);
     expect(refusal(m, "TakeVmSnapshot", "pc.0.alone")).toContain("pc.0.data has a snapshot alone already");
@@ -101,8 +96,6 @@ describe("a snapshot", () => {
     expect(refusal(m, "TakeVmSnapshot", "pc.0.one")).toContain("being updated");
     await m.pass();
     expect(refusal(m, "TakeVmSnapshot", "pc.7.one")).toContain("has not run with the volume pc.7.root");
-    m.reportAgent("a1", { level: 5 });
-    expect(refusal(m, "TakeVmSnapshot", "pc.0.one")).toContain("the agent of a1 is older");
   });
 
   it("gets no definition that has changed meanwhile, and its disks' snapshots can still be removed", async () => {
@@ -195,8 +188,7 @@ describe("a clone", () => {
 
   it("of a template is linked unless it is to be full, and needs no image", async () => {
     const m = await running();
-    if (featureLevelOf(m.world) < 7) m.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(m.world), level: 7 })]);
-    m.reportAgent("a1", { level: 7 });
+    m.reportAgent("a1", { level: 8 });
     await m.order("TakeVmSnapshot", "pc.0.one", { isTemplate: true });
     await report(m, { outcome: taken });
     expect(m.world.get(vmSnapshots, "pc.0.one")?.row.isTemplate).toBe(true);

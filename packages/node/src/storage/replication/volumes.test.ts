@@ -183,7 +183,7 @@ it("after a recovery a node that holds no replica is abandoned without that", as
   m.join("a3");
   m.apply([GenerationBegun.of(generationId, { generation: 2, clusterId: currentGeneration(m.world)?.clusterId ?? "" })]);
   const stamp = { epoch: { generation: 2, index: m.world.index }, boot: "boot", sequence: 1 };
-  const state = { version: "0.3.0", level: 3, running: 0, strays: [], refused: [], obeys: null };
+  const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null };
   m.must("ReportAgent", "a2", { stamp, state }, { name: "a2", role: "agent" });
   expect(m.try({ type: "SettleGeneration", id: generationId })).toMatchObject({ ok: true, answer: { abandoned: 2 } });
 });

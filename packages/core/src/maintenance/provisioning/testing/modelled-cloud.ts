@@ -4,7 +4,6 @@
  */
 import { isRejection, type Command } from "../../../kernel/command.ts";
 import { fences } from "../../../fencing/fence/state.ts";
-import type { DomainEvent } from "../../../kernel/event.ts";
 import { makePlainWorld, type PlainWorld } from "../../../kernel/plain-world.ts";
 import { cloudInstances, type CloudInstanceRow } from "../../../cluster/cloud-instance/state.ts";
 import { members as memberTable, type NodeRow } from "../../../cluster/member/state.ts";
@@ -26,10 +25,6 @@ export interface Machine {
 /** What may happen to a call: it fails before or after it was done, or the vendor refuses. */
 export type Mishap = "none" | "before" | "after" | "Capacity" | "Quota";
 
-/** Makes a new cluster one of this feature level. */
-export const atLevel = (events: readonly DomainEvent[], featureLevel: number): readonly DomainEvent[] =>
-  events.map((event) => (event.type === "ClusterInitialised" ? { ...event, featureLevel } : event));
-
 export class ModelledCloud {
   readonly world: PlainWorld = makePlainWorld(registry);
   readonly machines: Machine[] = [];
@@ -45,10 +40,8 @@ export class ModelledCloud {
   /** Those among them whose daemons show their certificate when they are dialled. */
   readonly awake = new Set<string>();
 
-  readonly #level: number;
 
-  constructor(size: number, level = 3) {
-    this.#level = level;
+  constructor(size: number) {
     const members = firstMembers(size);
     this.submit({ type: "InitialiseCluster", id: "home", clusterId, size, provider: "gcp", configuration: {}, members });
     for (const { name, member } of members) this.submit({ type: "AdmitNode", id: name, member });
@@ -69,7 +62,7 @@ export class ModelledCloud {
     const actor = type.roles.includes("operator") ? operator : memberOf(command.id);
     const decision = type.decide(this.world, command, { actor, at: this.now, bits: "0".repeat(32) });
     if (isRejection(decision)) return decision.reason;
-    this.world.apply(atLevel(decision.events, this.#level), { at: this.now, actor });
+    this.world.apply(decision.events, { at: this.now, actor });
     return null;
   }
 

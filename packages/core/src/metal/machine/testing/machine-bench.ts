@@ -236,7 +236,7 @@ export class Box {
     const actor = { name: node, role: "agent" } as const;
     const stamp = { epoch: { generation: 1, index: this.#bench.world.index }, boot: this.#boot, sequence: ++this.#sequence };
     const obeys = this.#bench.world.get(agents, node)?.row.since.index ?? null;
-    const state = { version: "0.5.0", level: 5, running: 0, strays: [], refused: [], obeys };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys };
     this.#bench.do(ReportAgent.of(node, { stamp, state }), actor);
     this.contact("reachable");
     return outcome(

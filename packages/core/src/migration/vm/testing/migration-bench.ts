@@ -1,7 +1,7 @@
 /** One machine, `db`, on three modelled nodes. Each controller and each node takes a step only when a test says so. */
 import { hash } from "node:crypto";
 import { agents } from "../../../cluster/agent/state.ts";
-import { ClusterRecovered, FeatureLevelRaised } from "../../../cluster/cluster/events.ts";
+import { ClusterRecovered } from "../../../cluster/cluster/events.ts";
 import { theCluster } from "../../../cluster/cluster/state.ts";
 import { GenerationBegun, GenerationSettled } from "../../../cluster/generation/events.ts";
 import { currentGeneration, generationId, unreported } from "../../../cluster/generation/state.ts";
@@ -24,6 +24,7 @@ import { operations } from "../../../maintenance/operation/state.ts";
 import { findLot } from "../choose.ts";
 import { ModelledNode, type Guest } from "./modelled-node.ts";
 import { successors } from "../../../workloads/successor/state.ts";
+import { agentFeatureLevel } from "../../../cluster/agent-protocol/endpoint.ts";
 
 export const nodeNames = ["a1", "a2", "a3"] as const;
 export type NodeName = (typeof nodeNames)[number];
@@ -46,7 +47,6 @@ export class MigrationBench {
   /** Called after each entry, and after each step of a node. */
   onStep = (): void => undefined;
   readonly #template: Partial<Template>;
-  readonly #levels = new Map<NodeName, number>();
   #count = 0;
 
   /** `db` runs on a1. */
@@ -54,7 +54,7 @@ export class MigrationBench {
     this.#template = { ...disklessTemplate, ...template };
     for (const events of readyCluster(1).entries) this.apply(events);
     const begun = GenerationBegun.of(generationId, { generation: 1, clusterId });
-    this.apply([FeatureLevelRaised.of("home", { from: 1, level: 6 }), begun, imageUploaded]);
+    this.apply([begun, imageUploaded]);
     this.try({ type: "SetVmNetwork", id: "lan", network: { interface: "br0", subnet: "192.0.2.0/24" } });
     for (const name of nodeNames) {
       const key = this.#bits().repeat(2);
@@ -76,19 +76,6 @@ export class MigrationBench {
     this.try({ type: "DeclareWorkload", id, spec: specOf({}, this.#template) });
     this.schedule(id, [node]);
     this.settle();
-  }
-
-  /** Raises the cluster and these agents to feature level 7. */
-  upgrade(...names: readonly NodeName[]): void {
-    this.upgradeTo(7, names);
-  }
-
-  upgradeTo(level: number, names: readonly NodeName[]): void {
-    this.apply([FeatureLevelRaised.of("home", { from: 6, level })]);
-    for (const name of names) {
-      this.#levels.set(name, level);
-      this.report(name);
-    }
   }
 
   /** The id of the operation, or the refusal's message. */
@@ -162,13 +149,8 @@ export class MigrationBench {
       if (row.inputs !== undefined && row.report === null) send("ReportSuccessor", id, { index: row.chosen.index, fault: null });
     const before = this.world.get(agents, name)?.row.report;
     const { strays } = node;
-    const level = this.#levels.get(name) ?? 6;
-    if (
-      before?.stamp.epoch.generation !== node.generation ||
-      before.state.strays.join() !== strays.join() ||
-      before.state.level !== level
-    )
-      send("ReportAgent", name, { version: "0.6.0", level, running: 0, strays, refused: [], obeys: null });
+    if (before?.stamp.epoch.generation !== node.generation || before.state.strays.join() !== strays.join())
+    send("ReportAgent", name, { version: "0.9.0", level: agentFeatureLevel, running: 0, strays, refused: [], obeys: null });
   }
 
   contact(name: NodeName, contact: "reachable" | "suspected" | "lost"): void {

@@ -8,7 +8,6 @@ import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
 import type { VirtualClock } from "@aether/cloud/internal/testing/virtual-clock";
 import type { ProvisioningSettings } from "@aether/core/internal/maintenance/provisioning/plan";
-import { atLevel } from "@aether/core/internal/maintenance/provisioning/testing/modelled-cloud";
 import { cloudInstances, type CloudInstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isRejection, reject, type Command } from "@aether/core/internal/kernel/command";
 import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
@@ -56,8 +55,6 @@ export class FleetWorld {
   /** Whom a quorum follows. */
   leader = 1;
   term = 1;
-  /** The cluster begins at this feature level. */
-  level = 3;
   /** Of the program that the leader runs. */
   programDigest = "a".repeat(64);
   /** Nodes that nobody can reach though their machines run. */
@@ -114,7 +111,7 @@ export class FleetWorld {
     const decision = type.decide(this.world, command, { actor: as, at: this.vendor.clock.now(), bits: "0".repeat(32) });
     if (isRejection(decision)) return { ok: false, rejection: decision, leader: this.leader };
     if (decision.events.length > 0)
-      this.world.apply(atLevel(decision.events, this.level), { at: this.vendor.clock.now(), actor: as });
+      this.world.apply(decision.events, { at: this.vendor.clock.now(), actor: as });
     const { index } = this.world;
     return { ok: true, index, version: 1, changed: decision.events.length > 0, replayed: false, answer: decision.answer };
   }
@@ -175,7 +172,7 @@ export class FleetWorld {
     const hash = this.joins.agentTokenHash({ node, attempt });
     if (!this.submitAs({ type: "JoinAgent", id: node, hash, key: hash, address: "10.0.1.1" }).ok) return false;
     const stamp = { epoch: { generation: 1, index: this.world.index }, boot: "first", sequence: 1 };
-    const state = { version: "0.3.0", level: 3, running: 0, strays: [], refused: [], obeys: null };
+    const state = { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null };
     return this.submitAs({ type: "ReportAgent", id: node, stamp, state }, { role: "agent", name: node }).ok;
   }
 

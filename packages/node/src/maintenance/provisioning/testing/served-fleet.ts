@@ -6,8 +6,8 @@ import { operator } from "@aether/core/internal/testing/rules-bench";
 import { cluster, type Vendor } from "./fleet-world.ts";
 import { hetzner, settle, worldOf } from "./vendors.ts";
 
-export async function servedFleet(vendor: Vendor = hetzner(1), zones: readonly string[] = ["fsn1"], level = 8) {
-  const fleet = await worldOf(vendor, zones, undefined, level);
+export async function servedFleet(vendor: Vendor = hetzner(1), zones: readonly string[] = ["fsn1"]) {
+  const fleet = await worldOf(vendor, zones);
   const healAfter = (healAfterMs: number | null) => Object.assign(fleet.settings, { healAfterMs });
   healAfter(null);
   const leader = fleet.executor(1);

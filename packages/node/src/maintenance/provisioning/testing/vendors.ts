@@ -116,17 +116,13 @@ export async function worldOf(
   vendor: Vendor,
   zones: readonly string[],
   sizes = [vendor.machine.size],
-  level = 3,
 ): Promise<FleetWorld> {
   const joins = await joinsOf(vendor.machine);
   const world = new FleetWorld(vendor, joins, { zones, sizes, healAfterMs: 120_000 });
-  world.level = level;
   await world.begin();
   return world;
 }
 
-/** Where the executor stops a lost machine itself. Healing by a fence is tested in ../../fencing. */
-export const worldAtLevel2 = (vendor: Vendor, zones: readonly string[]) => worldOf(vendor, zones, undefined, 2);
 
 export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -17,7 +17,7 @@ export const yearly = { cron: "0 0 1 7 *", timeZone: "UTC" };
 export const everyMinute = { cron: "* * * * *", timeZone: "UTC" };
 
 /** db runs on a1, and a2 is there too. */
-export async function running(changes: Partial<BackupPolicy> = {}, volume: object = {}, level = 4): Promise<Market> {
+export async function running(changes: Partial<BackupPolicy> = {}, volume: object = {}, level = 8): Promise<Market> {
   const m = new Market("a1");
   await m.run(
     "db",

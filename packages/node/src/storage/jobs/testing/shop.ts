@@ -1,6 +1,4 @@
 /** An application with five volumes, whose nodes report what the test says. */
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
 import { isOpen, volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
@@ -36,9 +34,6 @@ export class Shop extends Site {
 
   constructor() {
     super();
-    const from = featureLevelOf(this.world);
-    if (from < 7) this.apply([FeatureLevelRaised.of("home", { from, level: 7 })]);
-    for (const node of ["a1", "a2"]) this.reportAgent(node, { level: 7 });
   }
 
   open(kind: string): readonly VolumeJob[] {
