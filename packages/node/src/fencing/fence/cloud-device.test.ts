@@ -3,7 +3,6 @@ import { describe, expect, it } from "vitest";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { FenceProven, FenceRequested } from "@aether/core/internal/fencing/fence/events";
 import { fences } from "@aether/core/internal/fencing/fence/state";
-import type { Step } from "@aether/core/internal/fencing/fence/steps";
 import { isProvided } from "@aether/core/internal/fencing/levels/state";
 import { windowMs } from "@aether/core/internal/maintenance/provisioning/plan";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
@@ -17,18 +16,13 @@ import {
 } from "@aether/core/internal/storage/volume/events";
 import { cluster, type FleetWorld } from "../../maintenance/provisioning/testing/fleet-world.ts";
 import { aws, hetzner, nodesAt, settle, vendors, worldOf } from "../../maintenance/provisioning/testing/vendors.ts";
-import { CloudFenceDevice } from "./cloud-device.ts";
-import { FenceLevelRun } from "./level-run.ts";
 import { failedOver } from "@aether/core/internal/storage/volume/failover-conditions";
 import { volumes } from "@aether/core/internal/storage/volume/state";
+import { runFences, switchOf } from "../../maintenance/provisioning/testing/fleet-fences.ts";
 
 const never = new AbortController().signal;
 const volume = VolumeBound.of("db.0.data", { node: "a1", driver: "folder", sizeBytes: 2 ** 30, tenant: null });
 
-function switchOf(world: FleetWorld, node: string, signal = never, { compute } = world.vendor.client()): CloudFenceDevice {
-  const parts = { world: world.world, own: "n1", compute, now: world.vendor.clock.now, pace: 1 };
-  return new CloudFenceDevice({ ...parts, isAwake: async () => world.isAwake, close: async () => {} }, node, signal);
-}
 const runs = (world: FleetWorld, node: string): boolean => world.vendor.isRunning(world.rowOf(node)?.id ?? "");
 const fenceOf = (world: FleetWorld, node: string) => world.world.get(fences, node)?.row;
 const apply = ({ world, vendor }: FleetWorld, ...events: DomainEvent[]) =>
@@ -37,25 +31,10 @@ const apply = ({ world, vendor }: FleetWorld, ...events: DomainEvent[]) =>
 /** The leader's two controllers take turns, 16 s apart. */
 async function lead(world: FleetWorld, turns = 30): Promise<void> {
   const leader = world.executor(1);
-  const { clock } = world.vendor;
-  const after = (ms: number, wake: () => void) => {
-    void clock.sleep(ms, never).then(wake);
-    return () => {};
-  };
-  const ports: ConstructorParameters<typeof FenceLevelRun>[0] = {
-    timers: { now: clock.now, after, immediate: setImmediate },
-    gateway: { barrier: async () => 1 },
-    openSwitch: async (node) => switchOf(world, node),
-    submit: async (command) => world.submitAs(command),
-  };
   for (let turn = 0; turn < turns; turn++) {
     await settle(world, leader, 1);
     for (const node of world.cutOff) if (world.rowOf(node)?.attempt === 2) world.cutOff.delete(node);
-    for (const { id } of world.world.all(fences)) {
-      world.submitAs({ type: "ReviewFences", id, names: [id] });
-      const started = world.submitAs({ type: "StartFenceLevel", id });
-      if (started.ok && started.answer !== undefined) await new FenceLevelRun(ports, id, started.answer as Step, never).run();
-    }
+    await runFences(world);
   }
 }
 

@@ -2,7 +2,19 @@ import { windowMs } from "@aether/core/internal/maintenance/provisioning/plan";
 import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condition/state";
 import { value as reveal } from "effect/Redacted";
 import { describe, expect, it } from "vitest";
-import { aws, hetzner, nodesAt, onDuty, settle, turn, vendors, worldAtLevel2, worldOf } from "./testing/vendors.ts";
+import { aws, hetzner, nodesAt, onDuty, settle, turn, vendors, worldOf } from "./testing/vendors.ts";
+import { runFences } from "./testing/fleet-fences.ts";
+import type { FleetWorld } from "./testing/fleet-world.ts";
+import type { SteppedLeader } from "./testing/stepped-leader.ts";
+
+/** Until the node's first machine is given up. */
+async function replace(world: FleetWorld, executor: SteppedLeader, node: string): Promise<void> {
+for (let looks = 0; looks < 200 && world.rowOf(node)?.attempt === 1; looks += 1) {
+await settle(world, executor, 1);
+await runFences(world);
+}
+expect(world.rowOf(node)?.attempt).toBe(2);
+}
 
 describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {
   it("scales up and down, and calls nobody while all is as wanted", async () => {
@@ -29,19 +41,19 @@ describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {
 
   it("replaces the machine that was destroyed, and the one that is cut off only after it is stopped", async () => {
     const vendor = vendorOf(2);
-    const world = await worldAtLevel2(vendor, zones);
+    const world = await worldOf(vendor, zones);
     const executor = world.executor(1);
     vendor.destroy("n2");
     await settle(world, executor);
     expect(world.rowOf("n2")).toMatchObject({ attempt: 2, state: "enrolled" });
     world.cutOff.add("n3");
-    while (world.rowOf("n3")?.attempt === 1) await settle(world, executor, 1);
+    await replace(world, executor, "n3");
     world.cutOff.clear();
     await settle(world, executor);
     expect(world.rowOf("n3")).toMatchObject({ attempt: 2, state: "enrolled" });
     expect(onDuty(world)).toEqual(["n1", "n2", "n3"].map((name) => `${name} on-duty reachable`));
     expect([nodesAt(vendor), vendor.made()]).toEqual([["n1", "n2", "n3"], 5]);
-    const stop = world.lines.findIndex((line) => line.includes("RecordStopped"));
+    const stop = world.lines.findIndex((line) => line.includes("ReplaceFencedMachine"));
     expect(stop).toBeGreaterThan(-1);
     expect(world.lines.slice(stop).some((line) => line.includes("WantInstance id=n3"))).toBe(true);
   });
@@ -50,7 +62,7 @@ describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {
 describe("a leader's executor", () => {
   it("leaves the machine of a lost node alone while its daemon answers, and tells of it", async () => {
     const vendor = hetzner(9);
-    const world = await worldAtLevel2(vendor, ["fsn1"]);
+    const world = await worldOf(vendor, ["fsn1"]);
     const executor = world.executor(1);
     world.cutOff.add("n3");
     world.isAwake = true;
@@ -58,22 +70,22 @@ describe("a leader's executor", () => {
     expect([nodesAt(vendor), vendor.made()]).toEqual([["n1", "n2", "n3"], 3]);
     expect(conditionsOf(world.world).troubles).toMatchObject([{ area: "instances", tag: "Unheard", code: "n3" }]);
     world.isAwake = false;
-    while (world.rowOf("n3")?.attempt === 1) await settle(world, executor, 1);
+    await replace(world, executor, "n3");
   });
 
   it("ends a spot machine that is cut off, where the vendor cannot stop it, before it makes another", async () => {
     const plain = aws(11);
     const vendor = { ...plain, machine: { ...plain.machine, spot: true } };
-    const world = await worldAtLevel2(vendor, ["eu-central-1a"]);
+    const world = await worldOf(vendor, ["eu-central-1a"]);
     const executor = world.executor(1);
     world.cutOff.add("n3");
-    while (world.rowOf("n3")?.attempt === 1) await settle(world, executor, 1);
+    await replace(world, executor, "n3");
     world.cutOff.clear();
     await settle(world, executor);
     expect(world.rowOf("n3")).toMatchObject({ attempt: 2, state: "enrolled" });
     expect([nodesAt(vendor), vendor.made()]).toEqual([["n1", "n2", "n3"], 4]);
     const said = world.lines.flatMap((line) => / command=(\w+) id=n3 /.exec(line)?.[1] ?? []);
-    expect(said.slice(0, 3)).toEqual(["StopInstance", "RecordGone", "WantInstance"]);
+    expect(said.slice(0, 3)).toEqual(["RequestHealingFence", "RecordGone", "WantInstance"]);
   });
 
   it("that was deposed and does not know it calls nobody; one that learns of it in the middle breaks off and writes nothing", async () => {

@@ -4,7 +4,8 @@ import type { FaultPlan } from "@aether/cloud/internal/testing/http-fake";
 import { describe, expect, it } from "vitest";
 import type { SteppedLeader } from "./testing/stepped-leader.ts";
 import type { FleetWorld } from "./testing/fleet-world.ts";
-import { nodesAt, settle, turn, vendors, worldAtLevel2 } from "./testing/vendors.ts";
+import { worldOf, nodesAt, settle, turn, vendors } from "./testing/vendors.ts";
+import { runFences } from "./testing/fleet-fences.ts";
 
 const faults = [...networkFaults, ...killFaults].map(([, fault]) => fault);
 const schedule = fc.array(fc.option(fc.constantFrom<Fault>(...faults), { freq: 4 }), { maxLength: 12 });
@@ -55,6 +56,7 @@ class Schedule {
         }
         for (let turns = 0; turns < 12; turns += 1) await turn();
         world.live();
+        await runFences(world);
         world.vendor.clock.advance(one.ms);
         return;
       case "leader":
@@ -92,7 +94,7 @@ describe.each(vendors)(
         await fc.assert(
           fc.asyncProperty(fc.array(step, { maxLength: 25 }), schedule, fc.nat(), async (steps, planned, seed) => {
             const vendor = vendorOf(seed);
-            const world = await worldAtLevel2(vendor, zones);
+            const world = await worldOf(vendor, zones);
             const run = new Schedule(world, planned);
             for (const one of steps) {
               await run.take(one);
@@ -100,7 +102,10 @@ describe.each(vendors)(
             }
             const last = await run.end();
             world.cutOff.clear();
-            await settle(world, last);
+            for (let looks = 0; looks < 80; looks += 1) {
+            await settle(world, last, 1);
+            await runFences(world);
+            }
             const living = nodesAt(vendor);
             const before = vendor.made();
             // a node that was lost with another one, so that no quorum is left without it, is nobody's to replace
