@@ -1,6 +1,5 @@
 /** The commands of backups and snapshots, against a member that lists no outages, as those of 0.7.0. All its jobs succeed at once. */
 import { describe, expect, it } from "vitest";
-import { exit, Failure } from "./base/terminal/failure.ts";
 import { parseCommandLine } from "./base/terminal/parse.ts";
 import { processShell } from "./base/terminal/shell.ts";
 import { commands, groups } from "./commands.ts";
@@ -30,7 +29,6 @@ class Member {
   sets: readonly object[] = [set];
   keptOfWal = kept;
   deadNode: string | undefined;
-  checksPlan: true | undefined;
   lastBody: object = {};
   /** After a request, the instance is not ready for so many reads. */
   readsUntilReady = 0;
@@ -58,7 +56,7 @@ class Member {
   }
 
   #list(path: string): readonly Buffer[] {
-    if (path.startsWith("/v1/findings/outages")) throw new Failure(exit.notFound, `there is nothing at ${path}`, "", "not_found");
+    if (path.startsWith("/v1/findings/outages")) return [Buffer.from(`${JSON.stringify({ index: 1, outages: this.#listOutages() })}\n`)];
     const volumes = [...disks, "create"].map((id) => ({ id, inUse: this.state === "running", workload: "db" }));
     return [Buffer.from(`${JSON.stringify({ index: 1, volumes })}\n`)];
   }
@@ -68,16 +66,21 @@ class Member {
     const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
     const volumes = parts.map((part) => ({ ...part, restorePlan }));
     if (path.startsWith("/v1/applications/"))
-      return { volumes, unfilled: this.unfilled, leftOut: [], backups: this.sets, obstacle: null, checksPlan: this.checksPlan };
+      return { volumes, unfilled: this.unfilled, leftOut: [], backups: this.sets, obstacle: null };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     const name = path.includes("wal") ? this.keptOfWal : kept;
     const backups = [{ id: "b359aec7", at: 1, consistency: "frozen" }];
-    return { repository: "/backups", restorePlan, backups, problems: [], snapshots: [{ name, at: 1, keptUntil: 2 }] };
+    const undo = { id: name.slice(-8), at: 1, task: { kind: "rollback", name } };
+    return { repository: "/backups", restorePlan, backups, problems: [], snapshots: [{ name, at: 1, keptUntil: 2 }], undo };
   }
 
+  #listOutages(): readonly object[] {
+  if (this.readsUntilReady > 0) this.readsUntilReady--;
+  return this.readsUntilReady === 0 ? [] : [{ id: "db", name: "db", why: "it starts", outlook: "starting" }];
+  }
+  
   #readWorkload(): object {
-    if (this.readsUntilReady > 0) this.readsUntilReady--;
-    const instances = [{ name: "db.0", workload: "db", ready: this.readsUntilReady === 0 }];
+  const instances = [{ name: "db.0", workload: "db", ready: true }];
     return { state: this.state, instances, spec: { template: { kind: "vm", volumes: [{ name: "data" }, { name: "wal" }] } } };
   }
 }
@@ -89,7 +92,6 @@ it.each([
   const member = new Member();
   await restore(member.open(line));
   expect(member.requests).toHaveLength(1);
-  expect(member.lastBody).not.toHaveProperty("plannedVolumes");
   expect(member.readsUntilReady).toBe(0);
   expect(member.printed).not.toContain("warning");
 });
@@ -100,7 +102,6 @@ it.each([
 ])("`%s` tells the member of the dead node that its question has shown", async (line, restore, lost) => {
   const member = new Member();
   member.deadNode = "a1";
-  member.checksPlan = true;
   const session = member.open(line);
   const ask = async (): Promise<string> => {
     member.deadNode = undefined;
@@ -111,9 +112,8 @@ it.each([
 });
 
 describe("an application", () => {
-  it("is restored by a request that names the volumes of its plan, if the member checks them", async () => {
+  it("is restored by a request that names the volumes of its plan", async () => {
     const member = new Member();
-    member.checksPlan = true;
     await restoreApplication(member.open("app restore shop --yes --detach"));
     expect(member.lastBody).toEqual({ backup: set.id, plannedVolumes: disks.map((volume) => ({ volume })) });
   });

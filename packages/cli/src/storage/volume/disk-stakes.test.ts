@@ -3,7 +3,6 @@ import type { Api } from "../../base/context/api.ts";
 import { confirmDiskLoss } from "./disk-stakes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
-
 it.each([
   ["lost", 1, "aether node recover n1"],
   ["lost", null, "bring the host of n1 back"],

@@ -134,5 +134,4 @@ describe("a node's role", () => {
     const granted = ["a", "plain"].map((node) => secretGrants.flatMap((grant) => grant.pathsFor(bench.world, node)));
     expect([granted, secretGrants.flatMap((grant) => grant.usersOf(bench.world, path))]).toEqual([[[path], []], ["role gnb"]]);
   });
-
 });

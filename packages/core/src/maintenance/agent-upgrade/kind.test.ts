@@ -122,7 +122,6 @@ it("all agents stage the release while the members are upgraded, and none restar
   expect([bench.show().state, ...[...steps].toSorted()]).toEqual(["completed", "a1 stage", "n1 stage", "n2 stage", "n3 stage"]);
 });
 
-
 it("drained nodes take nothing from its budget, and add nothing to it", () => {
   const names = Array.from({ length: 101 }, (_, at) => `a${at}`);
   const { bench, start } = fleet(names);

@@ -151,4 +151,3 @@ it("no order of requests by two operators takes a quorum down, however late the 
   });
   fc.assert(property, { seed: 26, numRuns: 300 });
 });
-

@@ -114,7 +114,7 @@ describe("a place without room", () => {
 });
 
 describe("a lost node", () => {
-const fencing = ["RequestHealingFence n2", "ReplaceFencedMachine n2"];
+  const fencing = ["RequestHealingFence n2", "ReplaceFencedMachine n2"];
 
   it("whose machine is gone gets another after two looks a window apart, and not before heal_after", () => {
     const cloud = new ModelledCloud(3);
@@ -318,7 +318,7 @@ function take(cloud: ModelledCloud, one: Step): void {
 describe("whatever happens, in whatever order", () => {
   it("no node has two machines, every effect has its intent, no member loses a machine that may run; in the end all is as wanted", () => {
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), fc.constantFrom(2, 3), (steps) => {
+      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const cloud = new ModelledCloud(3);
         cloud.lagMs = 20_000;
         for (const one of steps) take(cloud, one);

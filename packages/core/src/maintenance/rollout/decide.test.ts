@@ -323,8 +323,6 @@ it("an artifact is not deleted while a node runs it or keeps it as its way back"
 describe("the keys of a deployment", () => {
   const nixos = 'system = { driver = "nixos", flake = "github:a/b", attribute = "c" }';
 
-
-
   it.each([
     [`${nixos}\nwaves = [0]`, "waves must be"],
     [`${nixos}\nwindows = ["Sat 02:00-06:00 Mars/Base"]`, "its time zone is not known"],

@@ -83,7 +83,6 @@ describe("a new machine", () => {
     box.sendFacts();
     expect(box.order.order).toBe("test");
   });
-
 });
 
 describe("a machine that has failed its tests", () => {

@@ -46,4 +46,3 @@ it("without force the wipe waits, and says for which volume", () => {
 it("a rescue keeps the node and its disks, and needs no consent", () => {
   expect(withVolume().box.ask(verbs.RescueMachine, forced)).toBe("ok");
 });
-

@@ -15,7 +15,7 @@ import { placements } from "../../workloads/placement/state.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { GiB, specOf } from "../../workloads/spec/testing/specs.ts";
 import { operations } from "../../maintenance/operation/state.ts";
-import { MigrationBench, nodeNames } from "./testing/migration-bench.ts";
+import { MigrationBench } from "./testing/migration-bench.ts";
 import { backupBegun, backupEnded } from "./testing/running-backup.ts";
 import { findLot } from "./choose.ts";
 import { memberOf } from "../../testing/rules-bench.ts";

@@ -146,10 +146,10 @@ describe("operators", () => {
   });
 
   it("upgrade only within the profile's versions, and reboot unless that is disabled", () => {
-    const shop = new Shop('reboot = "disabled"\n[versions]\nmin = "0.6.0"\nmax = "0.6.9"');
+    const shop = new Shop('reboot = "disabled"\n[versions]\nmin = "0.9.0"\nmax = "0.9.9"');
     const upgrade = (to: string, back = false) => shop.outcome({ type: "StartUpgrade", id: "home", to, back }, operator);
-    expect([upgrade("0.6.9"), upgrade("0.6.0", true)]).toEqual(["ok", "ok"]);
-    for (const refused of [upgrade("0.7.0"), upgrade("0.7.0", true), upgrade("0.5.0", true)])
+    expect([upgrade("0.9.9"), upgrade("0.9.0", true)]).toEqual(["ok", "ok"]);
+    for (const refused of [upgrade("0.10.0"), upgrade("0.10.0", true), upgrade("0.8.0", true)])
       expect(refused).toMatch(/^gate versions: /);
     const reboot = { type: "RequestReboot", id, nodes: ["a3"] };
     expect(shop.outcome(registry.command(reboot.type)!.parse(reboot) as Command, operator)).toMatch(/^gate disabled/);

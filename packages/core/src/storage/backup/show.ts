@@ -16,6 +16,7 @@ import { withoutStandIns } from "./sets/jobs.ts";
 import { findFailure } from "./newest-backup.ts";
 import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
@@ -61,7 +62,8 @@ export function showCatalog(world: World, volume: string): CatalogShown {
   });
   const restoredAt = findRestoreAfterBackup(world, volume)?.row.requested.at;
   const stored = world.get(volumes, volume);
-  const isStuck = !isResponding(world, stored?.row.node ?? "");
+  const node = stored?.row.node ?? "";
+  const isStuck = !isResponding(world, node) || whyAgentIsUnfit(world, node) !== null;
   const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
   return {
     volume,

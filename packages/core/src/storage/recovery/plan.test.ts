@@ -64,4 +64,3 @@ it("only a job that no node can take is given up, after 30 s", () => {
   expect(isUnplaceable({ unplaced: true }, 31_000)).toBe(true);
   expect(isUnplaceable({}, 31_000)).toBe(false);
 });
-

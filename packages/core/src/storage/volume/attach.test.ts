@@ -141,7 +141,7 @@ describe("a standalone volume", () => {
     bench.apply([VolumeDeleted.of("disk", {})]);
     bench.apply(volumeBackup.restore("disk", undefined, wanted) as []);
     expect(volumeBackup.wanted(bench.world.get(volumes, "disk")!.row)).toEqual(wanted);
-    expect([wanted, volumeBackup.level?.(wanted)]).toMatchObject([{ attachedTo: "db.0", node: "a1", used: true }, 6]);
+    expect(wanted).toMatchObject({ attachedTo: "db.0", node: "a1", used: true });
   });
 });
 

@@ -49,8 +49,7 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   const snapshot = command.from === undefined ? undefined : findSnapshot(world, command.from, tenant);
   const request = withDefaults(world, command, tenant, snapshot);
 
-  const refusal =
-    requestRefusal(context.actor, request) ?? callerRefusal(world, context, request) ?? nameRefusal(world, request);
+  const refusal = requestRefusal(context.actor, request) ?? callerRefusal(world, context, request) ?? nameRefusal(world, request);
   if (refusal !== null) return refusal;
 
   const existing = world.get(volumes, request.id);

@@ -22,10 +22,6 @@ const uploads = '[[volumes]]\nname = "uploads"\nsize = "1GiB"\n';
 const mount = '{ name = "uploads", path = "uploads" }';
 
 class Servers extends Site {
-  constructor() {
-    super();
-  }
-
   /** All runs on a1, and the replicas are on a2. */
   static async running(text = failover + database): Promise<Servers> {
     const servers = new Servers();

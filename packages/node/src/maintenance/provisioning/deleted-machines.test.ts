@@ -104,7 +104,6 @@ it("a deleted agent's replica comes first in the advice, and healing keeps its v
   expect(fleet.world.get(volumes, "db.0.data")?.row).toMatchObject({ node: "a1", used: true });
 });
 
-
 it("among twenty lost agents, a deletion is found within a minute, without a lookup of the others", async () => {
   const { fleet, leader, pass } = await servedFleet();
   const names = Array.from({ length: 20 }, (_, at) => `a${at + 1}`);

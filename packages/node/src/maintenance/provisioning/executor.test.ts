@@ -9,11 +9,11 @@ import type { SteppedLeader } from "./testing/stepped-leader.ts";
 
 /** Until the node's first machine is given up. */
 async function replace(world: FleetWorld, executor: SteppedLeader, node: string): Promise<void> {
-for (let looks = 0; looks < 200 && world.rowOf(node)?.attempt === 1; looks += 1) {
-await settle(world, executor, 1);
-await runFences(world);
-}
-expect(world.rowOf(node)?.attempt).toBe(2);
+  for (let looks = 0; looks < 200 && world.rowOf(node)?.attempt === 1; looks += 1) {
+    await settle(world, executor, 1);
+    await runFences(world);
+  }
+  expect(world.rowOf(node)?.attempt).toBe(2);
 }
 
 describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {

@@ -73,8 +73,8 @@ const fetchStatus = async (url: string): Promise<string> =>
   (await run("curl", ["-sk", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", `https://${url}`])).stdout;
 
 it("an attempt is adopted by a leader with another release and other members", async () => {
-const { world, spec, path } = await wantAgent();
-expect(path).not.toBe("");
+  const { world, spec, path } = await wantAgent();
+  expect(path).not.toBe("");
   await ask(world.vendor.client().compute.ensure(spec), new AbortController().signal);
   world.submitAs({ type: "RejoinNode", id: "n3", member: 3, verdict: "wiped", address: "10.0.0.77:7600" });
   world.programDigest = "b".repeat(64);

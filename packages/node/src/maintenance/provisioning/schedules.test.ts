@@ -103,8 +103,8 @@ describe.each(vendors)(
             const last = await run.end();
             world.cutOff.clear();
             for (let looks = 0; looks < 80; looks += 1) {
-            await settle(world, last, 1);
-            await runFences(world);
+              await settle(world, last, 1);
+              await runFences(world);
             }
             const living = nodesAt(vendor);
             const before = vendor.made();

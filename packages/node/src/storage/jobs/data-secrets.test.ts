@@ -231,9 +231,9 @@ it("a key that only a service without volumes names belongs to all data of the a
 });
 
 it("the order of a backup names the secrets", async () => {
-const shop = await deployed();
-const { order } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!.row;
-expect(order!.secrets?.map(({ use }) => use)).toEqual(["db PASSWORD 0", "worker KEY 0"]);
+  const shop = await deployed();
+  const { order } = shop.world.get(volumeJobs, await ask(shop, { kind: "backup" }))!.row;
+  expect(order!.secrets?.map(({ use }) => use)).toEqual(["db PASSWORD 0", "worker KEY 0"]);
 });
 
 it("the backup of a whole machine has the secrets of its disks", async () => {

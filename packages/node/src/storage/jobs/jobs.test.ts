@@ -80,19 +80,21 @@ describe("backups", () => {
   });
 
   it("tell the node which of them are scheduled", async () => {
-  const m = await running({ schedule: everyMinute });
-  const order = () => volumeJobView.render(ordered(m)[0]!.row, 8, m.world);
-  await ask(m, { kind: "backup" });
-  expect(order()).not.toHaveProperty("scheduled");
-  await finishAll(m);
-  await m.pass(60_000);
-  expect(order()).toHaveProperty("scheduled", true);
+    const m = await running({ schedule: everyMinute });
+    const order = () => volumeJobView.render(ordered(m)[0]!.row, 8, m.world);
+    await ask(m, { kind: "backup" });
+    expect(order()).not.toHaveProperty("scheduled");
+    await finishAll(m);
+    await m.pass(60_000);
+    expect(order()).toHaveProperty("scheduled", true);
   });
-  
+
   it("wait for an agent below the floor, and say so", async () => {
-  const m = await running({ schedule: everyMinute }, {}, 7);
-  await m.pass(60_000);
-  expect(showCatalog(m.world, id).problems).toEqual(["its scheduled backup waits: the agent of a1 is too old, and must be upgraded first"]);
+    const m = await running({ schedule: everyMinute }, {}, 7);
+    await m.pass(60_000);
+    expect(showCatalog(m.world, id).problems).toEqual([
+      "its scheduled backup waits: the agent of a1 is too old, and must be upgraded first",
+    ]);
   });
 
   it("wait for a node that is silent, and say so", async () => {
@@ -151,8 +153,7 @@ it("a low pool loses its scheduled snapshots, the oldest first and only while it
   await m.run("db", { backup: policy }, { singleton: false, volumes: [{ ...plain, driver: "zfs" }] });
   const names = () => showCatalog(m.world, id).snapshots.map(({ name }) => name);
   const [own, busy, second, ...rest] = names();
-  const reportLow = (key: string) =>
-    m.reportAgent("a1", { poolFaults: [{ key, name: key, isLow: true, lostSnapshots: [] }] });
+  const reportLow = (key: string) => m.reportAgent("a1", { poolFaults: [{ key, name: key, isLow: true, lostSnapshots: [] }] });
   const nextRemoval = async (fault?: string) => {
     await m.pass(15_000);
     const [job] = ordered(m);

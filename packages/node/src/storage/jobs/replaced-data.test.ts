@@ -69,8 +69,8 @@ describe("the data that a restore replaces", () => {
   });
 
   it("is named by the plan", async () => {
-  const m = await running();
-  expect(planRestore(m.world, id)).toEqual({ replaces: "1 GiB on a1, no backup", whyNotKept: null });
+    const m = await running();
+    expect(planRestore(m.world, id)).toEqual({ replaces: "1 GiB on a1, no backup", whyNotKept: null });
   });
 
   it("is kept on DRBD too", async () => {

@@ -14,7 +14,6 @@ import { ask, id, made, report } from "./testing/job-market.ts";
 import { backedUpBlog, blueprintOf, lastJob } from "./testing/sites.ts";
 import { VolumeBound } from "@aether/core/internal/storage/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
 
 async function removeBlog(site: Site): Promise<void> {
@@ -63,16 +62,14 @@ describe("the id of a removed service", () => {
     expect(findLogTarget(site.world, operator, "db", false).placements).toHaveLength(1);
   });
 
-  it("brings no backups whose owner an earlier release has not recorded", async () => {
+  it("gives another application none of its backups", async () => {
     const site = new Site();
-    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 8 });
     await site.deploy(blueprintOf("blog"));
     await report(site, await ask(site, { kind: "backup" }), { outcome: made });
     await report(site, lastJob(site), { outcome: {} });
     await removeBlog(site);
     await site.pass();
     expect(catalogOf(site.world, id).backups).toHaveLength(1);
-    site.apply([FeatureLevelRaised.of("home", { from: 9, level: 8 })]);
     await site.pass();
     await site.deploy(blueprintOf("wiki"));
     expect(await ownerInOrder(site, id)).not.toHaveProperty("firstBackup");

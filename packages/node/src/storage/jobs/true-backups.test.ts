@@ -44,7 +44,6 @@ it("a password that has changed in an outside store raises the alert, and the ba
   expect(ordered(m)).toEqual([]);
 });
 
-
 describe("a backup with a wrong date", () => {
   const ids = (m: Market) => showCatalog(m.world, id).backups.map((backup) => backup.id);
 
@@ -116,7 +115,7 @@ describe("the password of a repository", () => {
     const restored = (wanted: unknown) => secretBackup.restore("restic", m.world.get(secrets, "restic")?.row, wanted, m.world);
     for (const wanted of [undefined, { sealed: null }, { sealed: sealed("Z") }])
       expect(restored(wanted)).toContain("is the password");
-    expect(restored({ sealed: sealed("A") })).toHaveLength(1);
+    expect(restored({ sealed: sealed("A") })).toEqual([]);
   });
 
   describe("that the file no longer names", () => {
@@ -159,7 +158,6 @@ describe("the password of a repository", () => {
       expect(remove(m, false)).toBe("ok");
     });
   });
-
 
   it("is not proved wrong by a job that has tried another secret", async () => {
     const m = await backedUp();

@@ -1,5 +1,5 @@
 /** Backups and restores of whole machines: the real rules and controllers, with nodes that report what the test says. */
-import { ClusterConfigured, FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
 import { buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { catalogOf } from "@aether/core/internal/storage/backup/state";
@@ -27,7 +27,7 @@ const definition = specOf({ backup: policy }, { ...machineTemplate, volumes: [ro
 const cluster = (): MachineMarket => new MachineMarket("a1");
 
 async function running(changes: Partial<BackupPolicy> = {}, spec: Partial<WorkloadSpec> = {}) {
-const m = cluster();
+  const m = cluster();
   if (spec.tenant !== undefined) m.must("SetTenant", spec.tenant, { tenant: { vlan: null, quota: {} } });
   await m.runMachine("pc", { ...spec, backup: { ...policy, ...changes } }, { volumes: [root, data] });
   return m;
@@ -108,7 +108,7 @@ describe("a machine's backup", () => {
   });
 
   it("needs a repository and a machine", async () => {
-  const m = await running();
+    const m = await running();
     await m.runMachine("bare", {}, { volumes: [root] });
     await m.run("web");
     expect(refusal(m, "BackUpVm", "bare.0")).toContain("has no repository");
@@ -140,8 +140,8 @@ describe("a restore in place", () => {
   });
 
   it("from an older backup ends with one backup of all disks", async () => {
-    const m = await running({}, 9);
-    m.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
+    const m = await running();
+    m.reportAgent("a1", { level: 9 });
     for (const id of [backup, "11111111"]) {
       await m.order("BackUpVm", "pc.0");
       await answer(m, made(id));
@@ -226,8 +226,8 @@ describe("a restore as a new workload", () => {
   });
 
   it("reads the source's repository below the cluster's address, and backs up into its own", async () => {
-    const m = cluster(9);
-    m.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
+    const m = cluster();
+    m.reportAgent("a1", { level: 9 });
     const section = { repository: "/default", password: repository.password };
     m.apply([ClusterConfigured.of("home", { configuration: { volume_backup: section } })]);
     const names = () => openJob(m).row.order?.storage?.repositories.map(({ name }) => name);

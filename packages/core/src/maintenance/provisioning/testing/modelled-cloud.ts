@@ -40,7 +40,6 @@ export class ModelledCloud {
   /** Those among them whose daemons show their certificate when they are dialled. */
   readonly awake = new Set<string>();
 
-
   constructor(size: number) {
     const members = firstMembers(size);
     this.submit({ type: "InitialiseCluster", id: "home", clusterId, size, provider: "gcp", configuration: {}, members });

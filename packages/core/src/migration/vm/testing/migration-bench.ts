@@ -150,7 +150,7 @@ export class MigrationBench {
     const before = this.world.get(agents, name)?.row.report;
     const { strays } = node;
     if (before?.stamp.epoch.generation !== node.generation || before.state.strays.join() !== strays.join())
-    send("ReportAgent", name, { version: "0.9.0", level: agentFeatureLevel, running: 0, strays, refused: [], obeys: null });
+      send("ReportAgent", name, { version: "0.9.0", level: agentFeatureLevel, running: 0, strays, refused: [], obeys: null });
   }
 
   contact(name: NodeName, contact: "reachable" | "suspected" | "lost"): void {

@@ -110,8 +110,7 @@ export class FleetWorld {
     const as = type.roles.includes("operator") ? operator : { ...actor, name: ownNamed.has(input.type) ? input.id : actor.name };
     const decision = type.decide(this.world, command, { actor: as, at: this.vendor.clock.now(), bits: "0".repeat(32) });
     if (isRejection(decision)) return { ok: false, rejection: decision, leader: this.leader };
-    if (decision.events.length > 0)
-      this.world.apply(decision.events, { at: this.vendor.clock.now(), actor: as });
+    if (decision.events.length > 0) this.world.apply(decision.events, { at: this.vendor.clock.now(), actor: as });
     const { index } = this.world;
     return { ok: true, index, version: 1, changed: decision.events.length > 0, replayed: false, answer: decision.answer };
   }

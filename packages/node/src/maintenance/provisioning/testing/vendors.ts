@@ -112,17 +112,12 @@ const joinsOf = (machine: MachineSpec): Promise<Joins> => {
   return known;
 };
 
-export async function worldOf(
-  vendor: Vendor,
-  zones: readonly string[],
-  sizes = [vendor.machine.size],
-): Promise<FleetWorld> {
+export async function worldOf(vendor: Vendor, zones: readonly string[], sizes = [vendor.machine.size]): Promise<FleetWorld> {
   const joins = await joinsOf(vendor.machine);
   const world = new FleetWorld(vendor, joins, { zones, sizes, healAfterMs: 120_000 });
   await world.begin();
   return world;
 }
-
 
 export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -32,10 +32,6 @@ export const all = "db ×2, web ×1";
 export class Shop extends Site {
   #backups = 0;
 
-  constructor() {
-    super();
-  }
-
   open(kind: string): readonly VolumeJob[] {
     return [...this.world.all(volumeJobs)].filter(({ row }) => isOpen(row) && row.task.kind === kind);
   }
