@@ -56,7 +56,8 @@ class Member {
   }
 
   #list(path: string): readonly Buffer[] {
-    if (path.startsWith("/v1/findings/outages")) return [Buffer.from(`${JSON.stringify({ index: 1, outages: this.#listOutages() })}\n`)];
+    if (path.startsWith("/v1/findings/outages"))
+      return [Buffer.from(`${JSON.stringify({ index: 1, outages: this.#listOutages() })}\n`)];
     const volumes = [...disks, "create"].map((id) => ({ id, inUse: this.state === "running", workload: "db" }));
     return [Buffer.from(`${JSON.stringify({ index: 1, volumes })}\n`)];
   }
@@ -75,12 +76,12 @@ class Member {
   }
 
   #listOutages(): readonly object[] {
-  if (this.readsUntilReady > 0) this.readsUntilReady--;
-  return this.readsUntilReady === 0 ? [] : [{ id: "db", name: "db", why: "it starts", outlook: "starting" }];
+    if (this.readsUntilReady > 0) this.readsUntilReady--;
+    return this.readsUntilReady === 0 ? [] : [{ id: "db", name: "db", why: "it starts", outlook: "starting" }];
   }
-  
+
   #readWorkload(): object {
-  const instances = [{ name: "db.0", workload: "db", ready: true }];
+    const instances = [{ name: "db.0", workload: "db", ready: true }];
     return { state: this.state, instances, spec: { template: { kind: "vm", volumes: [{ name: "data" }, { name: "wal" }] } } };
   }
 }

@@ -42,7 +42,6 @@ it.each<[string, string, object, object?]>([
   ["migrate", "migrates live; if that fails, it stops until n1 is back on duty", local, {}],
   ["wait", "runs on, and the drain waits: it has snapshots", {}, { blocker: "it has snapshots", holdsUpDrain: true }],
   ["stop", 'stops, and boots on another node, since on_drain is "stop"', { spec: { ...specOf(), onDrain: "stop" } }, {}],
-  ["stop", "stops, and boots on another node, since it cannot migrate: the members are older than 0.6.0", {}],
 ])("a drain's plan says %s: %s", async (action, text, workload, migration) => {
   expect(await planDrain(clusterWith(workload, migration), ["n1"])).toMatchObject([{ instance: "db.0", action, text }]);
 });

@@ -12,6 +12,8 @@ const released = (file: string): string => readFileSync(join(folderOf(previousFi
 
 /** The changelog has an upgrade step for each. */
 const removedFlags = / --label-routes\b|(?<=^cluster upgrade.*) --login \S+/gm;
+/** It was answered only of an agent below the floor. */
+const removedFields = /\.omitsJournals$/;
 
 function parse(words: readonly string[]): Invocation {
   const parsed = parseCommandLine(words, commands, groups);
@@ -48,7 +50,9 @@ it("the API has every route, parameter and answered field of the last release, a
       ...now.takes
         .filter((name) => name.endsWith("!") && !then.takes.includes(name))
         .map((name) => `${route} needs ${named(name)}`),
-      ...then.answers.filter((field) => !answered.has(field)).map((field) => `${route} does not answer ${field}`),
+      ...then.answers
+        .filter((field) => !answered.has(field) && !removedFields.test(field))
+        .map((field) => `${route} does not answer ${field}`),
     ];
   });
   expect(missing).toEqual([]);

@@ -35,7 +35,7 @@ function joinAgent(cloud: ModelledCloud, node: string, address = cloud.rowOf(nod
 }
 
 it("the leader of a recovered cluster keeps its machine and labels, and leaves the others' machines and names alone", () => {
-  const cloud = new ModelledCloud(3, 8);
+  const cloud = new ModelledCloud(3);
   recoverOnThird(cloud);
   expect(["n1", "n2", "n3"].map((node) => cloud.rowOf(node)?.state)).toEqual(["gone", "gone", "enrolled"]);
   expect(ownerIdOf(cloud.world)).toBe(clusterId);
@@ -43,14 +43,14 @@ it("the leader of a recovered cluster keeps its machine and labels, and leaves t
 });
 
 it("the survivor does not finish the removal of its own machine", () => {
-  const cloud = new ModelledCloud(3, 8);
+  const cloud = new ModelledCloud(3);
   expect(cloud.submit({ type: "RemoveInstance", id: "n3", attempt: 1, instance: "m-n3-1", why: "it was lost" })).toBeNull();
   recoverOnThird(cloud);
   expect(cloud.rowOf("n3")).toMatchObject({ state: "enrolled", id: "m-n3-1" });
 });
 
 it("the agents of lost members leave as fenced, and only a deleted machine counts as wiped", () => {
-  const cloud = new ModelledCloud(3, 8);
+  const cloud = new ModelledCloud(3);
   const nodes = ["n1", "n2", "n3"];
   for (const node of nodes) joinAgent(cloud, node);
   recoverOnThird(cloud);
@@ -60,14 +60,14 @@ it("the agents of lost members leave as fenced, and only a deleted machine count
 });
 
 it("another host that has joined under a lost member's name is not taken for fenced", () => {
-  const cloud = new ModelledCloud(3, 8);
+  const cloud = new ModelledCloud(3);
   joinAgent(cloud, "n1", "192.0.2.77");
   recoverOnThird(cloud);
   expect(cloud.world.get(fences, "n1")).toBeUndefined();
 });
 
 it("an agent whose machine was being made gets a new attempt, because its token was for the old cluster", () => {
-  const cloud = new ModelledCloud(3, 8);
+  const cloud = new ModelledCloud(3);
   cloud.submit({ type: "ScaleAgents", id: "home", count: 1 });
   for (const act of planProvisioning(cloud, cloud.settings, cloud.now)) cloud.carryOut(act, "none");
   expect(cloud.rowOf("a1")?.state).toBe("wanted");

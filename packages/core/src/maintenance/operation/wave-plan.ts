@@ -147,7 +147,11 @@ export function holdRefusal(
 }
 
 /** Why the node cannot be a target of this kind. A silent one can: it is waited for. */
-export function targetRefusal(world: World, kind: Pick<Kind, "name" | "executor" | "agentLevel">, node: string): Rejection | null {
+export function targetRefusal(
+  world: World,
+  kind: Pick<Kind, "name" | "executor" | "agentLevel">,
+  node: string,
+): Rejection | null {
   const agent = world.get(agents, node)?.row;
   const member = world.get(members, node)?.row;
   if (agent === undefined && member === undefined)

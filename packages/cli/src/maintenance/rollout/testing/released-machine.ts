@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
@@ -13,6 +12,7 @@ import type { Tutorial } from "../../../metal/lab/testing/tutorial.ts";
 import { builtCommand } from "../../../testing/built-command.ts";
 import { fifthFixture } from "../../../testing/release-fixtures.ts";
 import { installRelease } from "../../../testing/releases.ts";
+import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 
 /** Behind the first MiB and an ESP of 256 MiB. */
 const rootPartition = (page: Tutorial): string => `${page.disk("box1", "ssd")}?offset=${257 * 2 ** 20}`;
@@ -40,7 +40,7 @@ export async function replaceAgent(page: Tutorial): Promise<void> {
   await page.run("aether lab power box1 on");
   await waitFor({ what: "today's agent reports", withinMs: 600_000, everyMs: 3_000 }, async () => {
     const { contact, agent } = await page.json<NodeAnswer>("aether node show lab-1");
-    return contact === "reachable" && levelSupports(agent?.level, "rollouts")
+    return contact === "reachable" && agent?.level === agentFeatureLevel
       ? { ready: null }
       : { waiting: JSON.stringify({ contact, agent }) };
   });

@@ -28,7 +28,7 @@ export function fleetIn(text: string): FleetSpec {
   return fleet;
 }
 
-/** Plans and applies. The bench's cluster must be at feature level 5. */
+/** Plans and applies. */
 export function applyText(bench: RulesBench, text: string, prune = false, actor: Identity = operator): Done | Rejection {
   const objects = fleetIn(text);
   return bench.try(ApplyFleet.of("fleet", { objects, prune, revision: planFleet(bench.world, objects, prune).revision }), actor);

@@ -125,7 +125,7 @@ export class Box {
   name = "m-none";
   key = "";
   token = "";
-  /** Its image is of 0.7.0 or later. */
+  /** Its image can test it. */
   canTest = false;
   file: { readonly plan: string | null; readonly system: string | null } = { plan: null, system: null };
   readonly #bench: MachineBench;

@@ -21,7 +21,7 @@ const machine = { kind: "vm", command: [], resources: { cpuMillis: 1_000, memory
 
 export const machineTemplate: Partial<Template> = { ...machine, image, vm };
 
-/** It boots from an initrd, so a stop costs it nothing at any feature level. */
+/** It boots from an initrd, so a stop costs it nothing. */
 export const disklessTemplate: Partial<Template> = { ...machine, vm: { ...vm, kernel: image, initrd: image } };
 
 export const localVolume = { name: "data", path: "/data", sizeBytes: 10 * GiB, driver: "folder" } as const;

@@ -159,7 +159,7 @@ it.concurrent.each([
   ["an index that is not the manifest's", altering("manifest", otherIndex), "n2: the index does not match its SHA-256"],
   ["a changed block", altering("boot", (frame) => flipped(frame, 1_000)), /n2: 1 blocks did not arrive, or do not match/],
   ["a frame without an end", altering("boot", (frame) => flipped(frame, 0)), "n2: it sent a frame that is too large"],
-  ["a system of 0.5.0", altering("manifest", ofRelease5), "built before Aether 0.6.0; build it again"],
+  ["a system of 0.5.0", altering("manifest", ofRelease5), "no index of its blocks; build it again"],
 ])("%s is refused, and nothing gets its name", { timeout: 30_000 }, async (_, source, why) => {
   const { stage, folder } = machine();
   await expect(stage([source])).rejects.toThrow(why);
