@@ -1,6 +1,5 @@
-/** Where agents reach a member, and which agents it serves. */
+/** Where agents reach a member. */
 import { addressText, parseAddress } from "../../kernel/address.ts";
-import { levelFor } from "../../kernel/features.ts";
 
 export const sessionPath = "/v1/agent";
 /** Where an agent without a session waits to be asked for streams. */
@@ -9,10 +8,8 @@ export const standbyPath = "/v1/agent/standby";
 export const programPath = "/v1/program/";
 export const sessionAlpn = "aether-agent/1";
 
-/** The feature level that this build's agent reads, and the first one that had agents. */
+/** The feature level that this build's agent reads. */
 export const agentFeatureLevel = 9;
-/** Agents may be two releases behind. Nothing yet needs more than the first ones can do, so those are served too. */
-export const agentFeatureLevelOldest = levelFor("agents");
 
 export const agentPortOffset = 1_000;
 

@@ -62,39 +62,37 @@ export const Report = Schema.Struct({
   partial: Schema.optionalKey(Schema.Literal(true)),
   /** It runs no singleton unless this watchdog is armed. `virtual`: a hypervisor or the kernel can pause it. */
   watchdog: Schema.optionalKey(Schema.Struct({ timeoutMs: between(1_000, 600_000), virtual: Schema.Boolean })),
-  /** From level 6 on: the IP address at which its workloads answer, unless that is loopback. */
+  /** The IP address at which its workloads answer, unless that is loopback. */
   host: Schema.optionalKey(text(64)),
-  /** From level 7 on: the addresses besides `host` from which it connects to other nodes. */
+  /** The addresses besides `host` from which it connects to other nodes. */
   sources: Schema.optionalKey(Schema.Array(IpAddress).check(Schema.isMaxLength(8))),
-  /** From level 7 on: the UUID in its firmware, if it can read one. Fence devices are checked against it. */
+  /** The UUID in its firmware, if it can read one. Fence devices are checked against it. */
   systemUuid: Schema.optionalKey(text(36)),
-  /** From level 7 on, if its host has an sshd. */
+  /** If its host has an sshd. */
   ssh: Schema.optionalKey(Schema.Struct({ hostKey: SshHostKey, port: between(1, 65_535) })),
-  /** From level 6 on: its build, and the kind of bundle that it needs. */
+  /** Its build, and the kind of bundle that it needs. */
   release: Schema.optionalKey(Schema.Struct({ id: text(80), platform: text(64) })),
-  /** From level 6 on. */
   warnings: Schema.optionalKey(Schema.Array(AgentWarning).check(Schema.isMaxLength(16))),
-  /** From level 6 on. */
   poolFaults: Schema.optionalKey(Schema.Array(PoolFault).check(Schema.isMaxLength(8))),
-  /** From level 6 on: whether the host has a bond, DRBD or an adapter (sites/facts). */
+  /** Whether the host has a bond, DRBD or an adapter (sites/facts). */
   hasFacts: Schema.optionalKey(Schema.Boolean),
-  /** From level 6 on, if it can keep DRBD volumes: the address at which it replicates, and the version of its kernel's module. */
+  /** If it can keep DRBD volumes: the address at which it replicates, and the version of its kernel's module. */
   drbd: Schema.optionalKey(Schema.Struct({ address: IpAddress, version: text(32) })),
-  /** From level 8 on, beside `drbd`. Other nodes say this in their bids, but a DRBD copy is planned without an auction. */
+  /** Beside `drbd`. Other nodes say this in their bids, but a DRBD copy is planned without an auction. */
   lacksRestic: Schema.optionalKey(Schema.Literal(true)),
-  /** From level 6 on, in a cluster that was recovered: the first hundred volumes that a promotion or a restore has given it, and when. */
+  /** In a cluster that was recovered: the first hundred volumes that a promotion or a restore has given it, and when. */
   promotions: Schema.optionalKey(
     Schema.Array(Schema.Struct({ volume: text(128), generation: Index, index: Index })).check(Schema.isMaxLength(100)),
   ),
-  /** From level 7 on: what its volumes hold. With more than 200, the fullest. */
+  /** What its volumes hold. With more than 200, the fullest. */
   volumeUsage: Schema.optionalKey(
     Schema.Array(Schema.Struct({ volume: text(128), usedBytes: Index })).check(Schema.isMaxLength(200)),
   ),
-  /** From level 9 on: why it cannot delete a volume or set it aside, or that a process has lost its way to one. */
+  /** Why it cannot delete a volume or set it aside, or that a process has lost its way to one. */
   volumeFaults: Schema.optionalKey(listOf(Schema.Struct({ volume: text(128), why: text(500) }), volumeFaultsMax)),
-  /** From level 7 on: the log sinks that are behind with this node's lines, or have missed some. */
+  /** The log sinks that are behind with this node's lines, or have missed some. */
   logSinks: Schema.optionalKey(listOf(LogSinkReport, 16)),
-  /** From level 8 on: the kernel's name of its host, which restic writes into its locks. */
+  /** The kernel's name of its host, which restic writes into its locks. */
   hostName: Schema.optionalKey(text(255)),
 });
 export type Report = typeof Report.Type;

@@ -19,7 +19,6 @@ import { AgentExpected, AgentJoined, AgentLabelled, AgentLimitedToObserving } fr
 import { agents, isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
-import { supports } from "../cluster/state.ts";
 import { isMachinePool, machinePoolOf } from "./machine-pool.ts";
 
 export const agentsMax = 50_000;
@@ -89,7 +88,7 @@ export const joinRules = [
 
 /** For `AgentJoined`. An expected agent counts too, because its row has replaced that of any former host. */
 export const markReusedName = (world: World, name: string): { readonly reusesName?: true } =>
-  world.get(agents, name) !== undefined && supports(world, "reusedNames") ? { reusesName: true } : {};
+  world.get(agents, name) !== undefined ? { reusesName: true } : {};
 
 export const unknownPoolRefusal = (pool: string): Rejection =>
   reject(

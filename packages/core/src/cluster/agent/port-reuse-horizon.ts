@@ -6,14 +6,19 @@ import type { Horizon } from "../agent-protocol/frames.ts";
 import type { World } from "../../kernel/world.ts";
 import { agents, type AgentRow } from "./state.ts";
 
-/** Of the nodes that may still route, the one that was lost first. `index`: the entry that recorded its loss. */
+/**
+ * Of the nodes that may still route, the one that was lost first. `index`: the entry that recorded its loss. An outdated agent counts as
+ * lost from the beginning, because no entry records how old its routes are.
+ */
 export function firstLost(world: World): Horizon["lost"] {
+  const [outdated] = world.by(agents, "has", "frozen-routes");
+  if (outdated !== undefined) return { node: outdated.id, index: 0 };
   const [first] = world.by(agents, "has", "stale-routes").toSorted((a, b) => a.row.contactIndex - b.row.contactIndex);
   return first && { node: first.id, index: first.row.contactIndex };
 }
 
 /** Whether every node that can have an instance in a route holds its ports back. Until then a proxy ends with its lease. */
-export const arePortsHeld = (world: World): boolean => world.countBy(agents, "has", "no-port-holds") === 0;
+export const arePortsHeld = (world: World): boolean => world.countBy(agents, "has", "frozen-routes") === 0;
 
 /**
  * The lost node that may still send another host's traffic to this node's IP address, if any. That host's port holds have ended with it, and

@@ -9,6 +9,7 @@ import type { Contact, Duty } from "../member/transitions.ts";
 import type { AgentEvent, Report } from "./events.ts";
 import { agentTransitions, allows, type DutyEvent } from "./transitions.ts";
 import { levelSupports, type AgentFeature } from "../../kernel/features.ts";
+import { isBelowFloor } from "../../old-data/floor.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 
 export interface AgentRow {
@@ -23,7 +24,7 @@ export interface AgentRow {
   readonly address: string | null;
   /** Made by the cluster's provider, for `cluster scale --agents`. */
   readonly managed: boolean;
-  /** Something else manages its host: nothing is placed on it, ordered of it, or done to it. Level 6. */
+  /** Something else manages its host: nothing is placed on it, ordered of it, or done to it. */
   readonly observeOnly?: true;
   readonly profile: Profile;
   readonly duty: Duty;
@@ -42,14 +43,14 @@ export interface AgentRow {
   readonly contact: Contact;
   /** Index of the entry that last recorded a change of contact. */
   readonly contactIndex: number;
-  /** Index of the entry that last allowed a failover from it. Level 8. */
+  /** Index of the entry that last allowed a failover from it. */
   readonly failoverIndex?: number;
   readonly report: { readonly stamp: Stamp; readonly state: Report } | null;
   /** While another boot or host may still hold the lease of this name: index of the entry with which it lost the name. */
   readonly handover: number | null;
-  /** The last IP addresses that workloads of this name answered at, each with the entry from which they no longer do. Level 6. */
+  /** The last IP addresses that workloads of this name answered at, each with the entry from which they no longer do. */
   readonly formerHosts?: readonly { readonly host: string; readonly index: number }[];
-  /** The last host that had this node's name before, if it has told its own. Its locks may still be in a repository. Level 8. */
+  /** The last host that had this node's name before, if it has told its own. Its locks may still be in a repository. */
   readonly replacedHost?: { readonly name: string; readonly incarnation: number };
 }
 
@@ -95,18 +96,16 @@ function managedKeys({ left, managed, revoked, duty }: AgentRow, id: string): re
 
 /**
  * The keys of the index `has` that tell when ports and addresses may be used again (port-reuse-horizon.ts). A lost node has "stale-routes": it may
- * serve by its last view, also after it was switched off and on, until an operator says that it is gone. An agent of an older build has
- * "no-port-holds". A drained one has neither, because it has said that it runs nothing.
+ * serve by its last view, also after it was switched off and on, until an operator says that it is gone. An outdated agent has
+ * "frozen-routes": it is told of no change. A drained one has neither, because it has said that it runs nothing.
  */
 function routingKeys(row: AgentRow): readonly string[] {
   if (agentLifecycle(row) !== "active" || row.duty === "decommissioned" || row.observeOnly) return [];
-  if (row.contact === "lost") return ["stale-routes"];
-  return isKnownToLack(row, "portHolds") ? ["no-port-holds"] : [];
+  return [...(row.contact === "lost" ? ["stale-routes"] : []), ...(isOutdated(row) ? ["frozen-routes"] : [])];
 }
 
-/** Feature level 7 brought private ports. A node that only observes, or that is drained, runs nothing that could have one. */
-const lacksPortFilter = (row: AgentRow): boolean =>
-  agentLifecycle(row) === "active" && !row.observeOnly && row.duty !== "decommissioned" && isKnownToLack(row, "privatePorts");
+/** Its agent is too old to take orders. It keeps its work running, and can only be upgraded. */
+const isOutdated = (row: AgentRow): boolean => agentLifecycle(row) === "active" && isBelowFloor(row.report?.state.level);
 
 export const agents: Table<
   AgentRow,
@@ -131,10 +130,8 @@ export const agents: Table<
       ...(agentLifecycle(row) === "active" && !row.observeOnly && (row.duty !== "on-duty" || row.contact !== "reachable")
         ? ["unavailable"]
         : []),
-      // Feature level 6 brought the checks that a node makes by itself, such as those of signatures.
-      ...(agentLifecycle(row) === "active" && isKnownToLack(row, "signers") ? ["no-guards"] : []),
+      ...(isOutdated(row) ? ["outdated"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.drbd !== undefined ? ["drbd"] : []),
-      ...(lacksPortFilter(row) ? ["no-port-filter"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.volumeUsage !== undefined ? ["volume-usage"] : []),
       ...(row.report?.state.hostName === undefined ? [] : [`host-name/${row.report.state.hostName}`]),
       ...(agentLifecycle(row) === "active" && !row.observeOnly && row.report !== null && row.report.state.hostName === undefined
@@ -149,10 +146,10 @@ export const agents: Table<
   isRoutineChange: isRecount,
 };
 
-/** Feature level 7 brought log sinks. An agent that only observes runs no workloads, and so has no lines. */
+/** An agent that only observes runs no workloads, and so has no lines. */
 function logSinkKeys(row: AgentRow): readonly string[] {
   if (agentLifecycle(row) !== "active" || row.observeOnly === true || row.report === null) return [];
-  if (!levelSupports(row.report.state.level, "logSinks")) return ["no-log-sinks"];
+  if (isOutdated(row)) return ["no-log-sinks"];
   return row.report.state.logSinks === undefined ? [] : ["log-sink-trouble"];
 }
 
@@ -264,17 +261,14 @@ export const takesLease = (row: AgentRow, boot: string | null): boolean =>
 
 const formerHostsMax = 4;
 
-/**
- * Adds the row's address to its former ones. Gives nothing for a row that has never had an address, so that events from before level 6 make
- * the same rows.
- */
+/** Adds the row's address to its former ones. A row that has never had an address gets no such field. */
 function withFormerHost({ report, formerHosts }: AgentRow, index: number): Pick<AgentRow, "formerHosts"> {
   const host = report?.state.host;
   if (host === undefined) return formerHosts === undefined ? {} : { formerHosts };
   return { formerHosts: [...(formerHosts ?? []).filter((one) => one.host !== host), { host, index }].slice(-formerHostsMax) };
 }
 
-/** Agents report their host's name only at level 8, so earlier events make the same rows. */
+/** A row whose hosts have never told their names gets no such field. */
 function withReplacedHost({ report, incarnation, replacedHost }: AgentRow): Pick<AgentRow, "replacedHost"> {
   const name = report?.state.hostName;
   if (name !== undefined) return { replacedHost: { name, incarnation } };

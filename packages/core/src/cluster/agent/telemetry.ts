@@ -59,9 +59,9 @@ export const Telemetry = Schema.Struct({
   }),
   /** The root file system first, then the largest. */
   disks: reading(Schema.Array(Disk)),
-  /** Absent if there is none, and before 0.6.0. */
+  /** Absent if there is none. */
   storagePools: Schema.optionalKey(Schema.Array(StoragePool)),
-  /** Absent if there is none, and before 0.6.0. */
+  /** Absent if there is none. */
   containerEngine: Schema.optionalKey(ContainerEngine),
   /** The nearest to its limit first. */
   temperatures: reading(Schema.Array(Temperature)),

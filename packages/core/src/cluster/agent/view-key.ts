@@ -5,7 +5,7 @@ import type { Report } from "./events.ts";
 
 export const agentsInView = viewKey<OwnView>("agent");
 
-/** The IP addresses from which a node connects to others. Every agent gets them in `broadcast` frames. Level 7. */
+/** The IP addresses from which a node connects to others. Every agent gets them in `broadcast` frames. */
 export interface NodeAddresses {
   /** Where its workloads answer. */
   readonly host: string;
@@ -23,7 +23,7 @@ export interface OwnView extends Profile {
   readonly since: number;
   /** The boot that gets the lease. */
   readonly boot: string | null;
-  /** From level 6 on. `handover`: the previous boot may still run work. `shared`: a second machine runs with this agent's key. */
+  /** `handover`: the previous boot may still run work. `shared`: a second machine runs with this agent's key. */
   readonly handover?: true;
   readonly shared?: true;
   /** As the cluster has recorded it. A fence may rely on it. */

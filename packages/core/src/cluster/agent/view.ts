@@ -1,5 +1,4 @@
 /** What an agent is told of itself. */
-import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { ReportAgent } from "./commands.ts";
 import type { Report } from "./events.ts";
@@ -13,14 +12,14 @@ export const isNameShared = (state: Report | undefined): boolean =>
 export const agentView: NounView<AgentRow, OwnView> = {
   key: agentsInView,
   to: "self",
-  render: ({ profile, duty, evacuating, since, report, handover }, level): OwnView => ({
+  render: ({ profile, duty, evacuating, since, report, handover }): OwnView => ({
     ...profile,
     duty,
     carries: duty === "joining" || duty === "on-duty" || evacuating,
     since: since.index,
     boot: report?.stamp.boot ?? null,
-    ...(levelSupports(level, "agentHandover") && handover !== null && { handover: true }),
-    ...(levelSupports(level, "agentHandover") && isNameShared(report?.state) && { shared: true }),
+    ...(handover !== null && { handover: true }),
+    ...(isNameShared(report?.state) && { shared: true }),
     ...(report?.state.watchdog && { watchdog: report.state.watchdog }),
   }),
   receipt: ReportAgent.type,
@@ -31,9 +30,9 @@ export const agentView: NounView<AgentRow, OwnView> = {
  * What all agents are told of a node, so that their private ports admit it. A lost node stays, because it may be cut off from the members
  * alone. The address that it joined from is left out: that may be a NAT's or a proxy's, which strangers share.
  */
-export function renderNodeAddresses(row: AgentRow, level: number): NodeAddresses | undefined {
+export function renderNodeAddresses(row: AgentRow): NodeAddresses | undefined {
   const { host, sources } = row.report?.state ?? {};
-  if (!levelSupports(level, "privatePorts") || host === undefined || agentLifecycle(row) !== "active" || row.observeOnly)
+  if (host === undefined || agentLifecycle(row) !== "active" || row.observeOnly)
     return undefined;
   return { host, ...(sources && { sources }) };
 }

@@ -6,6 +6,7 @@ import { someOf } from "../alert/names.ts";
 import type { AlertShown } from "../alert/shapes.ts";
 import { showFiring } from "../alert/show.ts";
 import { firingRow, isCovered, silencePatterns } from "../alert/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import { clusters, theCluster } from "../../cluster/cluster/state.ts";
 import { findOpenings } from "../../identity/admin/openings.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
@@ -74,7 +75,7 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     ),
   ];
   const alerts = countAlerts(firing);
-  const notes = [...signingNotes(world), ...protectionNotes(world), ...unverifiedDeviceNotes(world)];
+  const notes = [...signingNotes(world), ...outdatedAgentNotes(world), ...protectionNotes(world), ...unverifiedDeviceNotes(world)];
   const member = observation?.member ?? null;
   return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }
@@ -104,6 +105,12 @@ function signingNotes(world: World): readonly string[] {
   if (signerPolicyOf(world) !== null)
     return findOpenings(world).map((opening) => `every operator can reach the cluster secret: ${opening}`);
   return ["there are no signers, so releases and systems run unsigned; see: aether cluster signer set --help"];
+}
+
+function outdatedAgentNotes(world: World): readonly string[] {
+  const names = world.by(agents, "has", "outdated").map(({ id }) => id);
+  if (names.length === 0) return [];
+  return [`outdated agents keep their work running, but take no orders: ${someOf(names, 5)}; run: aether cluster upgrade`];
 }
 
 /** The reason for what this member sees itself, whether or not its alert fires yet. There is none if a silence covers that alert. */

@@ -1,5 +1,4 @@
 /** The first frame of a connection: who may join, who gets a session, and who only a new certificate. */
-import { agentFeatureLevelOldest } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { successionStatement, type Frame, type Link } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { timeScale } from "@aether/core/internal/cluster/agent-protocol/times";
 import { JoinAgent } from "@aether/core/internal/cluster/agent/commands";
@@ -58,16 +57,6 @@ export function rowRefusal(row: AgentRow | undefined, { name, digest }: AgentCer
   if (row === undefined) return { reason: "not_found", message: `the cluster has no node ${name}`, hint, retryMs };
   if (row.revoked || row.key !== digest) return { reason: "revoked", message: `node ${name} was revoked`, hint, retryMs };
   return row.left ? { reason: "left", message: `node ${name} has left the cluster`, hint, retryMs } : null;
-}
-
-export function checkFeatureLevel({ level }: Frame<"hello">): Refusal | null {
-  if (level >= agentFeatureLevelOldest) return null;
-  return {
-    reason: "feature_level",
-    message: `this agent reads level ${level}, and ${agentFeatureLevelOldest} is needed`,
-    hint: "upgrade the agent",
-    retryMs,
-  };
 }
 
 /** Refuses an agent with other lease times. The leader's wait for a silent node covers its lease and its stop only if both use the same. */

@@ -3,9 +3,9 @@
  * of them, and then their changes. They are rendered once for each feature level, and no session remembers what it was sent.
  */
 import { currentGeneration } from "@aether/core/internal/cluster/generation/state";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { World } from "@aether/core/internal/kernel/world";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import type { Clock } from "@aether/raft/internal/types";
 import type { Session } from "./session.ts";
 
@@ -41,8 +41,9 @@ export class Broadcast {
     this.#timers = timers;
   }
 
+  /** An outdated agent gets nothing, and so keeps what it has. */
   add(reader: Reader): void {
-    if (!levelSupports(reader.level, "broadcasts")) return;
+    if (isBelowFloor(reader.level)) return;
     this.#renderedAt(reader.level);
     this.#readers.add(reader);
     this.#waiting.add(reader);

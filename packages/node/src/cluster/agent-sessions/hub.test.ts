@@ -22,12 +22,12 @@ beforeEach(async () => {
 });
 
 const dayMs = 86_400_000;
-const hello = { t: "hello", level: 3, version: "0.3.0", boot: "first" };
+const hello = { t: "hello", level: agentFeatureLevel, version: "0.9.0", boot: "first" };
 const pass = (ms: number) => lab.clock.advance(ms);
 const kinds = (frames: readonly MemberFrame[]) => frames.map((frame) => (frame.t === "refused" ? frame.reason : frame.t));
 const stateOf = (id: string) => lab.leader.world.get(jobs, id)?.row.state;
 
-async function place(id: string, node: string, text = "v1", needs = 3): Promise<void> {
+async function place(id: string, node: string, text = "v1", needs = 0): Promise<void> {
   lab.submit(PlaceJob.of(id, { node, text, needs }));
   await pass(10);
 }
@@ -137,10 +137,6 @@ describe("mixed versions", () => {
   it("an agent learns the address that its session comes from", async () => {
     await pass(20_000);
     expect(box.agent.seenFrom).toBe("192.0.2.7");
-  });
-
-  it("an agent that is too old is told so", async () => {
-    expect(kinds((await impersonate(box.certificate, { ...hello, level: 0 })).frames)).toEqual(["feature_level"]);
   });
 
   it("an agent with other lease times gets no session", async () => {

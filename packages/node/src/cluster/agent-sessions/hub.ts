@@ -16,10 +16,9 @@ import { firstLost } from "@aether/core/internal/cluster/agent/port-reuse-horizo
 import { agents, isObserveOnly } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { currentGeneration, generationId, generations } from "@aether/core/internal/cluster/generation/state";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { isOutdated, join, checkFeatureLevel, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
+import { isOutdated, join, noGeneration, renew, rowRefusal, timeScaleRefusal } from "./admission.ts";
 import { Broadcast } from "./broadcast.ts";
 import { certificateDays, deadlineMs, type AgentCertificate, type SessionPorts } from "./ports.ts";
 import { Questions } from "./questions.ts";
@@ -146,7 +145,6 @@ export class Hub {
     if (!this.#connections.has(connection)) return;
     const refusal =
       rowRefusal(ports.store.world.get(agents, certificate.name)?.row, certificate) ??
-      checkFeatureLevel(hello) ??
       timeScaleRefusal(hello);
     if (refusal !== null && refusal.reason !== "left")
       ports.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
@@ -222,7 +220,7 @@ export class Hub {
     if (this.#horizon?.index !== applied) this.#horizon = { index: applied, lost: firstLost(world) };
     const horizon = this.#relay.isUnsure ? { ...this.#horizon, unsure: true } : this.#horizon;
     const terms = { leaseMs, beatMs, giveWayMs: giveWayMs(this.#sessions.size), horizon };
-    const seenFrom = n === 1 && levelSupports(session.level, "privatePorts") ? session.address : undefined;
+    const seenFrom = n === 1 ? session.address : undefined;
     send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, ...terms, seenFrom });
     if (now >= session.renewAt) void this.#renew(session, now);
     this.#ports.onConfirmed?.(session, () => this.#renew(session, now));

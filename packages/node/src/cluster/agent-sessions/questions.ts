@@ -1,6 +1,7 @@
 /** Asks a member's own agents, and returns the answers that come in time. */
 import type { Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { jsonFault } from "@aether/core/internal/kernel/json";
+import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import type { Clock } from "@aether/raft/internal/types";
 import type { Session } from "./session.ts";
 
@@ -26,7 +27,7 @@ interface Open {
   readonly finish: () => void;
 }
 
-/** All that an agent is asked which only observes. */
+/** All that an agent is asked which only observes, or is outdated. So neither bids in an auction. */
 const readingTopics = new Set(["telemetry", "log", "facts"]);
 const openMax = 1_000;
 /** Agents asked in one turn of the event loop. Between turns, the question leaves for the other members and the first answers are read. */
@@ -36,6 +37,13 @@ const askedPerTurn = 128;
 function passable(body: unknown): Pick<Reply, "body" | "fault"> {
   const expected = jsonFault(body, Infinity, 32);
   return expected === null ? { body } : { fault: `its answer is not ${expected}` };
+}
+
+function refuseQuestion(session: Session | undefined): Reply | null {
+  if (session === undefined) return null;
+  const { name, observeOnly, level } = session;
+  if (observeOnly === true) return { name, fault: `node ${name} only observes` };
+  return isBelowFloor(level) ? { name, fault: `the agent of ${name} is outdated; run: aether cluster upgrade` } : null;
 }
 
 function newestSample({ name, telemetry, fault }: Session, now: number): Reply | null {
@@ -62,10 +70,11 @@ export class Questions {
 
   /** Agents of other members, and those that are late, have no reply. */
   ask(question: Question): Promise<readonly Reply[]> {
-    const isBarred = (name: string): boolean => this.#sessions.get(name)?.observeOnly === true;
-    if (readingTopics.has(question.topic) || !question.names.some(isBarred)) return this.#ask(question);
-    const refused = question.names.filter(isBarred).map((name) => ({ name, fault: `node ${name} only observes` }));
-    const names = question.names.filter((name) => !isBarred(name));
+    if (readingTopics.has(question.topic)) return this.#ask(question);
+    const refused = question.names.flatMap((name) => refuseQuestion(this.#sessions.get(name)) ?? []);
+    if (refused.length === 0) return this.#ask(question);
+    const barred = new Set(refused.map(({ name }) => name));
+    const names = question.names.filter((name) => !barred.has(name));
     return this.#ask({ ...question, names }).then((replies) => [...refused, ...replies]);
   }
 

@@ -1,7 +1,6 @@
 /** Turns an agent's receipts into commands, with the agent as their actor, and no faster than the log can bear. */
 import { receiptsMax, type Frame } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { LeaveAgent, RecordReceipts } from "@aether/core/internal/cluster/agent/commands";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { reject, type Command } from "@aether/core/internal/kernel/command";
 import { jsonFault } from "@aether/core/internal/kernel/json";
 import type { Epoch, Stamp } from "@aether/core/internal/kernel/view";
@@ -81,8 +80,7 @@ export class Recorder {
       return { thing, type: view.receipt, id: thing.slice(thing.indexOf("/") + 1), state, sharesEntry };
     });
     const shared = receipts.filter(({ sharesEntry }) => sharesEntry);
-    if (shared.length < 2 || !supports(this.#ports.store.world, "sharedReceipts"))
-      return this.#recordEach(session, stamp, receipts);
+    if (shared.length < 2) return this.#recordEach(session, stamp, receipts);
     const others = receipts.filter(({ sharesEntry }) => !sharesEntry);
     return (await Promise.all([this.#recordTogether(session, stamp, shared), this.#recordEach(session, stamp, others)])).flat();
   }

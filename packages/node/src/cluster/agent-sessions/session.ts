@@ -13,7 +13,7 @@ export interface Session {
   readonly address?: string;
   /** Its agent only observes. */
   readonly observeOnly?: boolean;
-  /** The feature level at which its view is rendered. */
+  /** The lower of the agent's feature level and the cluster's. Its view is rendered for it. */
   readonly level: number;
   /** Each thing of its view as it was sent: its JSON, or the feature level that the agent would need to read it. */
   readonly sent: Map<string, string | number>;

@@ -10,6 +10,8 @@
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Epoch, NounView } from "@aether/core/internal/kernel/view";
 import { byName, type Stored, type World } from "@aether/core/internal/kernel/world";
+import { floorLevel, isBelowFloor } from "@aether/core/internal/old-data/floor";
+import { suitsOutdatedAgent } from "@aether/core/internal/old-data/outdated-agents";
 import type { Session } from "./session.ts";
 import { Watches } from "./watches.ts";
 
@@ -51,7 +53,7 @@ export class Views {
     const all: Changes = new Map();
     for (const noun of this.#nouns.values()) {
       for (const { id, row } of this.#thingsOf(noun, session)) {
-        const rendered = render(noun.view, row, session.level, this.#world, id);
+        const rendered = render(noun, row, session.level, this.#world, id);
         if (rendered !== undefined) all.set(`${noun.name}/${id}`, rendered);
       }
     }
@@ -78,7 +80,7 @@ export class Views {
       const readers = this.#readersOf(noun, id, row);
       const byLevel = new Map<number, Rendered>();
       for (const session of readers) {
-        if (!byLevel.has(session.level)) byLevel.set(session.level, render(noun.view, row, session.level, this.#world, id));
+        if (!byLevel.has(session.level)) byLevel.set(session.level, render(noun, row, session.level, this.#world, id));
         note(session, thing, byLevel.get(session.level));
       }
       for (const session of this.#holders.get(thing) ?? []) if (!readers.has(session)) note(session, thing, undefined);
@@ -100,8 +102,8 @@ export class Views {
   #followWatches(session: Session): Changes {
     const changes: Changes = new Map();
     for (const { noun, stored, isWatched } of this.#watches.follow(session)) {
-      const view = isWatched ? noun.view : undefined;
-      changes.set(`${noun.name}/${stored.id}`, view && render(view, stored.row, session.level, this.#world, stored.id));
+      const row = isWatched ? stored.row : undefined;
+      changes.set(`${noun.name}/${stored.id}`, render(noun, row, session.level, this.#world, stored.id));
     }
     return changes;
   }
@@ -176,8 +178,12 @@ export class Views {
   }
 }
 
-function render(view: NounView, row: unknown, level: number, world: World, id: string): Rendered {
-  if (row === undefined) return undefined;
+function render({ name, view }: Noun, row: unknown, level: number, world: World, id: string): Rendered {
+  if (view === undefined || row === undefined) return undefined;
+  const renderedAt = Math.max(level, floorLevel);
   const needed = view.needs?.(row) ?? 0;
-  return needed > level ? needed : JSON.stringify(view.render(row, level, world, id));
+  if (needed > renderedAt) return needed;
+  const rendered = view.render(row, renderedAt, world, id);
+  if (rendered === undefined) return undefined;
+  return isBelowFloor(level) && !suitsOutdatedAgent(`${name}/${id}`, rendered) ? floorLevel : JSON.stringify(rendered);
 }

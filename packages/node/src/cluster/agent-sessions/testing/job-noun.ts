@@ -20,8 +20,8 @@ export const jobs: Table<JobRow, "node"> = { name: "job", indexes: { node: (row)
 
 const placement = { node: Schema.String, text: Schema.String, needs: Schema.Number };
 const receipt = { stamp: Stamp, state: Schema.String };
-const JobPlaced = defineEvent({ type: "JobPlaced", v: 1, level: 3, fields: placement });
-const JobReported = defineEvent({ type: "JobReported", v: 1, level: 3, fields: receipt });
+const JobPlaced = defineEvent({ type: "JobPlaced", v: 1, fields: placement });
+const JobReported = defineEvent({ type: "JobReported", v: 1, fields: receipt });
 export const PlaceJob = defineCommand({ type: "PlaceJob", roles: ["operator"], id: Schema.String, fields: placement });
 const ReportJob = defineCommand({ type: "ReportJob", roles: ["agent"], id: Schema.String, fields: receipt });
 
