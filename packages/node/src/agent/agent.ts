@@ -11,7 +11,7 @@ import {
 } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Report } from "@aether/core/internal/cluster/agent/events";
 import { diskFull } from "@aether/core/internal/cluster/agent/full-disk";
-import { levelSupports, type Feature } from "@aether/core/internal/kernel/features";
+import { levelSupports } from "@aether/core/internal/kernel/features";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
@@ -190,7 +190,6 @@ export class Agent {
     const host = this.#ports.host?.();
     const sources = this.#ports.sources?.().filter((source) => source !== host) ?? [];
     const ssh = this.#ports.ssh?.();
-    const knows = (feature: Feature): boolean => levelSupports(this.#featureLevel, feature);
     const hostName = this.#ports.hostName?.();
     const own: Report = {
       version: this.#ports.version,
@@ -201,21 +200,21 @@ export class Agent {
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
-      ...(levelSupports(this.#featureLevel, "lockReleases") && hostName !== undefined && { hostName }),
-      ...(knows("agentUpgrades") && this.#ports.release !== undefined && { release: this.#ports.release }),
-      ...(knows("hostReports") && hasFacts !== undefined && { hasFacts }),
-      ...(knows("drbd") && drbd !== undefined && { drbd }),
-      ...(knows("hostReports") && host !== undefined && { host }),
-      ...(knows("privatePorts") && sources.length > 0 && { sources }),
-      ...(knows("deviceVerification") && this.#ports.systemUuid !== undefined && { systemUuid: this.#ports.systemUuid }),
-      ...(knows("hostKeys") && ssh !== undefined && { ssh }),
-      ...(knows("hostReports") && warnings.length > 0 && { warnings }),
-      ...(knows("hostReports") && promotions.length > 0 && { promotions }),
-      ...(knows("hostReports") && poolFaults.length > 0 && { poolFaults }),
-      ...(knows("volumeUsage") && volumeUsage.length > 0 && { volumeUsage }),
-      ...(knows("guardedVolumes") && volumeFaults.length > 0 && { volumeFaults }),
-      ...(knows("logSinks") && logSinks.length > 0 && { logSinks }),
-      ...(knows("resticOfCopies") && drbd !== undefined && lacksRestic && { lacksRestic }),
+      ...(hostName !== undefined && { hostName }),
+      ...(this.#ports.release !== undefined && { release: this.#ports.release }),
+      ...(hasFacts !== undefined && { hasFacts }),
+      ...(drbd !== undefined && { drbd }),
+      ...(host !== undefined && { host }),
+      ...(sources.length > 0 && { sources }),
+      ...(this.#ports.systemUuid !== undefined && { systemUuid: this.#ports.systemUuid }),
+      ...(ssh !== undefined && { ssh }),
+      ...(warnings.length > 0 && { warnings }),
+      ...(promotions.length > 0 && { promotions }),
+      ...(poolFaults.length > 0 && { poolFaults }),
+      ...(volumeUsage.length > 0 && { volumeUsage }),
+      ...(levelSupports(this.#featureLevel, "guardedVolumes") && volumeFaults.length > 0 && { volumeFaults }),
+      ...(logSinks.length > 0 && { logSinks }),
+      ...(drbd !== undefined && lacksRestic && { lacksRestic }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [agentsInView.key(identity.name)]: own });
     this.#hasReportedFullDisk = own.warnings?.some(({ name }) => name === diskFull) === true;

@@ -17,7 +17,7 @@ export type ControlRequest =
 export interface AgentStatus {
   readonly pid: number;
   readonly version: string;
-  /** From 0.6.0 on: the id of its release; and, once it has joined, its contact. */
+  /** The id of its release; and, once it has joined, its contact. */
   readonly release?: string;
   readonly contact?: Contact;
   /** The address of its session, or null; and why the last session or attempt to join failed. */
@@ -31,7 +31,7 @@ export interface AgentStatus {
   readonly workloads: number;
   /** The warnings that apply now, if any. */
   readonly warnings?: readonly AgentWarning[];
-  /** For the request "check", from 0.7.0 on. An agent that only observes has none. */
+  /** For the request "check". An agent that only observes has none. */
   readonly check?: HostReport;
 }
 

@@ -30,7 +30,7 @@ export interface View {
   readonly things: Readonly<Record<string, unknown>>;
   /** Things that need a newer agent. `things` has their last readable form, if there was one. */
   readonly refused: readonly string[];
-  /** The feature level that it was rendered at. Absent below 6. */
+  /** The feature level that it was rendered at. The empty view has none, and a stored one may lack it. */
   readonly level?: number;
 }
 
@@ -116,7 +116,7 @@ export interface AgentPorts {
   readonly onBroadcast?: (frame: Frame<"broadcast">) => void;
   /**
    * Called with each confirmed heartbeat. The horizon is the member's index and the agent that has been lost for longest, which tells how
-   * old a view some node may still route by. Members of earlier releases send none.
+   * old a view some node may still route by.
    */
   readonly onHorizon?: (horizon: Horizon | undefined) => void;
   /** The IP address at which its workloads answer, if other machines can reach it. */

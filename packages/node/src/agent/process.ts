@@ -26,6 +26,7 @@ import { engineTelemetry } from "./workloads/runtime/container/engine-choice.ts"
 import type { NodeWorkOptions } from "./node-work-options.ts";
 import { NodeWork } from "./node-work.ts";
 import { readSystemUuid } from "../host/hardware/system-uuid.ts";
+import { migrateFolder } from "./old-data/migrations.ts";
 import { OwnHost } from "./own-host.ts";
 import { followSshServer } from "./ssh-server.ts";
 import type { AgentIdentity, AgentPorts, Contact, Ending, View, Work } from "./ports.ts";
@@ -56,7 +57,7 @@ export class AgentProcess {
   #running: { readonly agent: Agent; readonly name: string; readonly work: Work; readonly topics?: AgentPorts["topics"] } | null =
     null;
   /**
-   * What the status says while the node's work is being opened. A supervisor of 0.7.0 gives a node with any entrance only the short time of
+   * What the status says while the node's work is being opened. A trial's supervisor may give a node with any entrance only the short time of
    * a lease, until the agent on trial says that it needs none. On a busy machine the work opens too late for that.
    * Other nodes say nothing yet, because the first contact also starts the supervisor's 5 s limit for an agent that hangs.
    */
@@ -119,6 +120,7 @@ export class AgentProcess {
   }
 
   async #serveAndWatchDisk(identity: AgentIdentity): Promise<Outcome> {
+    await migrateFolder(this.#folder, this.#host.log, this.#host.releases?.isOnTrial === true);
     const served = new AbortController();
     const watching = new DiskWatch(this.#folder, this.#host.log).run(served.signal);
     try {

@@ -37,8 +37,8 @@ class TestNode {
   readonly #home = mkdtempSync(join(tmpdir(), "aether paths-"));
   readonly dataDir = join(this.#home, "data");
   readonly volumeFolder = join(this.dataDir, "volumes", "web.0.data");
-  /** What the cluster has recorded. Undefined below feature level 7. */
-  processPaths: ProcessPaths | null | undefined = null;
+  /** What the cluster has recorded. */
+  processPaths: ProcessPaths | null = null;
   tenant: string | null = null;
   #work: NodeWork | undefined;
   #placements: Record<string, unknown> = {};
@@ -162,13 +162,11 @@ describe.skipIf(!canMount)(`the paths of a process${canMount ? "" : " (skipped: 
     expect(await target.place(2, asUser)).toBe("2");
   });
 
-  it("that an earlier release has started are kept, also below feature level 7 and on another node", async () => {
+  it("that an earlier release has started are kept, also on another node", async () => {
     const node = new TestNode();
-    node.processPaths = undefined;
     expect(await node.placeByEarlierRelease(asUser)).toBe("1");
     expect(textIn(join(node.volumeFolder, "index"))).toMatch(/aether-[0-9a-f]{16}\/volume-data/);
     expect(await node.place(2, asUser)).toBe("2");
-    node.processPaths = null;
     await node.forgetEarlierPlacements();
     expect(node.logOfProcess()).toBe("start\nstart\n");
     const target = new TestNode();

@@ -28,7 +28,11 @@ function struct<F extends Fields>(fields: F): Check<Checked<F>> {
 
 const epoch = struct({ generation: count, index: count });
 /** See cluster/agent/port-reuse-horizon.ts. */
-const horizon = { index: count, lost: optional(struct({ node: text, index: count })), unsure: optional(flag) };
+const horizon = {
+  index: count,
+  lost: optional(struct({ node: text, index: count, isOutdated: optional(flag) })),
+  unsure: optional(flag),
+};
 const succession = { clusterId: text, generation: count, origins: texts, signature: text };
 
 /** The frames that an agent sends, by their field `t`. `ofMember` has those that a member sends. */

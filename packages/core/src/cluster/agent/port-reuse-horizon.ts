@@ -12,7 +12,7 @@ import { agents, type AgentRow } from "./state.ts";
  */
 export function firstLost(world: World): Horizon["lost"] {
   const [outdated] = world.by(agents, "has", "frozen-routes");
-  if (outdated !== undefined) return { node: outdated.id, index: 0 };
+  if (outdated !== undefined) return { node: outdated.id, index: 0, isOutdated: true };
   const [first] = world.by(agents, "has", "stale-routes").toSorted((a, b) => a.row.contactIndex - b.row.contactIndex);
   return first && { node: first.id, index: first.row.contactIndex };
 }

@@ -32,7 +32,6 @@ export const agentView: NounView<AgentRow, OwnView> = {
  */
 export function renderNodeAddresses(row: AgentRow): NodeAddresses | undefined {
   const { host, sources } = row.report?.state ?? {};
-  if (host === undefined || agentLifecycle(row) !== "active" || row.observeOnly)
-    return undefined;
+  if (host === undefined || agentLifecycle(row) !== "active" || row.observeOnly) return undefined;
   return { host, ...(sources && { sources }) };
 }

@@ -3,6 +3,7 @@ import { AlertBench, minutes } from "../alert-evaluation/testing/alert-bench.ts"
 import { SilenceAlerts } from "../alert/commands.ts";
 import { downFinding } from "../../cluster/member/conditions.ts";
 import { NodeLost } from "../../cluster/member/events.ts";
+import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
 import { evaluateHealth } from "./verdict.ts";
 
 const verdict = ({ world }: AlertBench, leader: string | null = "n1", ...unheard: readonly string[]) =>
@@ -59,4 +60,13 @@ it("makes one reason of a rack, and none of what is silenced", () => {
   ]);
   bench.do(SilenceAlerts.of("*:r*", { forMs: 60_000, because: "" }));
   expect(verdict(bench)).toMatchObject({ status: "healthy", alerts: { warning: 0, silenced: 40 } });
+});
+
+it("names the outdated agents, and stays healthy", () => {
+  const bench = new OperationBench(["new", "old"]);
+  bench.report("old", { version: "0.5.0", level: 5 });
+  expect(evaluateHealth(bench.world, 1)).toMatchObject({
+    status: "healthy",
+    notes: [expect.stringContaining("no signers"), expect.stringMatching(/outdated agents.*: old; run: aether cluster upgrade$/)],
+  });
 });

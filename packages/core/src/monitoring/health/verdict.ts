@@ -75,7 +75,12 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     ),
   ];
   const alerts = countAlerts(firing);
-  const notes = [...signingNotes(world), ...outdatedAgentNotes(world), ...protectionNotes(world), ...unverifiedDeviceNotes(world)];
+  const notes = [
+    ...signingNotes(world),
+    ...outdatedAgentNotes(world),
+    ...protectionNotes(world),
+    ...unverifiedDeviceNotes(world),
+  ];
   const member = observation?.member ?? null;
   return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }

@@ -33,7 +33,7 @@ export function explainHeld(
   const heldWhile = (silence: string): string =>
     `held back while ${silence}, which may still send another tenant's traffic there`;
   const lost = firstLost(world);
-  if (lost !== undefined) return heldWhile(`${lost.node} is lost`);
+  if (lost !== undefined) return heldWhile(`${lost.node} is ${lost.isOutdated ? "outdated" : "lost"}`);
   // Elections in a row can keep a silent node from being lost, or even suspected, for any time.
   const suspected = world.by(agents, "silent", "suspected").map(({ id }) => id);
   if (suspected.length > 0) return heldWhile(`${suspected.toSorted()[0]} is suspected`);

@@ -196,13 +196,9 @@ async function listKeptFiles(component: Component, host: LauncherHost): Promise<
   return [
     ...nameNetwork(await listNetworkParts(component, host)),
     ...(changed.length > 0 ? [`the files that were changed after the installation: ${listSome(changed)}`] : []),
-    ...nameAll(
-      "the units that a launcher before 0.7.0 started, and that may be the host's own:",
-      units,
-      "systemctl disable --now",
-    ),
+    ...nameAll("the units that an earlier launcher started, and that may be the host's own:", units, "systemctl disable --now"),
     ...(unrecorded.length > 0
-      ? [`the files that a launcher before 0.7.0 wrote without keeping the host's own: ${listSome(unrecorded)}`]
+      ? [`the files that an earlier launcher wrote without keeping the host's own: ${listSome(unrecorded)}`]
       : []),
   ];
 }

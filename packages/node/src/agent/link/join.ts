@@ -47,7 +47,7 @@ export async function joinOnce(r: JoinRequest): Promise<AgentIdentity | JoinRefu
 
 function exchange(
   address: string,
-  { token, signal, observeOnly }: JoinRequest,
+  { token, signal }: JoinRequest,
   join: AgentFrame,
 ): Promise<AgentIdentity | JoinRefusal> {
   return new Promise((resolve) => {
@@ -80,7 +80,6 @@ function exchange(
         if (frame.t === "refused") finish({ reason: frame.reason, message: frame.message, hint: frame.hint });
         if (frame.t !== "joined") return;
         const { name, clusterId, origin, generation, ca, certificate } = frame;
-        if (observeOnly === true && frame.observeOnly !== true) return finish(takenAsManaged(name));
         const mode = frame.observeOnly === true && { observeOnly: true as const };
         finish({ name, clusterId, origin, generation, ca, certificate, addresses: [address], ...mode });
       },
@@ -88,13 +87,6 @@ function exchange(
     if (signal?.aborted === true) giveUp();
   });
 }
-
-/** A member before 0.6.0 ignores the field. The node's row never comes on duty, because no agent starts. */
-const takenAsManaged = (name: string): JoinRefusal => ({
-  reason: "feature_level",
-  message: `the cluster has not recorded that ${name} only observes, which needs release 0.6.0`,
-  hint: `an operator removes the node, and upgrades the cluster: aether node shutdown ${name} --force --reason unused`,
-});
 
 function serverRefusal(socket: TLSSocket, address: string, token: Token): JoinRefusal | null {
   const shown = socket.getPeerX509Certificate();

@@ -36,7 +36,7 @@ class Member {
     };
     if (this.state === "killed") at(0, () => events.onClose("nothing listens there"));
     if (this.state === "up") at((this.#busyUntil = Math.max(this.#busyUntil, clock.now()) + this.handshakeMs), open);
-    const view = { t: "view", epoch: { generation: 1, index: 1 }, level: 6, whole: true, things: {}, removed: [], refused: {} };
+    const view = { t: "view", epoch: { generation: 1, index: 1 }, level: 9, whole: true, things: {}, removed: [], refused: {} };
     return {
       send: (text) => {
         const { n } = JSON.parse(text) as { n?: number };

@@ -5,7 +5,6 @@ import { type OwnView, agentsInView } from "@aether/core/internal/cluster/agent/
 import { membersInView } from "@aether/core/internal/cluster/member/view-key";
 import { generationInView } from "@aether/core/internal/cluster/generation/view-key";
 import { addressScopeOf } from "@aether/core/internal/kernel/address-scope";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import type { Orders, View } from "../ports.ts";
 
 export const emptyView: View = { epoch: { generation: 0, index: 0 }, things: {}, refused: [] };
@@ -18,7 +17,7 @@ export function nextView(before: View, frame: Frame<"view">): View {
     epoch: { generation: frame.epoch.generation, index: frame.epoch.index },
     things: { ...Object.fromEntries(Object.entries(before.things).filter(([thing]) => stays(thing))), ...frame.things },
     refused: [...new Set([...before.refused.filter(stays), ...refused])].toSorted(),
-    ...(levelSupports(frame.level, "viewLevels") && { level: frame.level }),
+    level: frame.level,
   };
 }
 

@@ -94,9 +94,6 @@ export interface NodePort {
   readonly isPublished?: boolean;
 }
 
-/** A port of an instance. */
-export type TargetPort = Pick<NodePort, "address" | "protocol" | "port">;
-
 /** What the kernel needs besides the plan. */
 export interface HostEnvironment {
   readonly lasting: readonly LastingAddress[];
@@ -114,9 +111,6 @@ export interface HostEnvironment {
   readonly resolverPort?: number;
   /** The addresses whose queries go to the DNS proxy instead, which has the same port at the node's `entrance` address. */
   readonly dnsProxyClients?: readonly string[];
-  /** What a built-in proxy and a relay of 0.6.0 connect to. They choose no source address, so the host gives them theirs. */
-  readonly adoptedEntrance?: readonly TargetPort[];
-  readonly adoptedRelay?: readonly TargetPort[];
 }
 
 /** The interfaces wg0 and wg1 of the router, their keys and peers, and all routes that lead into them. */

@@ -143,9 +143,7 @@ export class Hub {
     const barrier = await ports.gateway.barrier(deadlineMs);
     if (typeof barrier !== "number") return refuse(link, { ...barrier, hint: "" });
     if (!this.#connections.has(connection)) return;
-    const refusal =
-      rowRefusal(ports.store.world.get(agents, certificate.name)?.row, certificate) ??
-      timeScaleRefusal(hello);
+    const refusal = rowRefusal(ports.store.world.get(agents, certificate.name)?.row, certificate) ?? timeScaleRefusal(hello);
     if (refusal !== null && refusal.reason !== "left")
       ports.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
     if (refusal !== null) return refuse(link, refusal);

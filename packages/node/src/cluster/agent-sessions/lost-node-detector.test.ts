@@ -44,7 +44,7 @@ const beatOnce = (name: string): Promise<number> =>
       if (text.includes('"confirmed"')) resolve(lab.clock.now());
     };
     const line = lab.members[0].hub.accept({ send, close: () => undefined }, { ...box.certificate, name }, "192.0.2.7");
-    line.onFrame(JSON.stringify({ t: "hello", level: 3, version: "0.0.0", boot: "first" }));
+    line.onFrame(JSON.stringify({ t: "hello", level: 9, version: "0.0.0", boot: "first" }));
   });
 
 it("hundreds of heartbeats are confirmed over several turns of the event loop", async () => {

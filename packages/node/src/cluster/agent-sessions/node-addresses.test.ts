@@ -22,7 +22,7 @@ it("every agent learns the addresses of a node that joins, and forgets them when
   expect(known.addresses).toEqual(["10.0.0.1"]);
 });
 
-it("the cluster's [network] is in the view, and an agent of 0.6.0 gets neither that nor addresses", async () => {
+it("the cluster's [network] is in the view, and an outdated agent gets neither that nor addresses", async () => {
   const lab = new Lab();
   const box = await joinBox(lab, "a1");
   box.restart({ host: () => "10.0.0.1" });

@@ -47,7 +47,7 @@ it("is asked for its log, but for no bid", async () => {
 });
 
 it("has all nodes hold their ports back until its upgrade", async () => {
-  expect(firstLost(lab.leader.world)).toEqual({ node: "box", index: 0 });
+  expect(firstLost(lab.leader.world)).toEqual({ node: "box", index: 0, isOutdated: true });
   box.restart();
   await lab.clock.advance(2_000);
   expect(firstLost(lab.leader.world)).toBeUndefined();

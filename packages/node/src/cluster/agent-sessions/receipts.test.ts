@@ -1,6 +1,5 @@
 /** The receipts of one frame, between the real agent and the real hub. Cost is counted in entries. */
 import { DrainAgent, RecordReceipts } from "@aether/core/internal/cluster/agent/commands";
-import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { PlacementMade } from "@aether/core/internal/workloads/placement/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { samples } from "@aether/core/internal/workloads/placement/testing/samples";
@@ -59,12 +58,6 @@ it("the receipts of a frame are one entry, whose actor is the agent", async () =
     "agent box: PlacementReported web.0.a, PlacementReported web.1.a, PlacementReported web.2.a, AgentReported box",
   ]);
   expect(recorded()).toEqual([...box.running, "agent/box"]);
-});
-
-it("at feature level 6 each has its own entry", async () => {
-  lab.append([FeatureLevelRaised.of("home", { from: 5, level: 6 })]);
-  await lab.clock.advance(10_000);
-  expect(await report(running, running)).toHaveLength(3);
 });
 
 it.each([

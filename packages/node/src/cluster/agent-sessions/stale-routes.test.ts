@@ -5,8 +5,6 @@ import type { WebSocket } from "ws";
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
 import { settleMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { RevokeAgent } from "@aether/core/internal/cluster/agent/commands";
-import { OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
-import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { PortHolds } from "../../agent/workloads/resources/port-holds.ts";
 import { Liveness } from "./lost-node-detector.ts";
 import type { AgentCertificate } from "./ports.ts";
@@ -82,18 +80,6 @@ it("the return of a node that only observes, and so routes nothing, leaves the a
   await lab.clock.advance(settleMs);
   await liveness.confirm({ relay: "n1", names: ["observer"] });
   expect(liveness.isUnsure).toBe(false);
-});
-
-it("an entrance hears in its session that the last older agent was upgraded", async () => {
-  edge.restart({ level: 6 });
-  other.restart({ level: 5 });
-  await lab.clock.advance(2_000);
-  lab.submit(OpenEntrance.of("edge", { settings: defaultSettings }));
-  await lab.clock.advance(2_000);
-  expect(edge.view?.things["entrance/edge"]).toEqual({ ...defaultSettings, closing: false, opened: expect.any(Number) });
-  other.restart({ level: 6 });
-  await lab.clock.advance(2_000);
-  expect(edge.view?.things["entrance/edge"]).toMatchObject({ lasting: true });
 });
 
 it("a member lets an agent wait with an expired certificate, but not with another key, cluster, or a revoked one", async () => {

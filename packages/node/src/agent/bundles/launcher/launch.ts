@@ -292,7 +292,7 @@ export class Launch {
     const { files } = await readOriginals(this.#root);
     const unknown = dropped.paths.filter((path) => files[path] === undefined);
     if (unknown.length === 0) return;
-    const cause = "a launcher before 0.7.0 wrote them, and kept no copy of what the host had";
+    const cause = "an earlier launcher wrote them, and kept no copy of what the host had";
     this.#note(`these files are no longer in the bundle, and stay, because ${cause}: ${listSome(unknown, 20)}`);
   }
 

@@ -2,7 +2,7 @@
  * What the host had at a path, and how it ran a unit, before a bundle first named it. When a later bundle or a rollback no longer names
  * it, the host gets that back. The folder is root's alone, because the copies may hold secrets.
  *
- * A path or unit without a record was taken over by a launcher before 0.7.0. Nobody knows what the host had there.
+ * A path or unit without a record was taken over by a launcher that kept none. Nobody knows what the host had there.
  */
 import { constants } from "node:fs";
 import { copyFile, lstat, readlink, rm } from "node:fs/promises";

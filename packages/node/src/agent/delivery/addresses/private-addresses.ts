@@ -9,7 +9,7 @@ import type { View } from "../../ports.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import type { Directory } from "../dns/directory.ts";
 import type { NetworkEnvironment, RoutedAddress } from "../ingress/network-ports.ts";
-import { listPrivateTargets, type PrivatePaths } from "../ingress/private-paths.ts";
+import type { PrivatePaths } from "../ingress/private-paths.ts";
 import type { Binding } from "./bindings.ts";
 import type { HttpRelay } from "./http-relay.ts";
 import { translationsOf, type Translations } from "./kernel.ts";
@@ -38,7 +38,7 @@ export class PrivateAddresses {
   readonly #view: Pick<View, "things">;
   readonly httpRelay: Pick<HttpRelay, "apply" | "traffic">;
   /** Resolves when the router has it. */
-  readonly publish: (change: Pick<NetworkEnvironment, "lasting" | "adoptedRelay">) => Promise<void>;
+  readonly publish: (lasting: NetworkEnvironment["lasting"]) => Promise<void>;
 
   constructor(
     view: Pick<View, "things">,
@@ -83,11 +83,6 @@ export class PrivateAddresses {
       lasting: all.flatMap(({ lasting }) => lasting),
     };
   }
-
-  listDatagramTargets = (forwards: readonly Forward[]): NetworkEnvironment["adoptedRelay"] =>
-    forwards.flatMap(({ protocol, sides }) =>
-      protocol === "udp" ? sides.flatMap(({ instances }) => listPrivateTargets(instances, "udp")) : [],
-    );
 
   #serveOne(
     { binding: { service, tenant, host }, forwards }: Bound,

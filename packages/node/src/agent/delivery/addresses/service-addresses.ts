@@ -25,7 +25,7 @@ import {
 import { addressFolder, clearAddresses, clearStaleTables, httpRelayFolder, Kernel, translationsOf } from "./kernel.ts";
 import type { PrivateAddresses } from "./private-addresses.ts";
 import { applyToRelay, readRelay } from "./relay-process.ts";
-import { bindsSourceFile, heedsReportsFile, relayFlag, type Forward } from "./table.ts";
+import { relayFlag, type Forward } from "./table.ts";
 import { hasContainerNetwork } from "@aether/core/internal/workloads/spec/privileges";
 import { roleOfUsed } from "@aether/core/internal/workloads/spec/roles";
 
@@ -194,7 +194,7 @@ export class ServiceAddresses {
     const means = this.#means;
     if (this.#bindings.size === 0) {
       this.#kernel.forget();
-      await network?.publish({ lasting: [], adoptedRelay: [] });
+      await network?.publish([]);
       await clearAddresses(folder.path);
       return [];
     }
@@ -210,10 +210,7 @@ export class ServiceAddresses {
     const forwards = served?.forwards ?? bound.flatMap((one) => one.forwards);
     const needsRelay = served?.needsRelay ?? forwards.some(({ isDirect }) => !isDirect);
     const faults = needsRelay || this.#folder.runs("proxy") ? await this.#updateRelay(forwards) : [];
-    if (network !== undefined && served !== undefined) {
-      const isAdopted = this.#folder.runs("proxy") && this.#folder.read(bindsSourceFile) === "";
-      await network.publish({ lasting: served.lasting, adoptedRelay: isAdopted ? network.listDatagramTargets(forwards) : [] });
-    }
+    if (served !== undefined) await network?.publish(served.lasting);
     if (means === "nat") await this.#kernel.translate(hosts, served?.translations ?? translationsOf(forwards));
     if (network === undefined && this.#stored?.isInNetwork === true) await httpRelayFolder(folder.path).clear();
     return faults;
@@ -222,12 +219,6 @@ export class ServiceAddresses {
   async #updateRelay(forwards: readonly Forward[]): Promise<readonly string[]> {
     if (JSON.stringify(forwards) === this.#relayed) return [];
     const command = this.#options.relayCommand ?? [process.execPath, process.argv[1] ?? "", "agent", relayFlag];
-    // A relay of 0.6.0 would lead a role's address to all instances, and one of 0.7.0 that of a role with a command.
-    const hasReports = forwards.some(({ sides }) =>
-      sides.some(({ instances }) => instances[0]?.claimant?.isReported !== undefined),
-    );
-    const isOutdated = this.#folder.runs("proxy") && this.#folder.read(hasReports ? heedsReportsFile : bindsSourceFile) === "";
-    if (isOutdated && forwards.some(({ role }) => role !== undefined)) await this.#folder.end("proxy", 0);
     const table = { dataDir: this.#options.folder.path, forwards };
     const faults = await applyToRelay(this.#folder, command, table).catch((error: unknown) => [reasonOf(error)]);
     this.#relayed = faults.length === 0 ? JSON.stringify(forwards) : "";

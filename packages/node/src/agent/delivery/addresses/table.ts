@@ -29,7 +29,7 @@ export interface Forward {
   /** The container networks that may dial it, beside the node itself. */
   readonly subnets: readonly string[];
   readonly sides: readonly Side[];
-  /** The relay checks the instances itself, and leads only to those that have this role. Feature level 7. */
+  /** The relay checks the instances itself, and leads only to those that have this role. */
   readonly role?: string;
 }
 
@@ -43,10 +43,6 @@ export interface RelayTable {
 export const tableFile = "table.json";
 export const controlSocket = "control.sock";
 export const trafficSocket = "traffic.sock";
-/** A relay writes it if it sends datagrams from an instance's `localAddress`. That of 0.6.0 does so only for connections, and knows no roles. */
-export const bindsSourceFile = "binds-source";
-/** A relay writes it if it heeds a claimant's `isReported`. That of 0.7.0 does not. */
-export const heedsReportsFile = "heeds-reports";
 
 /** As `aetherd agent --relay`, it runs the relay. */
 export const relayFlag = "--relay";

@@ -10,14 +10,14 @@ export const isNameThing = (thing: string): boolean => serviceNamesInView.owns(t
 
 const applicationIn = (fullName: string): string => fullName.slice(0, fullName.indexOf("/"));
 
-/** Whether the service got an id other than its name when it was first declared, which 0.6.0 never did. */
+/** Whether the service got an id other than its name when it was first declared. */
 const hasChosenId = (id: string, { shortName, formerNames = [] }: NameInView): boolean =>
   shortName !== undefined && !formerNames.map(withoutApplication).includes(id);
 
 interface Copy {
   /** The present name of its original, or its own name if it is no copy. */
   readonly blueprint: string;
-  /** False for an application that 0.6.0 could have run. Its short names keep leading to the other copies, as they did there. */
+  /** False if each of its services has its first name as its id. Its short names then lead to the other copies too. */
   readonly isIsolated: boolean;
 }
 

@@ -2,7 +2,7 @@ import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it, vi } from "vitest";
 import type { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
-import { emptyView, nextView } from "../../link/view.ts";
+import { emptyView } from "../../link/view.ts";
 import { hostNames, NodeNames } from "./node-names.ts";
 
 const namesWith = (now: () => number, more: object = {}) =>
@@ -60,34 +60,6 @@ it("a start waits on while a service is healthy but its lasting address leads no
     return names.awaitedBy(task);
   };
   expect([awaitedWith([]), awaitedWith([{ workload: "db", weight: 100 }])]).toEqual(["db", undefined]);
-});
-
-it("below feature level 6 a task waits for no lasting address, and none takes the name of a host that it knows", async () => {
-  const names = namesWith(() => 0);
-  const db = { node: "a1", pool: "default", host: "127.0.0.1", ports: [{ name: "sql", protocol: "tcp", port: 5_432 }] };
-  names.directory.take({ whole: true, things: { "endpoint/db.0.a": db }, removed: [] });
-  const task = {
-    id: "web.0.a",
-    workload: "web",
-    tenant: null,
-    template: specOf({}, { uses: ["db"], dns: false }).template,
-  } as Task;
-  const awaitedAt = (level: number) => {
-    const view = nextView(emptyView, {
-      t: "view",
-      level,
-      epoch: emptyView.epoch,
-      whole: true,
-      things: {},
-      removed: [],
-      refused: {},
-    });
-    names.obey({ view, leaseUntil: 0 });
-    return names.awaitedBy(task);
-  };
-  expect([awaitedAt(6), awaitedAt(5)]).toEqual(["db", undefined]);
-  const attached = await names.attach(task);
-  expect([attached.serviceAddresses, attached.serviceVariables?.["AETHER_SERVICE_DB_PORT"]]).toEqual([{}, "5432"]);
 });
 
 it("passes over the endpoints only when one of them, a path or the network's part of the view has changed", async () => {

@@ -10,7 +10,6 @@ import type { SideReading } from "@aether/core/internal/delivery/routing/traffic
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressVariables, serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
 import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { networkNodesInView } from "@aether/core/internal/network/protocol/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { seenName } from "@aether/core/internal/workloads/spec/bindings";
@@ -84,11 +83,6 @@ export class NodeNames {
   #filterFault: string | null = null;
   /** The end of the agent's lease. It shows whether a leader hears the node. */
   #leaseUntil = 0;
-  /**
-   * Whether the cluster sends lasting addresses (level 6). Without them, a short name like `db` would lead nowhere and hide a host of that
-   * name.
-   */
-  #hasAddresses = false;
   #view: Orders["view"] | undefined;
   #privateNames: Promise<PrivateNames> | undefined;
   #isInNetwork = false;
@@ -109,7 +103,6 @@ export class NodeNames {
 
   obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
     this.#leaseUntil = leaseUntil;
-    this.#hasAddresses = levelSupports(view.level, "serviceAddresses");
     const before = this.#view;
     if (view === before) return;
     this.#view = view;
@@ -189,7 +182,7 @@ export class NodeNames {
   /** Gives running containers and the DNS proxy the names of services that have joined their group. */
   async #followPeers(): Promise<void> {
     const { supervisor, launcher, setHosts, log } = this.#options;
-    for (const task of this.#hasAddresses ? supervisor().tasks : []) {
+    for (const task of this.#view === undefined ? [] : supervisor().tasks) {
       const peers = this.directory.peersOf(task);
       const given = this.#peersGiven.get(task.id);
       const text = JSON.stringify(peers);
@@ -216,7 +209,7 @@ export class NodeNames {
   async #bindServices(task: Task) {
     const peers = this.directory.peersOf(task);
     const user = this.#withPeers(task);
-    const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(user) : {};
+    const { serviceAddresses = {}, hosts = {} } = await (await this.#openAddresses()).attach(user);
     const services = listHostNames(task, peers, this.directory.names);
     const named = Object.entries(hostNames(hosts, Object.fromEntries(services)));
     // An id that is not among the task's names could hide a host of that name.
@@ -257,8 +250,7 @@ export class NodeNames {
     const absent = (template.waitFor ?? template.uses)?.find(
       (service) => ![workload, serviceOfWorkload(workload)].includes(serviceOfUsed(service)) && !isReady(service),
     );
-    const awaited =
-      absent ?? template.uses?.find((service) => this.#hasAddresses && directory.addressOf(service, tenant) === undefined);
+    const awaited = absent ?? template.uses?.find((service) => directory.addressOf(service, tenant) === undefined);
     if (awaited === undefined) return undefined;
     const since = this.#waitingSince.get(id) ?? this.#options.clock.now();
     this.#waitingSince.set(id, since);
@@ -277,7 +269,7 @@ export class NodeNames {
     return attached;
   }
 
-  /** A task from before feature level 7 was stored without its scope. */
+  /** A stored task may lack its scope, which only the view has. */
   #withScope(task: Task): Task {
     const assigned = this.#view && placementsInView.get(this.#view, task.id);
     return assigned !== undefined && "scope" in assigned ? { ...task, scope: assigned.scope } : task;
@@ -314,7 +306,7 @@ export class NodeNames {
     const { uses = [] } = task.template;
     const peers = this.directory.peersOf(task);
     if (uses.length + peers.length === 0 && !isComposeService(task)) return { ...task, ...(resolver && { resolver }) };
-    if (this.#hasAddresses) this.#peersGiven.set(task.id, JSON.stringify(peers));
+    this.#peersGiven.set(task.id, JSON.stringify(peers));
     const { serviceAddresses, names } = await this.#bindServices(task);
     const variables = uses.flatMap((service) => {
       const name = seenName(task.template, service);

@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from "node:util";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { endpointOf, type Endpoint, type EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { listAddressesByAge, networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
@@ -31,7 +30,7 @@ export interface PrivateNamesOptions {
   readonly directory: Directory;
   readonly resolver: Pick<NodeResolver, "atGateway" | "forwarder" | "listenAt" | "servers" | "upstreams">;
   readonly network: Omit<NetworkPorts, "onPathChange">;
-  readonly view: () => Pick<View, "things"> & Partial<Pick<View, "level">>;
+  readonly view: () => Pick<View, "things">;
   readonly tasks: () => readonly Task[];
   readonly hasStandIn?: () => boolean;
 }
@@ -117,7 +116,7 @@ export class PrivateNames {
     const range = portPolicyInView.entries(this.#options.view())[0]?.[1].network?.range;
     if (range === undefined || task.template.dns === false) return undefined;
     await this.follow();
-    const isProxied = this.#isProxied(task);
+    const isProxied = isComposeService(task);
     if (isProxied) {
       this.#starting.set(task.id, task);
       await this.updateProxy();
@@ -129,15 +128,12 @@ export class PrivateNames {
   addresses(): PrivateAddresses {
     return new PrivateAddresses(this.#options.view(), this.#paths(), this.#options.directory, {
       httpRelay: this.#httpRelay,
-      publish: ({ lasting, adoptedRelay }) => {
+      publish: (lasting) => {
         this.#served = lasting;
-        return this.#publish({ lasting: this.#listLasting(), adoptedRelay });
+        return this.#publish({ lasting: this.#listLasting() });
       },
     });
   }
-
-  /** Below that level the node may return to an agent that neither understands the proxy nor ends it. */
-  #isProxied = (task: Task): boolean => isComposeService(task) && levelSupports(this.#options.view().level ?? 0, "dnsProxy");
 
   #buildProxyTable(): DnsProxyTable | undefined {
     const { key, folder, directory, resolver } = this.#options;
@@ -161,7 +157,7 @@ export class PrivateNames {
   #listComposeServices(): readonly Task[] {
     const { view, tasks } = this.#options;
     const hasAddress = ({ id, network }: Task) => networkAddressesInView.get(view(), network?.address ?? "")?.placement === id;
-    const listed = tasks().filter(this.#isProxied).filter(hasAddress);
+    const listed = tasks().filter(isComposeService).filter(hasAddress);
     for (const { id } of listed) this.#starting.delete(id);
     for (const task of this.#starting.values()) if (!hasAddress(task)) this.#starting.delete(task.id);
     return [...listed, ...this.#starting.values()];

@@ -25,6 +25,7 @@ import { InstanceChecks } from "./instance-checks.ts";
 import { serviceOfPart, splitIntoParts, sumOverParts } from "./parts.ts";
 import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
+import { listPublicPorts } from "./network-ports.ts";
 import type { PrivatePaths } from "./private-paths.ts";
 import { probeReleases } from "./probe-releases.ts";
 import { SharedErrors } from "./shared-errors.ts";
@@ -170,7 +171,7 @@ export class Entrance implements Work {
     }
     const isRunning = proxy.running() !== null;
     if (!isRunning) {
-      if (this.#applied !== null && isInNetwork) void network.setEnvironment({ publicPorts: [], adoptedEntrance: [] });
+      if (this.#applied !== null && isInNetwork) void network.setEnvironment({ publicPorts: [] });
       this.#applied = null;
       this.#untried = new Set();
       draining = [];
@@ -216,10 +217,8 @@ export class Entrance implements Work {
   }
 
   async #describeToNetwork(table: ProxyTable): Promise<void> {
-    const { proxy, network } = this.#ports;
     if (this.#paths === undefined) return;
-    const bindsSource = await this.#twice(async () => proxy.bindsSource?.() ?? true);
-    await network?.setEnvironment(this.#paths.describeEntrance(table, bindsSource));
+    await this.#ports.network?.setEnvironment({ publicPorts: listPublicPorts(table) });
   }
 
   /**

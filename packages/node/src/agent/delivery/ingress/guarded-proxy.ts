@@ -160,7 +160,6 @@ export class GuardedProxy implements ProxyProcess {
     return this.#program.draining();
   }
 
-  bindsSource = async (): Promise<boolean> => (await this.#program.bindsSource?.()) ?? true;
   cut = async (cut: Cut): Promise<void> => this.#program.cut(cut);
   traffic = async (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#program.traffic(routings);
 

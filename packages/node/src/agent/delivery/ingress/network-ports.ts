@@ -1,4 +1,6 @@
 /** What names, lasting addresses and the entrance need of the node's private network. `agent/network/ports.ts` explains the fields. */
+import { isHttp } from "@aether/core/internal/delivery/routing/plan";
+import type { ProxyTable } from "./ports.ts";
 
 /**
  * HAProxy gives up root, and workloads may run as `nobody`. So to send from one of the node's reserved addresses it takes a user that nothing
@@ -9,7 +11,7 @@ export const proxyUids = { entrance: 0x7f_f0_00_00, agent: 0x7f_f0_00_01 } as co
 /** `localAddress` is the source of connections to a private address. Node's sockets take it under this name. */
 export type Dialled<Target> = Target & { readonly localAddress?: string };
 
-export interface NetworkTarget {
+interface NetworkTarget {
   readonly address: string;
   readonly protocol: "tcp" | "udp";
   readonly port: number;
@@ -44,8 +46,6 @@ export interface NetworkEnvironment {
   readonly resolvers: readonly string[];
   readonly resolverPort: number;
   readonly dnsProxyClients: readonly string[];
-  readonly adoptedEntrance: readonly NetworkTarget[];
-  readonly adoptedRelay: readonly NetworkTarget[];
 }
 
 export interface NetworkPorts {
@@ -59,4 +59,10 @@ export interface NetworkPorts {
   onPathChange(listener: () => void): void;
   /** Resolves when the kernel has the change, or has failed to take it. */
   setEnvironment(change: Partial<NetworkEnvironment>): Promise<void>;
+}
+
+/** The ports of an entrance, which everybody may reach. */
+export function listPublicPorts({ settings, routings }: ProxyTable): NetworkEnvironment["publicPorts"] {
+  const tcpPorts = Object.values(routings).flatMap(({ routes }) => routes.flatMap((route) => (isHttp(route) ? [] : route.port)));
+  return [settings.httpPort, settings.httpsPort, ...tcpPorts].map((port) => ({ protocol: "tcp", port }));
 }

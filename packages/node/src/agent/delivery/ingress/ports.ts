@@ -19,7 +19,7 @@ export interface ProxyRouting extends Routing {
 export interface ProxyTable {
   readonly settings: EntranceSettings & Pick<EntranceView, "ipv6">;
   readonly routings: Readonly<Record<string, ProxyRouting>>;
-  /** By `routeText`, for the routes that have one. Feature level 7. */
+  /** By `routeText`, for the routes that have one. */
   readonly gates?: Readonly<Record<string, Gate>>;
   /** Chain and key as PEM, by host. Null: keep the one that it has. */
   readonly certificates: Readonly<Record<string, string | null>>;
@@ -60,8 +60,6 @@ export interface Proxy {
   cut(cut: Cut): Promise<void>;
   /** The readings have `clients` and `failures` only if `routings` has the `byClientMark`. */
   traffic(routings: readonly string[]): Promise<readonly ProxyReading[]>;
-  /** False: it ignores an instance's `localAddress`. */
-  bindsSource?(): Promise<boolean>;
 }
 
 /** A time of the agent's clock that never comes. */

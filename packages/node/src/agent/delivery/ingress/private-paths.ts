@@ -1,12 +1,11 @@
 /** How a node's proxies reach instances while the cluster has a private network. It is loaded only then. */
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
-import { isHttp, planTrafficSplit } from "@aether/core/internal/delivery/routing/plan";
+import { planTrafficSplit } from "@aether/core/internal/delivery/routing/plan";
 import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { reservedAddresses, type ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { networkNodesInView } from "@aether/core/internal/network/protocol/view-key";
 import type { View } from "../../ports.ts";
-import type { Dialled, NetworkPorts, NetworkTarget } from "./network-ports.ts";
-import type { ProxyTable } from "./ports.ts";
+import type { Dialled, NetworkPorts } from "./network-ports.ts";
 
 interface Addressed {
   readonly host: string;
@@ -54,24 +53,7 @@ export class PrivatePaths {
   hasUnknownPath = ({ sides }: Pick<RoutingView, "sides">): boolean =>
     sides.some(({ instances }) => instances.some((one) => this.#stateOf(one) === "unknown"));
 
-  /** What the kernel must know of an entrance. `bindsSource` is false for a built-in proxy that 0.6.0 has started. */
-  describeEntrance({ settings, routings }: ProxyTable, bindsSource: boolean) {
-    const all = Object.values(routings);
-    const tcpPorts = all.flatMap(({ routes }) => routes.flatMap((route) => (isHttp(route) ? [] : route.port)));
-    const instances = bindsSource ? [] : all.flatMap(({ sides }) => sides.flatMap((side) => side.instances));
-    return {
-      publicPorts: [settings.httpPort, settings.httpsPort, ...tcpPorts].map((port) => ({ protocol: "tcp" as const, port })),
-      adoptedEntrance: listPrivateTargets(instances, "tcp"),
-    };
-  }
-
   #stateOf({ host, localAddress }: Dialled<Addressed>): ReturnType<NetworkPorts["pathTo"]> {
     return localAddress === undefined ? "open" : this.#network.pathTo(host);
   }
 }
-
-export const listPrivateTargets = (
-  instances: readonly Dialled<{ readonly host: string; readonly port: number }>[],
-  protocol: NetworkTarget["protocol"],
-): readonly NetworkTarget[] =>
-  instances.flatMap(({ host, port, localAddress }) => (localAddress === undefined ? [] : { address: host, protocol, port }));

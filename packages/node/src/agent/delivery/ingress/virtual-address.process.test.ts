@@ -1,7 +1,7 @@
 /** Two entrances and a client, each in a network namespace of the test's own. */
 import { execFileSync, spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
@@ -79,13 +79,7 @@ it.skipIf(!canRun)(
 
     first.agent.kill("SIGCONT");
     await expect.poll(() => first.pidIn("vrrp")).not.toBe(keepalived);
-    // As if 0.5.0 had started it.
-    const configuration = join(first.folder, "keepalived.conf");
     await expect.poll(() => first.pidIn("vrrp")).toBeGreaterThan(0);
-    writeFileSync(configuration, readFileSync(configuration, "utf8").replace(/preempt_delay \d+/, "nopreempt"));
-    process.kill(first.pidIn("vrrp-parent"), "SIGHUP");
-    await expect.poll(() => readFileSync(join(first.folder, "keepalived.log"), "utf8")).toContain("Reload complete");
-    rmSync(join(first.folder, "fresh"));
 
     second.agent.kill("SIGUSR2");
     await expect.poll(() => holders().map(({ last }) => last), { timeout: 60_000, interval: 250 }).toEqual([first.last]);

@@ -3,7 +3,6 @@ import { BlockList } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { VirtualAddress } from "@aether/core/internal/delivery/ingress/settings";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import { sendSignal } from "../../workloads/runtime/processes.ts";
 import { spawnGuarded } from "./guard.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 
@@ -75,8 +74,7 @@ export class VirtualAddressController {
     const folder = this.#folder;
     const wanted = virtual === undefined ? "" : JSON.stringify(virtual);
     const isSame = folder.read("virtual.json") === wanted;
-    if (isSame && virtual === undefined) return [];
-    if (isSame && virtual !== undefined && folder.runs("keepalived")) return this.#upgrade(virtual);
+    if (isSame && (virtual === undefined || folder.runs("keepalived"))) return [];
     const proxy = folder.leaderOf("proxy");
     const isTooSoonToRestart = isSame && proxy?.pid === this.#spawned.beside && performance.now() < this.#spawned.at + restartMs;
     if (isTooSoonToRestart) return this.#faults();
@@ -98,17 +96,6 @@ export class VirtualAddressController {
   #configure(virtual: VirtualAddress, device: string): void {
     this.#folder.write("keepalived.conf", keepalivedConfiguration(virtual, device, this.#folder.pathOf("fresh")));
     this.#folder.write("fresh", freshScript);
-  }
-
-  /** Gives the track script to a keepalived that 0.5.0 started without one. keepalived keeps the address while it reloads. */
-  #upgrade(virtual: VirtualAddress): readonly string[] {
-    if (this.#folder.read("fresh") !== "") return [];
-    const device = virtual.interface ?? findDevice(virtual.address);
-    const pid = Number(this.#folder.read("vrrp-parent"));
-    if (device === undefined || !(pid > 1)) return [];
-    this.#configure(virtual, device);
-    sendSignal(pid, "SIGHUP");
-    return [];
   }
 
   #faults(): readonly string[] {

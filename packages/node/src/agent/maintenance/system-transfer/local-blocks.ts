@@ -26,7 +26,7 @@ export async function* readLocalPieces(path: string, part: SystemPart, bytes: nu
   }
 }
 
-/** A UKI of 0.5.0 has its kernel at any multiple of 512 bytes. The offsets are those of Microsoft's "PE Format". */
+/** A UKI may have its kernel at any multiple of 512 bytes. The offsets are those of Microsoft's "PE Format". */
 async function readSections(file: FileHandle): Promise<readonly Extent[]> {
   const { buffer: head } = await file.read(Buffer.alloc(4_096), 0, 4_096, 0);
   const coff = head.readUInt32LE(0x3c) + 4;

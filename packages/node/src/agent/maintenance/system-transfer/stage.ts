@@ -54,7 +54,7 @@ const noBlocks = new Uint8Array();
 const unpack = (packed: Buffer, maxOutputLength: number): Promise<Buffer> =>
   promisify(zstdDecompress)(packed, { maxOutputLength, chunkSize: pieceBytes });
 
-/** Fetches only the manifest. Rejects with a message for people, also for an artifact that is no system or was built by 0.5.0. */
+/** Fetches only the manifest. Rejects with a message for people, also for an artifact that is no system or whose manifest is too old. */
 export function readSystem(sources: SystemSources, digest: string, signal: AbortSignal): Promise<RemoteSystem> {
   return fromAnySource(sources, signal, async (source) => {
     const manifestBytes = await collect(source.read(digest, "manifest", noBlocks, signal), systemBytesMax.manifest);

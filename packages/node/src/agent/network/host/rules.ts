@@ -9,7 +9,7 @@ import { admissionsOf, reachableGroups } from "@aether/core/internal/network/pol
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
 import { proxyUids } from "../../delivery/ingress/network-ports.ts";
 import { hostInterface } from "../../host-interface.ts";
-import type { NetworkPlan, PlannedInstance, HostEnvironment, TargetPort, TaskIdentity } from "../ports.ts";
+import type { NetworkPlan, PlannedInstance, HostEnvironment, TaskIdentity } from "../ports.ts";
 import {
   digestOf,
   elementsOf,
@@ -67,7 +67,7 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
     destinations: destinationRules(plan, tasks, known),
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
     destinations_out: [`type nat hook output priority ${priorities.destinations}`, "jump destinations"],
-    sources: sourceRules(plan, tasks, environment),
+    sources: sourceRules(plan, tasks),
     private_ports: privatePortRules(plan),
     refuse: rejectRules,
     ...Object.fromEntries(tasks.map((task) => [taskChain(task), taskRules(task, plan, known, families)])),
@@ -300,24 +300,12 @@ function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], envir
   ];
 }
 
-function sourceRules(
-  { own, settings }: NetworkPlan,
-  tasks: readonly Identified[],
-  environment: HostEnvironment,
-): readonly string[] {
-  // Root may bind these addresses anyway.
-  const adopt = (targets: readonly TargetPort[] | undefined, source: string) =>
-    ruleWith(
-      (targets ?? []).map((target) => `${target.address} . ${portText(target)}`),
-      (list) => `${toRouter} meta skuid 0 ${destination} ${list} snat ip to ${source}`,
-    );
+function sourceRules({ own, settings }: NetworkPlan, tasks: readonly Identified[]): readonly string[] {
   const identities = tasks.map((task) => `${markOf(task)} : ${task.address}`);
   return [
     `type nat hook postrouting priority ${priorities.sources}`,
     `${toRouter} ip saddr ${elementsOf([own.agent, own.entrance, own.direct])} accept`,
     ...ruleWith(identities, (map) => `${toRouter} snat ip to ct mark map ${map}`),
-    ...adopt(environment.adoptedEntrance, own.entrance),
-    ...adopt(environment.adoptedRelay, own.agent),
     // This is an instance that calls a published port of its own node, or a forged source. Any other visitor keeps its address.
     `${toRouter} ip saddr ${settings.range} snat ip to ${sharedAddresses(settings.range).unidentified}`,
     `${fromRouter} ip saddr ${settings.range} masquerade`,

@@ -48,7 +48,7 @@ const things = {
   ),
 };
 const orders = {
-  view: { epoch: { generation: 1, index: 1 }, things, refused: [], level: 7 },
+  view: { epoch: { generation: 1, index: 1 }, things, refused: [], level: 9 },
   carries: true,
   settled: true,
   leaseUntil: 1e15,

@@ -43,7 +43,7 @@ export class SharedDriver extends FolderContent implements DiskDriver {
   }
 }
 
-/** A volume with a `location`: on another disk of this node. It checks the room too, because a leader before 0.6.0 does not. */
+/** A volume with a `location`: on another disk of this node. It checks the room too. */
 export class LocatedDriver extends SharedDriver {
   measurePool = async () => measureFileSystem(await this.placeOf(""));
 

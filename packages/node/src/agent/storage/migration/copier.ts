@@ -200,9 +200,7 @@ export class NodeCopier implements Copier {
     const volume = site.volume.id;
     const names = await site.listSnapshots();
     if (names.length === 0) return;
-    const { snapshots: taken } = await this.#request(move, { t: "ask", volume }, signal);
-    if (taken === undefined)
-      throw new Error(`the snapshots of ${volume} would be lost; upgrade the agent of ${move.target.node}`);
+    const { snapshots: taken = [] } = await this.#request(move, { t: "ask", volume }, signal);
     const sendOne = async (name: string, content: Content, digest: string): Promise<void> => {
       const { shape, bytes, path } = content;
       const totalBytes = shape === "disk" ? bytes : await measureTree(path, undefined, signal);

@@ -23,7 +23,7 @@ export interface Answer {
   /** To `ask`: it has had the last pass; and why the last `copy` has failed here. */
   readonly isComplete?: boolean;
   readonly fault?: string;
-  /** To `ask` with a volume: the snapshots that the target has of it. An agent before 0.7.0 takes none, and leaves this out. */
+  /** To `ask` with a volume: the snapshots that the target has of it. */
   readonly snapshots?: readonly string[];
   /** To `copy`: what an earlier pass has left of a tree. */
   readonly heldBytes?: number;

@@ -9,7 +9,7 @@ const types = ["epoch", "entry", "have", "chunk", "draft", "done", "segment", "l
 type RecordType = (typeof types)[number];
 
 const headBytes = 5;
-/** An agent of 0.5.0 lists every chunk of a file in its entry, which is this long for 950 GiB. */
+/** An entry that lists every chunk of a file is this long for 950 GiB. */
 const recordBytesMax = 64 * 2 ** 20;
 
 export class Records {

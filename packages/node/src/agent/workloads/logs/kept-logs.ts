@@ -16,7 +16,7 @@ export interface KeptLog {
   /** A removed instance's log no longer grows. */
   readonly isRemoved: boolean;
   readonly labels: LogLabels;
-  /** False for an instance that ended under an agent before 0.7.0. Its labels come from its name, and its tenant is unknown. */
+  /** False for a log that was stored without labels. They then come from its name, and its tenant is unknown. */
   readonly isLabelled: boolean;
 }
 

@@ -10,7 +10,7 @@ import { fileTimeSlackMs, Marks, type Piece } from "./marks.ts";
 export interface LogLine {
   /** When its first byte came, in Unix milliseconds with a fraction, by the node's clock. */
   readonly atMs: number;
-  /** Null: it was stored without a mark, as by an agent before 0.7.0. It then came between `earliestMs` and `atMs`. */
+  /** Null: it was stored without a mark. It then came between `earliestMs` and `atMs`. */
   readonly stream: LogStream | null;
   readonly earliestMs: number;
   /** Without its line break. Bytes that are not UTF-8 have become U+FFFD. */

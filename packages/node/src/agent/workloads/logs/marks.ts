@@ -1,4 +1,4 @@
-/** Reads the marks of one log file, in the order of their offsets. A file of an agent before 0.7.0 has none. */
+/** Reads the marks of one log file, in the order of their offsets. A file may have none. */
 import { constants, open, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { ifMissing } from "@aether/system/internal/durable-file";

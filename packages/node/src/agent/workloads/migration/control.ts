@@ -10,8 +10,8 @@ export type ControlMessage =
   | { readonly t: "peers"; readonly items: readonly string[] }
   /** From the same, in the pause: the next of the guest's tracked connections. An empty list ends them. */
   | { readonly t: "connections"; readonly items: readonly string[] }
-  /** From the target: it has the seed, and takes mirrors of these drives. Before 0.7.0 it takes no snapshots. */
-  | { readonly t: "ready"; readonly drives: readonly string[]; readonly takesSnapshots?: true }
+  /** From the target: it has the seed, and takes mirrors of these drives. A source of the previous release needs `takesSnapshots`. */
+  | { readonly t: "ready"; readonly drives: readonly string[]; readonly takesSnapshots: true }
   /** From the source: its mirrors have ended well, and its QEMU will not continue the guest by itself. */
   | { readonly t: "sent"; readonly pausedMs: number }
   /** The rest is said on the connection `checksums`. From the source: its mirrors are ready. The target's disks may be larger. */

@@ -13,9 +13,9 @@ export const digestOf = (content: Buffer): string =>
 
 /** The node's QEMU exports the drives. */
 export function exchangeDigests(control: Control, runFolder: string, signal: AbortSignal): DigestBlocks {
-  // 0.6.0 hashes the zeros of a disk's last, shorter block, and the other node may run that release.
-  const digestAsReleased = (content: Buffer): string => (content.equals(zeros) ? "" : hash("sha256", content, "base64"));
-  const digest = digestOwnBlocks(runFolder, signal, digestAsReleased);
+  // Between nodes the zeros of a disk's last, shorter block are hashed. Both must do the same, whatever their releases.
+  const digestForPeer = (content: Buffer): string => (content.equals(zeros) ? "" : hash("sha256", content, "base64"));
+  const digest = digestOwnBlocks(runFolder, signal, digestForPeer);
   return async (blocks) => {
     const own = await digest(blocks);
     control.send({ t: "digests", digests: own });

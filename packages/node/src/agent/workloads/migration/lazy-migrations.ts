@@ -1,5 +1,4 @@
 /** Stands in for {@link Migrations} until the node has a QEMU machine or a migration, so that other agents load none of it. */
-import { levelSupports } from "@aether/core/internal/kernel/features";
 import { migrationsInView } from "@aether/core/internal/migration/vm/view-key";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
@@ -47,7 +46,7 @@ export class LazyMigrations {
   tasksChanged(): void {
     if (this.#orders === undefined) return;
     this.#migrations.update((migrations) => this.#orders && migrations.obey(this.#orders));
-    if (this.#migrations.isRequested || !levelSupports(this.#orders.view.level, "liveMigration")) return;
+    if (this.#migrations.isRequested) return;
     if (this.#adjusted?.hasMigrations === true || this.#ports.tasks().some(({ template }) => template.vm?.engine === "qemu"))
       this.#migrations.load().catch((error: unknown) => this.#ports.log.warn("migration-stuck", { why: reasonOf(error) }));
   }

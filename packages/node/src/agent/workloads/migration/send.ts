@@ -83,7 +83,7 @@ export async function sendMachine(s: Sending): Promise<void> {
   const theirs = ready.drives.toSorted().join();
   if (ours !== theirs) throw new Error(`the machine has the local disks [${ours}], and the target expects [${theirs}]`);
 
-  const snapshots = await prepareSnapshots(s, drives, ready.takesSnapshots === true);
+  const snapshots = await prepareSnapshots(s, drives);
   if (snapshots !== undefined) await snapshots.sendSnapshots();
   const replayed = snapshots?.drives ?? [];
   const readsDisks = s.limits.verify === true || replayed.length > 0;
@@ -134,12 +134,10 @@ export async function cancelSending(monitor: Monitor): Promise<boolean> {
 }
 
 /** Undefined if no volume has snapshots. The source's data is deleted afterwards, and the leader may not know of every snapshot. */
-async function prepareSnapshots(s: Sending, drives: readonly Drive[], isTaken: boolean): Promise<SnapshotSender | undefined> {
+async function prepareSnapshots(s: Sending, drives: readonly Drive[]): Promise<SnapshotSender | undefined> {
   const all = await Promise.all((s.volumes ?? []).map(async (volume) => ({ volume, names: await volume.list() })));
   const replays = all.filter(({ names }) => names.length > 0);
-  const [first] = replays;
-  if (first === undefined) return undefined;
-  if (!isTaken) throw new Error(`the snapshots of its volume ${first.volume.id} would be lost; upgrade the agent of ${s.peer}`);
+  if (replays.length === 0) return undefined;
   const control = new Control(await s.dial("snapshots"), s.peer);
   const link = { ...s, control, bytesPerSecond: s.limits.bytesPerSecond, offerDisk: () => offerSocket(s, "disk") };
   return new SnapshotSender(link, replays, drives);

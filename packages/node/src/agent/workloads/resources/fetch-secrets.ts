@@ -7,7 +7,7 @@ import type { AgentIdentity } from "../../ports.ts";
 
 /**
  * Takes `path@version#field`, and gives one answer for each. It never rejects. With `toSeal`, a value in Base64 for each path, the answers are
- * those values as the members store them. Only a restore asks so, from feature level 8 on.
+ * those values as the members store them. Only a restore asks so.
  */
 export type FetchSecrets = (references: readonly string[], toSeal?: readonly string[]) => Promise<readonly FetchedSecret[]>;
 

@@ -53,6 +53,7 @@ export class PortHolds {
   /** What frees ports, for the end of a message. */
   get advice(): string {
     const node = this.#lost?.node;
+    if (this.#lost?.isOutdated) return `the outdated agent of ${node} may still route there; run: aether cluster upgrade`;
     return node === undefined
       ? `it is free after ${settleMs / 60_000} minutes in which one leader hears all nodes`
       : `the lost node ${node} may still route there; if it is off for good: aether node shutdown ${node} --force --reason gone`;

@@ -7,16 +7,14 @@ import { canMount, homeOf, volumePathOf } from "../runtime/account.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { chooseMountedPaths, folderLinkOf, type KnownPaths } from "../runtime/stable-paths.ts";
 
-/** `earlier` are the paths of the node's earlier tasks. They count until the cluster has recorded them, which needs feature level 7. */
+/** `earlier` are the paths of the node's earlier tasks. They count until the cluster has recorded them. */
 export async function withStablePaths(task: Task, view: View, earlier: readonly VolumePaths[]): Promise<Task> {
-  const { workload, slot, template } = task;
+  const { template } = task;
   if (template.kind !== "process") return task;
   const known: KnownPaths = (id) => volumesInView.get(view, id)?.processPaths ?? earlier.find(({ volume }) => volume === id);
   const hasNamespace = task.account !== undefined || task.isOpen === true;
   if (hasNamespace || (template.volumes.length > 0 && (await canMount()))) {
-    const lacksRecordedPaths = (id: string): boolean => volumesInView.get(view, id)?.processPaths === undefined;
-    const mayMeetOlderAgent = template.volumes.some((entry) => lacksRecordedPaths(volumeIdOf(workload, slot, entry)));
-    const paths = { ...chooseMountedPaths(task, known), mayMeetOlderAgent };
+    const paths = chooseMountedPaths(task, known);
     return { ...task, ...(task.account === undefined && { isOpen: true }), paths };
   }
   // An instance without volumes keeps no data that could name its folder, and two of its placements may run at once.

@@ -84,7 +84,7 @@ export class TaskStore {
     if (this.#labelled.get(id) === labels.application) return;
     const file = join(this.path, id, labelsName);
     try {
-      // A task of an agent before 0.7.0 learns its application later. A release never changes.
+      // A stored task may lack its application, and then learns it from the view. A release never changes.
       const stored = textIn(file);
       const isKnown = stored !== "" && (labels.application === null || !stored.includes('"application":null'));
       if (!isKnown) writeAtomicallySync(file, JSON.stringify(labels));

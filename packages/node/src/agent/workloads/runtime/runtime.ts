@@ -33,11 +33,11 @@ export interface Task extends NodeAssignment {
   readonly engineGid?: number;
   /** Set for a process of root whose children can reach its working folder as other users too: see `opensFolder` in account.ts. */
   readonly isOpen?: true;
-  /** Where a process sees its working folder and its volumes, by name: see stable-paths.ts. Tasks of agents before 0.7.0 have none. */
+  /** Where a process sees its working folder and its volumes, by name: see stable-paths.ts. A stored task may have none, and keeps its own. */
   readonly paths?: {
     readonly folder: string;
     readonly volumes: Readonly<Record<string, string>>;
-    /** The agent may still be rolled back to one that does not mount these, so the links in the working folder do not use them. */
+    /** Only a stored task has it. The links in its working folder lead to the task's own paths, and not to these. */
     readonly mayMeetOlderAgent?: boolean;
   };
   /** How its latest start was joined to the private network. */

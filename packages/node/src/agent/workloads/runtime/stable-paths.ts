@@ -19,7 +19,7 @@ type StablePaths = NonNullable<Task["paths"]>;
 /** The paths that each volume has had, by its id. */
 export type KnownPaths = (volume: string) => ProcessPaths | undefined;
 
-/** The folder of stable paths, or the run folder of a task that an agent before 0.7.0 has started. */
+/** The folder of stable paths, or the run folder of a task that was stored without them. */
 const mountFolderPattern = /^\/(?:run|dev\/shm)\/aether-(?:instance|[0-9a-f]{16})$/;
 
 export const isInMountFolder = (path: string): boolean => mountFolderPattern.test(dirname(path));

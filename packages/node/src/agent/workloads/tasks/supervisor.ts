@@ -165,9 +165,8 @@ export class Supervisor implements Work {
     return asked.length === 0 ? {} : { paths: asked };
   }
 
-  /** A member below level 7 would refuse the whole receipt. */
   #lastLines({ lastLines = [] }: TaskRecord): { readonly lastLines?: readonly string[] } {
-    return lastLines.length > 0 && levelSupports(this.#orders?.view.level, "lastLines") ? { lastLines } : {};
+    return lastLines.length > 0 ? { lastLines } : {};
   }
 
   /** A member below level 9 would refuse the whole receipt. */

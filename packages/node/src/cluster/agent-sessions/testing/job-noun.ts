@@ -5,6 +5,7 @@ import { reject } from "@aether/core/internal/kernel/command";
 import { defineCommand, defineEvent } from "@aether/core/internal/kernel/define";
 import { defineNoun } from "@aether/core/internal/kernel/noun";
 import { isNewer } from "@aether/core/internal/kernel/view";
+import { viewKey } from "@aether/core/internal/kernel/view-key";
 import type { Table } from "@aether/core/internal/kernel/world";
 
 export interface JobRow {
@@ -40,5 +41,5 @@ export const job = defineNoun({
     event.type === "JobPlaced"
       ? { ...row, node: event.node, text: event.text, needs: event.needs }
       : row && { ...row, stamp: event.stamp, state: event.state },
-  view: { to: { index: "node" }, needs: (row) => row.needs, render: ({ text }) => text, receipt: ReportJob.type },
+  view: { key: viewKey<string>("job"), to: { index: "node" }, needs: (row) => row.needs, render: ({ text }) => text, receipt: ReportJob.type },
 });

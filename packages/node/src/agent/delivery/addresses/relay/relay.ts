@@ -4,17 +4,10 @@ import { once } from "node:events";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { BlockList, createServer, isIPv6 } from "node:net";
 import { isLoopback } from "@aether/core/internal/kernel/address";
+import { relayMarks } from "../../../old-data/helpers.ts";
 import { serveControlSocket } from "../../ingress/control-socket.ts";
 import { listenFault } from "../../ingress/free-port.ts";
-import {
-  bindsSourceFile,
-  controlSocket,
-  heedsReportsFile,
-  tableFile,
-  trafficSocket,
-  type Forward,
-  type RelayTable,
-} from "../table.ts";
+import { controlSocket, tableFile, trafficSocket, type Forward, type RelayTable } from "../table.ts";
 import { Connection, socketOptions, type Count } from "./connection.ts";
 import { Counters } from "./counters.ts";
 import { relayDatagrams } from "./datagrams.ts";
@@ -35,7 +28,7 @@ export async function serveRelay(): Promise<void> {
   const { dataDir, forwards } = read();
   let applied = relay.apply(forwards);
   const applyAgain = () => (applied = applied.then(() => relay.apply(read().forwards)));
-  for (const ability of [bindsSourceFile, heedsReportsFile]) writeFileSync(ability, String(process.pid));
+  for (const mark of relayMarks) writeFileSync(mark, String(process.pid));
   rmSync(trafficSocket, { force: true });
   createServer((socket) => {
     socket.on("error", () => undefined).resume();

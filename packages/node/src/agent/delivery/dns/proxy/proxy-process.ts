@@ -59,7 +59,7 @@ export class DnsProxyProcess {
   /** The router leads a client to the proxy only while the proxy knows that client. */
   async #apply(): Promise<void> {
     const { buildTable, route, hasStandIn } = this.#ports;
-    // The stand-in may be of 0.7.0, which drops the proxy's queries. If a proxy runs, the stand-in's release has started it.
+    // The stand-in is of the release before the trial, and may drop the proxy's queries. If a proxy runs, that release has started it.
     const table = hasStandIn() && !this.#folder.runs("proxy") ? undefined : buildTable();
     if (table === undefined) {
       await route([]);

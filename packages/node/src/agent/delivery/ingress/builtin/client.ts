@@ -1,5 +1,5 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
-import { levelSupports } from "@aether/core/internal/kernel/features";
+import { isOldProxy } from "../../../old-data/helpers.ts";
 import { exchange } from "../control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
@@ -31,19 +31,8 @@ export class BuiltinProxy implements ProxyProgram {
   cut = (cut: Cut): Promise<void> => this.#ask({ t: "cut", cut });
   traffic = (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#ask({ t: "traffic", routings });
 
-  /** A proxy that 0.5.0 started does not know the order `level`, and any would ignore what a later level has added to a table. */
-  async isOutdated(table: ProxyTable): Promise<boolean> {
-    if (table.settings.proxyProtocol === true) return true;
-    return !levelSupports(await this.#readLevel(), "passwordHashes");
-  }
-
-  /** A source address is no reason for a restart, which would lose requests. The kernel gives an older proxy that address. */
-  bindsSource = async (): Promise<boolean> => levelSupports(await this.#readLevel(), "privateNetwork");
-
-  async #readLevel(): Promise<number> {
-    const reply = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify({ t: "level" } satisfies Order));
-    return (JSON.parse(reply) as { readonly result?: number }).result ?? 0;
-  }
+  isOutdated = async ({ settings }: ProxyTable): Promise<boolean> =>
+    settings.proxyProtocol === true || isOldProxy(this.#folder.pathOf(controlSocket));
 
   async #ask<T>(order: Order): Promise<T> {
     const text = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify(order));

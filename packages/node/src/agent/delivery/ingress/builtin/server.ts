@@ -13,6 +13,7 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import { defaultLimits, limitsOf, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
 import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
+import { proxyLevel } from "../../../old-data/helpers.ts";
 import { reasonOf } from "../../../workloads/tasks/record.ts";
 import { ipv6Faults, ipv6Socket, listenFault } from "../free-port.ts";
 import { limitAnswers } from "../own-paths.ts";
@@ -61,7 +62,7 @@ class BuiltinServer {
 
   obey(order: Order): unknown {
     // The feature level of the tables that this proxy understands. A proxy outlives upgrades, so a newer agent asks for it.
-    if (order.t === "level") return 8;
+    if (order.t === "level") return proxyLevel;
     if (order.t === "apply") return this.#apply(order.table);
     if (order.t === "draining") return this.#router.draining();
     if (order.t === "cut") return this.#router.cut(order.cut);

@@ -30,7 +30,7 @@ export interface Frame {
   readonly tcpPorts: readonly number[];
   /** The ports that have a second socket for IPv6. */
   readonly ipv6Ports?: readonly number[] | undefined;
-  /** See {@link rulesDigest}. A worker that 0.5.0 started has none. */
+  /** See {@link rulesDigest}. An adopted worker may have none, and is then reloaded. */
   readonly rules?: string | undefined;
   /** Set once any side speaks HTTP/2. `judged`: a Lua filter counts the gRPC errors in trailers. `unjudged`: this HAProxy has no Lua. */
   readonly http2?: "judged" | "unjudged" | undefined;

@@ -55,7 +55,7 @@ export class BootFiles {
       return bavail * bsize + (await stat(join(folder, espFiles.trial)).catch(ifMissing({ size: 0 }))).size;
     });
 
-  /** Makes the next boot, and no other, start this UKI. A UKI from before 0.6.0 is the installed system's own, and is written unchanged. */
+  /** Makes the next boot, and no other, start this UKI. One without `hasTrials` is the installed system's own, and is written unchanged. */
   async arm(uki: Buffer, parameters: BootParameters): Promise<void> {
     const found = parametersIn(uki);
     if (found === null) throw new Error("the system's boot file has no command line of Aether's");

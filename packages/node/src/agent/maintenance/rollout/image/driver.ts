@@ -133,7 +133,7 @@ export class ImageDriver implements SystemDriver<"image"> {
     const uki = await readFile(this.#store.path(target, "boot"));
     const trialSeconds = order.rollback ? Math.ceil(order.confirmWithinMs / 1_000) : 0;
     if (target === installedGeneration) await removeTrialTimer(this.#store.partition);
-    // The initramfs of a system from before 0.6.0 has no watchdog, so a systemd unit ends its trial.
+    // Where the initramfs has no watchdog, a systemd unit ends its trial.
     if (trialSeconds > 0 && parametersIn(uki)?.hasTrials === false) await addTrialTimer(this.#store.partition, trialSeconds);
     await this.#store.write(target, { ...record, from: confirmed });
     await this.#host.run(["sync", "-f", this.#store.partition]);
@@ -281,7 +281,7 @@ export class ImageDriver implements SystemDriver<"image"> {
     await writeAtomically(path, await this.#boot.readDefault(), { flush: true });
   }
 
-  /** Copies fsck.fat, which repairs the ESP, out of the new image. The system that 0.5.0 installed has none. */
+  /** Copies fsck.fat, which repairs the ESP, out of the new image. The installed system may have none. */
   async #borrowFsck(target: string): Promise<void> {
     if (this.#running !== installedGeneration || existsSync(join(this.#host.root, fsckPath))) return;
     const dump = `dump -p ${fsckPath} "${this.#store.path(installedGeneration, "fsck")}"\n`;

@@ -11,7 +11,7 @@ import { generationFiles, generationsFolder, installedGeneration, partitionMount
 import type { Installation } from "./installation.ts";
 
 export interface GenerationRecord extends SystemName {
-  /** From its manifest. A system that was built or installed before 0.6.0 has none. */
+  /** From its manifest. A stored system may lack it. */
   readonly builtAt?: string;
   /** The generation that ran when this one was last armed: once this one is confirmed, the previous one. */
   readonly from?: string;

@@ -1,4 +1,4 @@
-/** The initramfs of 0.5.0 has no watchdog. So a trial of a system that 0.5.0 installed is ended by a unit in that system. */
+/** The trial of a system whose initramfs has no watchdog is ended by a unit in that system. */
 import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 

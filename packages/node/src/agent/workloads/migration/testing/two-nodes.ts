@@ -68,7 +68,7 @@ export class TestNode {
   /** `undefined` takes a thing out of the view. */
   show(changes: Record<string, unknown> = {}): void {
     this.things = Object.fromEntries(Object.entries({ ...this.things, ...changes }).filter(([, thing]) => thing !== undefined));
-    const view = { epoch: { generation: 1, index: 1 }, things: this.things, refused: [], level: 6 };
+    const view = { epoch: { generation: 1, index: 1 }, things: this.things, refused: [], level: 9 };
     this.work.obey({ view, carries: true, settled: true, leaseUntil: this.hasLease ? clock.now() + 15_000 : clock.now() });
   }
 

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import type { ContainerEngine, Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 import { isInstalled } from "../tool.ts";
-import { pidFile } from "./podman.ts";
 import { keptFolder } from "../kept-files.ts";
 import type { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
@@ -45,14 +44,10 @@ function findEngine(dataDir: string): ContainerEngine | undefined {
   return wanted && { name: wanted, because: named === undefined ? "installed" : "setting" };
 }
 
-/** An agent before 0.6.0 has left only podman's pid file. */
 const enginesInUse = (dataDir: string): readonly ContainerEngine["name"][] =>
   namesIn(join(dataDir, "tasks"), /./).flatMap((id) => {
     const folder = join(dataDir, "tasks", id);
-    const noted =
-      textIn(engineFile(folder)) ||
-      textIn(engineFile(keptFolder({ folder }))) ||
-      (existsSync(pidFile({ folder })) ? "podman" : "");
+    const noted = textIn(engineFile(folder)) || textIn(engineFile(keptFolder({ folder })));
     return engines.filter((name) => name === noted);
   });
 

@@ -50,19 +50,13 @@ export class Images {
     return loading;
   }
 
-  /** For a task that is prepared, and so has proved its right to the image. An agent before 0.6.0 has recorded that without the tenant. */
-  async idForStart(task: ImageUser): Promise<string> {
-    const shared = recordIn(this.#fileOf(task)) === null ? recordIn(this.#fileOf(task, null)) : null;
-    return shared?.id ?? this.idOf(task);
-  }
-
   async touch(task: ImageUser): Promise<void> {
     await utimes(this.#fileOf(task), new Date(), new Date()).catch(() => undefined);
   }
 
   /** Drops the records of an image that somebody has removed from the store, and says whether it did. */
   async forgetIfGone(task: ImageUser): Promise<boolean> {
-    const known = recordIn(this.#fileOf(task)) ?? recordIn(this.#fileOf(task, null));
+    const known = recordIn(this.#fileOf(task));
     if (known === null || (await this.#store.has(known.id))) return false;
     for (const { file } of this.#recordsOf(known.id)) await rm(file, { force: true });
     return true;
@@ -132,7 +126,7 @@ export class Images {
     });
   }
 
-  #fileOf({ template: { image }, tenant: own }: ImageUser, tenant = own): string {
+  #fileOf({ template: { image }, tenant }: ImageUser): string {
     const hex = hexOf(digestOrReference(image));
     return join(this.#folder, tenant === null ? hex : `${hex}.${tenant}`);
   }

@@ -91,7 +91,7 @@ export class ContainerRuntime implements Runtime {
     await writeFile(engineFile(task.folder), this.#name, { flag: "wx" }).catch(() => undefined);
     await protectDaemons(task.template);
     const run = async (): Promise<void> => {
-      const imageId = await this.#images.idForStart(task);
+      const imageId = await this.#images.idOf(task);
       await this.#requireVolumes(listCheckedMounts(task.template), imageId);
       await setContainerAside(this.#engine.containers, task);
       await noteStopSignal(task, () => this.#engine.images.stopSignalOf(imageId));

@@ -137,7 +137,7 @@ export async function copyAtOneMoment(parts: readonly MomentPart[]): Promise<Rea
   }
 }
 
-/** The first has the name that a copy of 0.6.0 has. */
+/** The first has no number. */
 const jobName = (index: number): string => (index === 0 ? name : `${name}${index}`);
 
 async function awaitJobs(runFolder: string, copies: readonly DiskCopy[]): Promise<ReadonlyMap<TrackedDisk, number>> {

@@ -111,7 +111,7 @@ export async function noteMonitor(task: Task, runFolder: string): Promise<void> 
   }
 }
 
-/** A file without a driver meant `folder` before 0.7.0. A cluster that was made anew does not know that the node still has such a disk. */
+/** A cluster that was made anew does not know that the node still has a disk of the driver `folder`. */
 async function refuseRawBeside({ name, file, format: type }: Volume): Promise<void> {
   if (type !== "qcow2" || (await isFile(file)) || !(await isFile(join(dirname(file), "disk.raw")))) return;
   throw new Error(`the volume ${name} is new, but the node has a raw disk of that name: to use it, write driver = "folder"`);

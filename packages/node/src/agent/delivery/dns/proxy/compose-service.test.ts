@@ -1,4 +1,3 @@
-/** Below level 8 a node may return to 0.7.0, which would neither answer the proxy nor end it. */
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import type { Task } from "../../../workloads/runtime/runtime.ts";
@@ -21,8 +20,7 @@ const things = {
   [`network-address/${address}`]: { placement: task.id, groups: [] },
 };
 
-it("a Compose service gets the DNS proxy, and loses the node's servers, only from level 8", async () => {
-  let level = 7;
+it("a Compose service gets the DNS proxy, and loses the node's servers", async () => {
   // A start begins with the proxy's table, and ends there in this test.
   const writeTable = vi.spyOn(ProxyFolder.prototype, "write").mockImplementation(() => {
     throw new Error("no room");
@@ -35,7 +33,7 @@ it("a Compose service gets the DNS proxy, and loses the node's servers, only fro
     folder: { path: "/nowhere" },
     log: { info: () => undefined, warn: () => undefined },
     directory: new Directory(() => undefined),
-    view: () => ({ things, level }),
+    view: () => ({ things }),
     tasks: () => [task],
     resolver: { atGateway, listenAt: async () => ({}), servers: [], upstreams: [] } as never,
     network: {
@@ -45,12 +43,6 @@ it("a Compose service gets the DNS proxy, and loses the node's servers, only fro
     },
   });
 
-  await names.attach(task);
-  await names.updateProxy();
-  expect(writeTable).not.toHaveBeenCalled();
-  expect(atGateway).toHaveBeenLastCalledWith(task, gateway, false);
-
-  level = 8;
   await names.updateProxy();
   expect(writeTable).toHaveBeenCalledWith("table.json", expect.stringContaining(address));
   await names.attach(task);
