@@ -149,7 +149,6 @@ export const agents: Table<
 /** An agent that only observes runs no workloads, and so has no lines. */
 function logSinkKeys(row: AgentRow): readonly string[] {
   if (agentLifecycle(row) !== "active" || row.observeOnly === true || row.report === null) return [];
-  if (isOutdated(row)) return ["no-log-sinks"];
   return row.report.state.logSinks === undefined ? [] : ["log-sink-trouble"];
 }
 

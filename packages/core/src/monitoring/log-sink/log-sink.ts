@@ -40,7 +40,7 @@ const next = { when: "to see which nodes", command: list };
 
 const byAgents = {
   forMs: 0,
-  cost: (world: World) => 1 + world.countBy(agents, "has", "log-sink-trouble") + world.countBy(agents, "has", "no-log-sinks"),
+  cost: (world: World) => 1 + world.countBy(agents, "has", "log-sink-trouble"),
 };
 
 const conditions: readonly Condition<LogSinkRow>[] = [

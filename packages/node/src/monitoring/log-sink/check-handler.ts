@@ -32,7 +32,7 @@ export const logSinkCheckHandler: Handler<OperationDeps & AgentParts> = handle(
 );
 
 function chooseNodes(world: World): readonly string[] {
-  const outdated = new Set(world.by(agents, "has", "no-log-sinks").map(({ id }) => id));
+  const outdated = new Set(world.by(agents, "has", "outdated").map(({ id }) => id));
   const candidates = [...world.by(agents, "has", "log-sink-trouble"), ...world.by(agents, "contact", "reachable")];
   const able = candidates.filter(({ id, row }) => row.contact === "reachable" && row.observeOnly !== true && !outdated.has(id));
   return [...new Set(able.map(({ id }) => id))].slice(0, checkedNodesMax).toSorted();

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import type { EntranceReport, EntranceView } from "@aether/core/internal/delivery/ingress/settings";
-import { defaultDrain } from "@aether/core/internal/delivery/routing/plan";
+import { isHttp, defaultDrain } from "@aether/core/internal/delivery/routing/plan";
 import { drainingMax } from "@aether/core/internal/delivery/routing/bounds";
 import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { byClientMark } from "@aether/core/internal/delivery/routing/counters";
@@ -25,7 +25,7 @@ import { InstanceChecks } from "./instance-checks.ts";
 import { serviceOfPart, splitIntoParts, sumOverParts } from "./parts.ts";
 import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
-import { listPublicPorts } from "./network-ports.ts";
+import type { NetworkEnvironment } from "./network-ports.ts";
 import type { PrivatePaths } from "./private-paths.ts";
 import { probeReleases } from "./probe-releases.ts";
 import { SharedErrors } from "./shared-errors.ts";
@@ -320,3 +320,9 @@ function readRoutings(view: View, paths: PrivatePaths | undefined): Readonly<Rec
 
 const lists = (routing: Routing | undefined, instance: string): boolean =>
   routing?.sides.some(({ instances }) => instances.some(({ id }) => id === instance)) === true;
+
+/** The ports of an entrance, which everybody may reach. */
+function listPublicPorts({ settings, routings }: ProxyTable): NetworkEnvironment["publicPorts"] {
+  const tcpPorts = Object.values(routings).flatMap(({ routes }) => routes.flatMap((route) => (isHttp(route) ? [] : route.port)));
+  return [settings.httpPort, settings.httpsPort, ...tcpPorts].map((port) => ({ protocol: "tcp", port }));
+}

@@ -1,6 +1,4 @@
 /** What names, lasting addresses and the entrance need of the node's private network. `agent/network/ports.ts` explains the fields. */
-import { isHttp } from "@aether/core/internal/delivery/routing/plan";
-import type { ProxyTable } from "./ports.ts";
 
 /**
  * HAProxy gives up root, and workloads may run as `nobody`. So to send from one of the node's reserved addresses it takes a user that nothing
@@ -59,10 +57,4 @@ export interface NetworkPorts {
   onPathChange(listener: () => void): void;
   /** Resolves when the kernel has the change, or has failed to take it. */
   setEnvironment(change: Partial<NetworkEnvironment>): Promise<void>;
-}
-
-/** The ports of an entrance, which everybody may reach. */
-export function listPublicPorts({ settings, routings }: ProxyTable): NetworkEnvironment["publicPorts"] {
-  const tcpPorts = Object.values(routings).flatMap(({ routes }) => routes.flatMap((route) => (isHttp(route) ? [] : route.port)));
-  return [settings.httpPort, settings.httpsPort, ...tcpPorts].map((port) => ({ protocol: "tcp", port }));
 }
