@@ -45,11 +45,7 @@ export async function joinOnce(r: JoinRequest): Promise<AgentIdentity | JoinRefu
   return "reason" in first && first.reason === "api_port" ? exchange(agentAddressOf(r.address), r, frame) : first;
 }
 
-function exchange(
-  address: string,
-  { token, signal }: JoinRequest,
-  join: AgentFrame,
-): Promise<AgentIdentity | JoinRefusal> {
+function exchange(address: string, { token, signal }: JoinRequest, join: AgentFrame): Promise<AgentIdentity | JoinRefusal> {
   return new Promise((resolve) => {
     const finish = (result: AgentIdentity | JoinRefusal): void => {
       clearTimeout(timer);

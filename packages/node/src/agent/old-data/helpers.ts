@@ -1,5 +1,7 @@
 /** Helpers outlive the agent that started them. Those of old releases are replaced, because they would ignore parts of their tables. */
+import { isHttp, isWildcard } from "@aether/core/internal/delivery/routing/plan";
 import { exchange } from "../delivery/ingress/control-socket.ts";
+import type { ProxyTable } from "../delivery/ingress/ports.ts";
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentFolder } from "../folder.ts";
 
@@ -21,10 +23,26 @@ export async function endOldKeepalived({ path }: AgentFolder): Promise<void> {
   if (entrance.runs("keepalived") && entrance.read("fresh") === "") await entrance.releaseAddress();
 }
 
-/** No step ends such a proxy. The entrance replaces it when it has the table for the next one, so that it is down only for that start. */
-export async function isOldProxy(controlSocket: string): Promise<boolean> {
+/**
+ * Whether the built-in proxy is of a release before 0.8.0, and may serve the table wrongly. No step ends such a proxy: a restart loses
+ * requests, so it runs on while its routes are plain.
+ */
+export async function isProxyTooOldFor(table: ProxyTable, controlSocket: string): Promise<boolean> {
+  if (isPlain(table)) return false;
   const { result = 0 } = JSON.parse(await exchange(controlSocket, JSON.stringify({ t: "level" }))) as {
     readonly result?: number;
   };
   return result < proxyLevel;
+}
+
+const plainRouteKeys = new Set(["host", "path", "tls", "port"]);
+
+/** What the proxy of every release serves alike. */
+function isPlain({ settings, routings, gates }: ProxyTable): boolean {
+  if (gates !== undefined || settings.trustedProxies !== undefined || settings.limits !== undefined) return false;
+  const routes = Object.values(routings).flatMap((routing) => routing.routes);
+  if (routes.some((route) => isHttp(route) && isWildcard(route.host))) return false;
+  if (routes.flatMap((route) => Object.keys(route)).some((key) => !plainRouteKeys.has(key))) return false;
+  const sides = Object.values(routings).flatMap((routing) => routing.sides);
+  return !sides.some(({ https, http2, instances }) => https || http2 || instances.some((one) => one.localAddress !== undefined));
 }

@@ -17,6 +17,7 @@ import { relayMarks } from "./helpers.ts";
 import { migrateFolder } from "./migrations.ts";
 
 const hex = "a".repeat(64);
+const imageId = "b".repeat(64);
 const log = { info: vi.fn<() => void>(), warn: vi.fn<() => void>() };
 let folder: AgentFolder;
 
@@ -33,7 +34,7 @@ async function leaveContainer(id: string, tenant: string, stage: "new" | "launch
   const runFolder = makeRunFolder(task);
   onTestFinished(() => rmSync(runFolder, { recursive: true }));
   writeFileSync(pidFile(task), "1");
-  writeFileSync(join(folder.path, "images", hex), "f00d loaded\n");
+  writeFileSync(join(folder.path, "images", hex), `${imageId} loaded\n`);
   await folder.save(join("tasks", id, "task.json"), { ...newRecord(id, {}), task, stage });
   return task;
 }
@@ -43,7 +44,7 @@ it("a container gets the note of its engine, and only a prepared one the record 
   await leaveContainer("web.0.b", "blue", "new");
   await migrateFolder(folder, log, false);
   expect(textIn(engineFile(task.folder))).toBe("podman");
-  expect(await new Images(folder.path).idOf(task)).toBe("f00d");
+  expect(await new Images(folder.path).idOf(task)).toBe(imageId);
   expect(existsSync(join(folder.path, "images", `${hex}.blue`))).toBe(false);
 });
 

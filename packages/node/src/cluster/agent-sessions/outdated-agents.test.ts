@@ -2,6 +2,7 @@
 import { firstLost } from "@aether/core/internal/cluster/agent/port-reuse-horizon";
 import { floorLevel } from "@aether/core/internal/old-data/floor";
 import { beforeEach, expect, it } from "vitest";
+import { suitsOutdatedAgent } from "./outdated-agents.ts";
 import { PlaceJob } from "./testing/job-noun.ts";
 import { joinBox, type LabBox } from "./testing/lab-box.ts";
 import { Lab } from "./testing/lab.ts";
@@ -51,4 +52,15 @@ it("has all nodes hold their ports back until its upgrade", async () => {
   box.restart();
   await lab.clock.advance(2_000);
   expect(firstLost(lab.leader.world)).toBeUndefined();
+});
+
+it.each([
+  ["operation-target/1.a1", { kind: "agent-upgrade" }, true],
+  ["operation-target/2.a1", { kind: "rollout" }, false],
+  ["signers/current", {}, true],
+  ["placement/db.0.1", { wanted: "ended" }, true],
+  ["placement/db.0.1", { wanted: "running" }, false],
+  ["volume/db.0.data", {}, false],
+])("%s as %j is sent to an outdated agent: %s", (thing, rendered, isSent) => {
+  expect(suitsOutdatedAgent(thing, rendered)).toBe(isSent);
 });

@@ -11,7 +11,7 @@ import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Epoch, NounView } from "@aether/core/internal/kernel/view";
 import { byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import { floorLevel, isBelowFloor } from "@aether/core/internal/old-data/floor";
-import { suitsOutdatedAgent } from "@aether/core/internal/old-data/outdated-agents";
+import { suitsOutdatedAgent } from "./outdated-agents.ts";
 import type { Session } from "./session.ts";
 import { Watches } from "./watches.ts";
 

@@ -24,6 +24,12 @@ it("an alias has its service's address, if that has one", () => {
 it("a first start waits long for the services of wait_for, and not for the others that it uses", () => {
   let now = 0;
   const names = namesWith(() => now);
+  const notReady = { ports: [], sides: [], hasContainers: true, drainMs: 0 };
+  names.directory.take({
+    whole: true,
+    things: { "service-address/cache": notReady, "service-address/db": notReady },
+    removed: [],
+  });
   const awaited = (id: string, waitFor?: readonly string[], serviceVariables?: object) => {
     const { template } = specOf({}, { uses: ["cache", "db"], ...(waitFor && { waitFor }) });
     return names.awaitedBy({ id, workload: "web", tenant: null, template, serviceVariables } as Task);

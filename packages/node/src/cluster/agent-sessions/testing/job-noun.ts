@@ -41,5 +41,11 @@ export const job = defineNoun({
     event.type === "JobPlaced"
       ? { ...row, node: event.node, text: event.text, needs: event.needs }
       : row && { ...row, stamp: event.stamp, state: event.state },
-  view: { key: viewKey<string>("job"), to: { index: "node" }, needs: (row) => row.needs, render: ({ text }) => text, receipt: ReportJob.type },
+  view: {
+    key: viewKey<string>("job"),
+    to: { index: "node" },
+    needs: (row) => row.needs,
+    render: ({ text }) => text,
+    receipt: ReportJob.type,
+  },
 });

@@ -43,8 +43,7 @@ it("a Compose service gets the DNS proxy, and loses the node's servers", async (
     },
   });
 
-  await names.updateProxy();
-  expect(writeTable).toHaveBeenCalledWith("table.json", expect.stringContaining(address));
   await names.attach(task);
+  expect(writeTable).toHaveBeenCalledWith("table.json", expect.stringContaining(address));
   expect(atGateway).toHaveBeenLastCalledWith(task, gateway, true);
 });

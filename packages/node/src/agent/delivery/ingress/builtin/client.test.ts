@@ -11,9 +11,9 @@ import { routingOf } from "../testing/instance.ts";
 import { BuiltinProxy } from "./client.ts";
 
 it.each([
-  ["0.5.0", { fault: "this proxy does not know the order" }, [true, true, true, true]],
+  ["0.5.0", { fault: "this proxy does not know the order" }, [false, true, true, true]],
   ["today", { result: 8 }, [false, false, false, true]],
-])("a running proxy of %s is replaced if it is too old, or cannot serve the table", async (_release, reply, outdated) => {
+])("a running proxy of %s is replaced only for a table that it may serve wrongly", async (_release, reply, outdated) => {
   const path = mkdtempSync(join(tmpdir(), "control-"));
   const server = createServer((socket) => socket.resume().end(JSON.stringify(reply)));
   await once(server.listen(join(path, "control.sock")), "listening");

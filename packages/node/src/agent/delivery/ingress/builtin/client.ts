@@ -1,5 +1,5 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
-import { isOldProxy } from "../../../old-data/helpers.ts";
+import { isProxyTooOldFor } from "../../../old-data/helpers.ts";
 import { exchange } from "../control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
@@ -31,8 +31,8 @@ export class BuiltinProxy implements ProxyProgram {
   cut = (cut: Cut): Promise<void> => this.#ask({ t: "cut", cut });
   traffic = (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#ask({ t: "traffic", routings });
 
-  isOutdated = async ({ settings }: ProxyTable): Promise<boolean> =>
-    settings.proxyProtocol === true || isOldProxy(this.#folder.pathOf(controlSocket));
+  isOutdated = async (table: ProxyTable): Promise<boolean> =>
+    table.settings.proxyProtocol === true || isProxyTooOldFor(table, this.#folder.pathOf(controlSocket));
 
   async #ask<T>(order: Order): Promise<T> {
     const text = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify(order));

@@ -2,15 +2,15 @@
  * What an agent below the floor is told (docs/internals/cluster/agents.md#outdated-agents). Nothing renders things for its release any
  * more. So it gets only those that every release reads alike. The others are refused by name, and it keeps what it had of them.
  */
-import { agentsInView } from "../cluster/agent/view-key.ts";
-import { generationInView } from "../cluster/generation/view-key.ts";
-import { membersInView } from "../cluster/member/view-key.ts";
-import { signaturesInView, signersInView } from "../identity/signature/view-key.ts";
-import { agentUpgradeKind } from "../maintenance/agent-upgrade/order.ts";
-import type { OrderView } from "../maintenance/operation/agent-order.ts";
-import { ordersInView } from "../maintenance/operation/view-key.ts";
-import type { PlacementView } from "../workloads/placement/assignment.ts";
-import { placementsInView } from "../workloads/placement/view-key.ts";
+import { agentsInView } from "@aether/core/internal/cluster/agent/view-key";
+import { generationInView } from "@aether/core/internal/cluster/generation/view-key";
+import { membersInView } from "@aether/core/internal/cluster/member/view-key";
+import { signaturesInView, signersInView } from "@aether/core/internal/identity/signature/view-key";
+import { agentUpgradeKind } from "@aether/core/internal/maintenance/agent-upgrade/order";
+import type { OrderView } from "@aether/core/internal/maintenance/operation/agent-order";
+import { ordersInView } from "@aether/core/internal/maintenance/operation/view-key";
+import type { PlacementView } from "@aether/core/internal/workloads/placement/assignment";
+import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 
 /** Its own row and the generation give it its lease, the members' addresses its session, and the signers let it check a new release. */
 const alwaysSent = [agentsInView, generationInView, membersInView, signersInView, signaturesInView];
