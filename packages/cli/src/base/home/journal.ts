@@ -60,10 +60,6 @@ export interface JournalNode extends Seed {
 export interface JournalMachine {
   /** Counts from 1. Each attempt creates at most one machine, so another zone or size, or a replacement, needs a new attempt. */
   readonly attempt: number;
-  /** The format of the join file in its user data. Absent: 1, because a release up to 0.2.0 began the attempt. */
-  readonly joinVersion?: 2;
-  /** Whether its user data installs Aether's login. Absent if a release up to 0.7.0 began the attempt. */
-  readonly hasLogin?: true;
   readonly zone: string;
   readonly size: string;
   /** The vendor's id of the machine; null until the vendor has told one. */

@@ -6,7 +6,6 @@ import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machi
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { networkToolsIn } from "@aether/core/internal/config/network-settings";
 import { makeJoins } from "@aether/node/internal/cluster/enrollment/joins";
 import { hostKeyLabel } from "@aether/node/internal/cluster/enrollment/machine-login";
 import { planToBootstrap, type ClusterPlan } from "../provision/cluster-plan.ts";
@@ -17,7 +16,6 @@ import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { costText, fetchEstimates, fetchExtras, type Estimate, type Extras } from "./prices.ts";
-import { nextAttempt } from "./journal-machine.ts";
 import { placesFor } from "./places.ts";
 import type { ResourceKind } from "@aether/cloud/internal/contract/infrastructure";
 import { resourcesStillToCreate } from "./create-resources.ts";
@@ -103,7 +101,6 @@ export async function plannedMachines(
     files: { backupToken: null, providerEnv: null },
     memberAgents: memberRolesIn(configuration).agents,
     cloud: { settings, configuration },
-    networkTools: networkToolsIn(configuration),
   });
   const nodes =
     journal?.identity?.nodes ?? Array.from({ length: plan.size }, (_, at) => ({ name: `n${at + 1}`, machine: undefined }));
@@ -113,7 +110,7 @@ export async function plannedMachines(
     const place = machine ?? first;
     if (place === undefined) throw new Error("there is always a place");
     const tried = machine?.attempt ?? 1;
-    const spec = joins.specOf({ ...(machine ?? nextAttempt()), node, zone: place.zone, size: place.size });
+    const spec = joins.specOf({ node, attempt: tried, zone: place.zone, size: place.size });
     const token = reveal(joins.joinFileOf({ node, attempt: tried }).token);
     return { node, attempt: tried, ...shownSpec(spec, token, clusterId) };
   });

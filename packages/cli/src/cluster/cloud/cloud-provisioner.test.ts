@@ -8,7 +8,7 @@ import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 import { makeCloudProvisioner } from "./cloud-provisioner.ts";
 
-it("resumes an attempt of 0.2.0 with its join file, and keeps the new one for later attempts", async () => {
+it("begins another attempt where the vendor knows the first one, and keeps it for the next run", async () => {
   const settings = parseCloudSettings({ cloud: { provider: "hetzner", region: "fsn1", instance_type: "cx23" } });
   const provisioner = makeCloudProvisioner(settings ?? expect.unreachable());
   const machine = { attempt: 1, zone: "fsn1", size: "cx23", instance: null, dial: null };
@@ -31,6 +31,6 @@ it("resumes an attempt of 0.2.0 with its join file, and keeps the new one for la
   } as unknown as Bootstrap;
   await provisioner.provision(b, journal.identity);
   await provisioner.provision(b, journal.identity);
-  expect(asked).toEqual(["1 /etc/aether/birth.json", "2 /etc/aether/join.json", "2 /etc/aether/join.json"]);
-  expect(await provisioner.chooseNodes(b)).toMatchObject([{ machine: { attempt: 1, joinVersion: 2 } }]);
+  expect(asked).toEqual(["1 /etc/aether/join.json", "2 /etc/aether/join.json", "2 /etc/aether/join.json"]);
+  expect(await provisioner.chooseNodes(b)).toMatchObject([{ machine: { attempt: 1 } }]);
 });

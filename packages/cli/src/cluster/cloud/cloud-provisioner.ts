@@ -9,7 +9,6 @@ import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { networkToolsIn } from "@aether/core/internal/config/network-settings";
 import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrollment/joins";
 import { readIfThere } from "@aether/system/internal/durable-file";
 import type { Identity } from "../provision/identity.ts";
@@ -94,7 +93,6 @@ async function prepareJoins(b: Bootstrap, ofFile: CloudSettings, { clusterId }: 
     files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: env === null ? null : redact(env) },
     memberAgents: memberRolesIn(b.plan.configuration).agents,
     cloud: { settings, configuration: b.plan.configuration },
-    networkTools: networkToolsIn(b.plan.configuration),
   });
 }
 

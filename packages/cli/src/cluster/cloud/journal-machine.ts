@@ -24,5 +24,4 @@ export const writeMachine = (
   });
 
 /** The attempt after this machine's, or the first if there is none. */
-export const nextAttempt = (machine?: JournalMachine) =>
-  ({ attempt: (machine?.attempt ?? 0) + 1, joinVersion: 2, hasLogin: true }) as const;
+export const nextAttempt = (machine?: JournalMachine) => ({ attempt: (machine?.attempt ?? 0) + 1 });

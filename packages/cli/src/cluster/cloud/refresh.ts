@@ -44,8 +44,6 @@ function withMachine(
   const address = instance === undefined || instance.address === "" ? node.address : instance.address;
   const dial = instance === undefined || cloud === undefined ? null : reachableAt(instance, cloud.nodePort);
   const machine = {
-    // An unfinished bootstrap needs its `joinVersion`.
-    ...before?.machine,
     attempt: row?.attempt ?? before?.machine?.attempt ?? 1,
     zone: row?.zone ?? before?.machine?.zone ?? "",
     size: row?.size ?? before?.machine?.size ?? "",

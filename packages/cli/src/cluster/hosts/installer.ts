@@ -1,7 +1,5 @@
 /** Makes nodes on hosts, with the files and the enrollment that a cloud's machine gets. */
 import { make as redact, type Redacted } from "effect/Redacted";
-import { bookKeys, specDigest } from "@aether/cloud/internal/contract/derivation";
-import type { Installation } from "@aether/cloud/internal/hosts/installations";
 import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { writeFile } from "@aether/cloud/internal/hosts/scripts";
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
@@ -32,16 +30,13 @@ const chooseJoinFormatSource = embed(import.meta.url, "./choose-join-format.sh")
 export class Installer {
   readonly #hosts: HostInstances;
   readonly #joins: Joins;
-  /** The installation records as they were before this command. */
-  readonly #records: readonly Installation[];
   /** Whether members run an agent too. */
   readonly #hasAgents: boolean;
 
-  private constructor(hosts: HostInstances, joins: Joins, records: readonly Installation[], hasAgents: boolean) {
+  private constructor(hosts: HostInstances, joins: Joins, hasAgents: boolean) {
     this.#hasAgents = hasAgents;
     this.#hosts = hosts;
     this.#joins = joins;
-    this.#records = records;
   }
 
   static async open(hosts: HostInstances, journal: Journal, folder: ClusterFolder, secret: Redacted): Promise<Installer> {
@@ -56,26 +51,22 @@ export class Installer {
       daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
       files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: null },
     });
-    return new Installer(hosts, joins, await onHosts(() => hosts.records()), memberRolesIn(journal.configuration).agents);
+    return new Installer(hosts, joins, memberRolesIn(journal.configuration).agents);
   }
 
   /**
    * What is installed for a node. Its user data is a script that does what cloud-init would. Only a host without a login fetches from
-   * `bundle_url`. The script has two formats: 1 starts any daemon, and 2 needs one that knows `--join`.
+   * `bundle_url`. An installation is recognised by the digest of its spec, so the text must stay as the previous release wrote it.
    */
   specOf(node: JournalNode): InstanceSpec {
     const { settings } = this.#hosts.options;
     const bundle = hostOfNode(settings, node).login === null ? parseBundleUrl(settings.bundleUrl ?? "") : null;
     const joinFile = this.#joins.joinFileOf(attemptOf(node));
-    const spec = { ...this.#joins.specOf({ ...attemptOf(node), zone: "", size: "" }), address: node.address };
-    const olderScript = renderScript(cloudConfigFor(joinFile, bundle, 1));
-    const older = { ...spec, userData: redact(olderScript) };
-    // An installation is recognised by the digest of its spec. One that an older release began in format 1 must keep that digest.
-    if (this.#records.some(({ labels }) => labels[bookKeys.spec] === specDigest(older))) return older;
-    // The machine fetches this bundle later, so its release is unknown here: use a configuration that any release accepts.
+    const spec = { ...this.#joins.hostSpecOf(attemptOf(node)), address: node.address };
     if (bundle !== null)
       return { ...spec, userData: redact(renderScript(withMemberAgent(anyReleaseConfig(joinFile, bundle), this.#hasAgents))) };
     const script = renderScript(withMemberAgent(cloudConfigFor(joinFile, bundle, 2), this.#hasAgents));
+    const olderScript = renderScript(cloudConfigFor(joinFile, bundle, 1));
     return {
       ...spec,
       userData: redact(fillScript(chooseJoinFormatSource, { install: script, install_older: olderScript }).trimEnd()),

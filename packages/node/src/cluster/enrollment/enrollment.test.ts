@@ -109,17 +109,6 @@ describe("a machine and its provisioner", () => {
     for (const planted of [joinToken, secret, token, "planted"]) expect(said, planted).not.toContain(planted);
   });
 
-  it("agree when the provisioner is of 0.2.0 and posts to the older path", async () => {
-    const joinFile = joins.joinFileOf(n1);
-    const joined = room(joinFile);
-    const visitor = await visit();
-    const { encounter } = await visitor.hello();
-    const body = await joinBundleBody(identity(), visitor.publicKey);
-    const answered = await visitor.give(body, provisionerProof(joinFile, encounter, body), "/enrolment/gift");
-    visitor.leave();
-    expect([answered, await joined]).toEqual([{ status: 201, body: { born: true } }, "joined"]);
-  });
-
   it("find each other when the provisioner is first", async () => {
     const making = make();
     const joined = room(joins.joinFileOf(n1));
@@ -147,7 +136,7 @@ describe("a machine and its provisioner", () => {
 interface Visitor {
   /** `nonce`: one that was heard before. */
   readonly hello: (nonce?: string) => Promise<{ readonly answered: Answered; readonly encounter: Encounter }>;
-  readonly give: (body: Uint8Array, proof: string, path?: string) => Promise<Answered>;
+  readonly give: (body: Uint8Array, proof: string) => Promise<Answered>;
   readonly publicKey: string;
   readonly leave: () => void;
   readonly socket: TLSSocket;
@@ -175,7 +164,7 @@ async function visit(): Promise<Visitor> {
           encounter: { provisionerNonce, nodeNonce: String(answered.body["nonce"]), tlsKey: keyFingerprint(key) },
         };
       },
-      give: (body, proof, path = enrollmentPaths.joinBundle) => post(agent, path, body, { [proofHeader]: proof }, signal),
+      give: (body, proof) => post(agent, enrollmentPaths.joinBundle, body, { [proofHeader]: proof }, signal),
       publicKey: key.export({ type: "spki", format: "pem" }).toString(),
       leave: () => socket.destroy(),
       socket,

@@ -1,5 +1,5 @@
 /**
- * What a cloud machine does at its first boot, from feature level 8 on. The network comes first, because all else needs it. The login comes
+ * What a cloud machine does at its first boot. The network comes first, because all else needs it. The login comes
  * before the node, so that a machine whose node does not start can be examined.
  */
 import { serverSetupFor } from "@aether/cloud/internal/hetzner/server-setup";

@@ -18,7 +18,7 @@ export interface JoinFile {
   readonly token: Redacted;
 }
 
-/** Version 1 is all that aetherd reads up to 0.2.0: docs/internals/cluster/enrollment.md, "Older names". */
+/** The unit of an old machine still names a file of version 1: docs/internals/cluster/enrollment.md, "Versions of the join file". */
 export type JoinFileVersion = 1 | 2;
 
 const fields = {

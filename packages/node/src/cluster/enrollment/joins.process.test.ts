@@ -38,7 +38,7 @@ describe("a machine of a vendor", () => {
       daemon: { raft: {}, history: {}, backup: { enabled: false } },
       files: { backupToken: null, providerEnv: null },
     });
-    const spec = joins.specOf({ node: "n1", attempt: 1, zone: "a", size: "s", joinVersion: 2 });
+    const spec = joins.specOf({ node: "n1", attempt: 1, zone: "a", size: "s" });
     const address = `${room.boot({ id: "srv-1", name: "prod-n1", userData: reveal(spec.userData) })}:${nodePort}`;
     await room.settled();
     const machine = room.machines.get("srv-1");

@@ -6,26 +6,17 @@
  */
 import { programPath } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import type { ProgramOffer } from "@aether/core/internal/cluster/cloud-instance/events";
-import type { NetworkTools } from "@aether/core/internal/config/network-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { agentLabels, nodeLabels } from "@aether/cloud/internal/contract/labels";
 import type { InstanceSpec, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import { makeToken, secretHash } from "../../agent/link/keys.ts";
 import { deriveCa, type ClusterCa } from "../../base/pki/cluster-ca.ts";
-import { certificateFingerprint, type JoinFile, type JoinFileVersion } from "./join-file.ts";
+import { certificateFingerprint, type JoinFile } from "./join-file.ts";
 import type { JoinBundle, SecretFiles } from "./join-bundle.ts";
 import { parseBundleUrl, type Bundle, type ProgramSource } from "./start-script.ts";
 import { deriveAgentSecret, deriveHostKey, deriveJoinToken, deriveProgramToken } from "./join-token.ts";
-import {
-  agentCloudConfig,
-  anyReleaseConfig,
-  userDataFor,
-  userDataOf,
-  withMemberAgent,
-  withNetworkTools,
-  type AgentStart,
-} from "./user-data.ts";
+import { agentCloudConfig, anyReleaseConfig, userDataOf, withMemberAgent, type AgentStart } from "./user-data.ts";
 import { firstBootConfig, type CloudCluster } from "./first-boot.ts";
 import { hostKeyLabels, loginConfig } from "./machine-login.ts";
 
@@ -47,9 +38,7 @@ export interface JoinsGiven {
   readonly files: Omit<SecretFiles, "clusterSecret">;
   /** Whether the machines of members get an agent too. */
   readonly memberAgents?: boolean;
-  /** What machines with an agent install at their first boot. */
-  readonly networkTools?: NetworkTools;
-  /** Decides the network and the packages of machines with a login. */
+  /** Decides the network and the packages of the machines. */
   readonly cloud?: CloudCluster;
 }
 
@@ -68,10 +57,6 @@ export interface Attempt {
 interface WantedMachine extends Attempt, Place {
   /** Set for an agent's machine, with the addresses of the members to join. */
   readonly agent?: { readonly join: readonly string[] };
-  /** Of a member's join file; fixed when the attempt begins. Default: 1. */
-  readonly joinVersion?: JoinFileVersion;
-  /** Whether it gets the user data of feature level 8, which installs Aether's login. Fixed when the attempt begins. */
-  readonly hasLogin?: boolean;
   /** For a machine that fetches the program from the members. */
   readonly program?: ProgramOffer | undefined;
 }
@@ -83,10 +68,12 @@ export interface Joins {
    * request's machine again.
    */
   readonly specOf: (who: WantedMachine) => InstanceSpec;
+  /** A member's spec without a machine and without user data, for a host that exists already. */
+  readonly hostSpecOf: (who: Attempt) => Omit<InstanceSpec, "userData">;
   /** The hash of the join token in the user data of an agent's machine. */
   readonly agentTokenHash: (who: Attempt) => string;
   /** The hash of the token with which a machine fetches the program. */
-  readonly programTokenHash?: (who: Attempt) => string;
+  readonly programTokenHash: (who: Attempt) => string;
   /**
    * A member's join bundle. `advertise` is "host:port" as the provider showed it. `seeds` are the members that it asks first: all nodes of a
    * new cluster, or those that run.
@@ -119,19 +106,26 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
   const owner = { name: g.cluster.name, id: g.ownerId ?? g.cluster.id };
   const agentToken = (who: Attempt) =>
     makeToken(g.cluster.id, ca.certificate, reveal(deriveAgentSecret(g.secret, { ...who, clusterId: g.cluster.id })));
+  const hostSpecOf: Joins["hostSpecOf"] = ({ node, attempt }) => ({
+    key: { cluster: g.cluster.name, node, attempt },
+    name: node,
+    address: `*:${g.settings.nodePort}`,
+    labels: nodeLabels(owner, node),
+  });
   return {
     joinFileOf,
+    hostSpecOf,
     agentTokenHash: (who) => agentToken(who).hash,
     programTokenHash: (who) => secretHash(programToken(g, who)),
     specOf: (who) => {
-      const { node, attempt, zone, size } = who;
-      const named = { key: { cluster: g.cluster.name, node, attempt }, name: node, address: `*:${g.settings.nodePort}` };
+      const { node, zone, size } = who;
+      const named = hostSpecOf(who);
       const machine = g.machineOf?.({ zone, size, node });
       const agent = who.agent && { name: node, join: who.agent.join, token: redact(agentToken(who).text) };
       const start = { who, joinFile: joinFileOf(who), agent, bundle };
-      const { userData, labels } = who.hasLogin === true ? bootWithLogin(g, start, ca) : bootWithoutLogin(g, start);
+      const { userData, labels } = buildBoot(g, start, ca);
       if (agent === undefined)
-        return { ...named, ...(machine && { machine }), labels: { ...nodeLabels(owner, node), ...labels }, userData };
+        return { ...named, ...(machine && { machine }), labels: { ...named.labels, ...labels }, userData };
       return {
         ...named,
         ...(machine && { machine: agentMachine(machine) }),
@@ -165,7 +159,7 @@ interface NodeStart {
 
 type Boot = Pick<InstanceSpec, "userData" | "labels">;
 
-function bootWithLogin(g: JoinsGiven, { who, joinFile, agent, bundle }: NodeStart, ca: ClusterCa): Boot {
+function buildBoot(g: JoinsGiven, { who, joinFile, agent, bundle }: NodeStart, ca: ClusterCa): Boot {
   const source = bundle ?? programSource(g, who);
   const hostKey = deriveHostKey(g.secret, { ...who, clusterId: g.cluster.id });
   const hasAgent = agent !== undefined || g.memberAgents === true;
@@ -176,13 +170,6 @@ function bootWithLogin(g: JoinsGiven, { who, joinFile, agent, bundle }: NodeStar
     return { userData: userDataOf(firstBootConfig({ role, hasAgent, node }, g.cloud)), labels: {} };
   const config = firstBootConfig({ role, hasAgent, node, login: loginConfig(hostKey, ca.certificate) }, g.cloud);
   return { userData: userDataOf(config), labels: hostKeyLabels(hostKey) };
-}
-
-/** As releases up to 0.7.0 wrote it. */
-function bootWithoutLogin(g: JoinsGiven, { who, joinFile, agent, bundle }: NodeStart): Boot {
-  if (agent === undefined)
-    return { userData: userDataFor(joinFile, bundle, who.joinVersion, g.memberAgents, g.networkTools), labels: {} };
-  return { userData: userDataOf(withNetworkTools(agentCloudConfig(agent, bundle), g.networkTools ?? "none")), labels: {} };
 }
 
 function programSource(g: JoinsGiven, who: WantedMachine): ProgramSource {

@@ -22,8 +22,6 @@ import { freshNonce, isNonce, isSameProof, provisionerProof, nodeProof, type Enc
 export const enrollmentPaths = {
   hello: "/enrolment/hello",
   joinBundle: "/enrolment/join-bundle",
-  /** For a machine whose hello names no version, and from provisioners up to 0.2.0. */
-  joinBundleV1: "/enrolment/gift",
 } as const;
 /** The header with the provisioner's proof. */
 export const proofHeader = "aether-proof";
@@ -137,7 +135,7 @@ class EnrollmentListener {
   async #answer(req: IncomingMessage): Promise<Answer> {
     if (req.method !== "POST") return refusal(405, "only POST");
     if (req.url === enrollmentPaths.hello) return this.#hello(req);
-    if (req.url === enrollmentPaths.joinBundle || req.url === enrollmentPaths.joinBundleV1) return this.#joinBundle(req);
+    if (req.url === enrollmentPaths.joinBundle) return this.#joinBundle(req);
     return refusal(404, "a machine that waits for its provisioner");
   }
 
@@ -171,7 +169,7 @@ class EnrollmentListener {
         attempt: joinFile.attempt,
         provisioner: req.socket.remoteAddress,
       });
-      return { status: 201, body: req.url === enrollmentPaths.joinBundleV1 ? { born: true } : { joined: true } };
+      return { status: 201, body: { joined: true } };
     }
     this.#isTakingBundle = false;
     if (typeof taken === "string") return this.#refuse(req, 422, taken);

@@ -118,9 +118,7 @@ async function introduce(e: EnrollOptions, tlsKey: KeyObject, agent: OneSocket, 
   }
   const body = await joinBundleBody(e.identity, publicKey);
   const headers = { [proofHeader]: provisionerProof(e.joinFile, encounter, body) };
-  // A machine of release 0.2.0 or earlier names no version, and knows only the old path.
-  const path = hello.body["version"] === undefined ? enrollmentPaths.joinBundleV1 : enrollmentPaths.joinBundle;
-  const { status, body: answer } = await post(agent, path, body, headers, signal);
+  const { status, body: answer } = await post(agent, enrollmentPaths.joinBundle, body, headers, signal);
   if (status === 201) return "enrolled";
   const why = String(answer["why"]).slice(0, 500);
   // Another provisioner is giving its bundle, or the machine cannot write at the moment. Both may pass, so try again.

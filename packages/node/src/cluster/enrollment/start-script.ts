@@ -1,7 +1,6 @@
 /**
  * The shell script and the systemd units that bring up aetherd on a new machine (docs/internals/cluster/enrollment.md).
- * The bundle is the archive with Node and aetherd. The join file tells a member's machine which node it is to become. Releases up to 0.2.0
- * read only its version 1.
+ * The bundle is the archive with Node and aetherd. The join file tells a member's machine which node it is to become.
  */
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
@@ -67,7 +66,7 @@ export const joinFileNames = {
 /** The file in {@link paths}.home that says which bundle lies there, written last. */
 export const bundleMark = ".sha256";
 
-export const startScript = (source: ProgramSource, as: StartAs = 1): string =>
+export const startScript = (source: ProgramSource, as: StartAs): string =>
   fillScript(startSource, {
     bundle_function: bundleFunction(source),
     run_any_release: as === "any-release" ? runAnyRelease : "",
@@ -90,7 +89,7 @@ const fetchFromMembers = ({ members, path, sha256 }: MembersProgram): string =>
 
 /**
  * Makes `start.sh bundle` end by running the bundle's Node. The bundle stays if that fails, or each restart of the unit would download it
- * again. It is no part of {@link startScript}, whose text must stay that of earlier releases.
+ * again. It is no part of {@link startScript}, because the installation of a host is recognised by the digest of that text.
  */
 export const addNodeCheck = (script: string): string => script.replace("  bundle\n  exit\n", () => `  ${checkNodeSource}`);
 
@@ -113,7 +112,7 @@ function startLine(nodeOptions: readonly string[], as: StartAs): string {
 const memberSandbox = "NoNewPrivileges=yes\nProtectSystem=full\nProtectHome=yes\nPrivateTmp=yes";
 
 /** The bundle is fetched in `ExecStartPre`, so that a first boot that was interrupted goes on at the next boot. */
-export const unit = (nodeOptions: readonly string[], as: StartAs = 1): string => `[Unit]
+export const unit = (nodeOptions: readonly string[], as: StartAs): string => `[Unit]
 Description=Aether node
 Wants=network-online.target
 After=network-online.target
@@ -141,8 +140,7 @@ export const denyMetadataSetting = "Environment=AETHER_WORKLOAD_DENY=169.254.169
 
 /**
  * A member's agent is a unit of its own, as root: only so can its workloads run as users who cannot read the member's folder. It starts
- * again also after it has left, and then waits for another token. An aetherd from before 0.6.0 does not know `--member`, and ends with the
- * usage code, after which the unit is not restarted.
+ * again also after it has left, and then waits for another token.
  */
 export const memberAgentUnit = `[Unit]
 Description=Aether agent of this member

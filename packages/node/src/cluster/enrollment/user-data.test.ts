@@ -10,9 +10,10 @@ import { inspect } from "node:util";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { joinFileText, type JoinFile } from "./join-file.ts";
-import { parseBundleUrl, paths, startScript, unit } from "./start-script.ts";
+import { parseBundleUrl, paths, startScript, unit, type ProgramSource } from "./start-script.ts";
 import { deriveJoinToken } from "./join-token.ts";
-import { readUserData, userDataFor } from "./user-data.ts";
+import { withMemberAgent, userDataOf, anyReleaseConfig, readUserData } from "./user-data.ts";
+import { firstBootConfig } from "./first-boot.ts";
 
 const who = { clusterId: "00112233445566778899aabbccddeeff", node: "n1", attempt: 1 };
 const token = deriveJoinToken(redact("a cluster secret"), who);
@@ -26,12 +27,11 @@ const joinFile: JoinFile = {
 };
 const bundle = { url: `https://example.com/${"x".repeat(200)}/aether.tar.gz?a=b&c='d'`, sha256: "0f".repeat(32) };
 
-it("a member without an agent is kept from needrestart, unless an earlier release may have made its machine", () => {
-  const hasException = (tools: "none" | "nftables"): boolean =>
-    readUserData(userDataFor(joinFile, bundle, 2, false, tools)).write_files.some(({ content }) =>
-      content.includes("override_rc"),
-    );
-  expect([hasException("nftables"), hasException("none")]).toEqual([true, false]);
+const ofMember = (source: ProgramSource, hasAgent = false) =>
+  userDataOf(firstBootConfig({ role: "member", hasAgent, node: withMemberAgent(anyReleaseConfig(joinFile, source), hasAgent) }, undefined));
+
+it("a member without an agent is kept from needrestart", () => {
+  expect(reveal(ofMember(bundle))).toContain("override_rc");
 });
 
 describe("a join token", () => {
@@ -54,33 +54,23 @@ describe("a join token", () => {
 
 describe("user data", () => {
   it("is small enough for every vendor, with long names too, and the same each time", () => {
-    const text = reveal(userDataFor(joinFile, bundle));
+    const text = reveal(ofMember(bundle));
     expect(text.startsWith("#cloud-config\n{")).toBe(true);
     expect(Buffer.byteLength(text)).toBeLessThan(6 * 1024);
-    expect(reveal(userDataFor(joinFile, bundle))).toBe(text);
+    expect(reveal(ofMember(bundle))).toBe(text);
     expect(text).toMatch(/^[\n\x20-\x7e]*$/);
   });
 
-  it("is what 0.2.0 wrote, so that an attempt outlasts an upgrade and an older aetherd can read it", () => {
-    const digest = createHash("sha256").update(reveal(userDataFor(joinFile, null)));
-    expect(digest.digest("hex")).toBe("583780588480d4da2f4243c78d4e920d98a863b22509369d673bd48333f0d09b");
-  });
-
-  it("of version 2 never changes either", () => {
-    const digest = createHash("sha256").update(reveal(userDataFor(joinFile, null, 2)));
+  it("never changes, so that an attempt outlasts an upgrade", () => {
+    const digest = createHash("sha256").update(reveal(userDataOf(anyReleaseConfig(joinFile, null))));
     expect(digest.digest("hex")).toBe("9d76b51933772213a4804f10b8b8383dfadf84aeabb426bd0c67887375ad3297");
   });
 
-  it("of a member with an agent is what 0.6.0 wrote", () => {
-    const digest = createHash("sha256").update(reveal(userDataFor(joinFile, null, 2, true)));
-    expect(digest.digest("hex")).toBe("a0bc537d481ca9c499ed8c63896aec57dfc4cd44ae0ff2906accdce399cccc03");
-  });
-
   it("shows its join token to nobody but the machine's root", () => {
-    const userData = userDataFor(joinFile, bundle);
+    const userData = ofMember(bundle);
     expect(inspect(userData) + JSON.stringify({ userData })).not.toContain(reveal(token));
     const holders = readUserData(userData).write_files.filter((file) => file.content.includes(reveal(token)));
-    expect(holders.map(({ path, permissions }) => [path, permissions])).toEqual([["/etc/aether/birth.json", "0600"]]);
+    expect(holders.map(({ path, permissions }) => [path, permissions])).toEqual([["/etc/aether/join.json", "0600"]]);
   });
 
   it("of somebody else is not read, and not repeated", () => {
@@ -93,9 +83,9 @@ describe("user data", () => {
   it.skipIf(!cloudInit)("is a cloud-config to cloud-init (skipped where it is not installed)", () => {
     const folder = mkdtempSync(join(tmpdir(), "aether-user-data-"));
     const file = join(folder, "user-data");
-    writeFileSync(file, reveal(userDataFor(joinFile, bundle)));
+    writeFileSync(file, reveal(ofMember(bundle)));
     const judged = spawnSync("cloud-init", ["schema", "--config-file", file], { encoding: "utf8" });
-    writeFileSync(file, reveal(userDataFor(joinFile, bundle)).replace('"0600"', "600"));
+    writeFileSync(file, reveal(ofMember(bundle)).replace('"0600"', "600"));
     const broken = spawnSync("cloud-init", ["schema", "--config-file", file], { encoding: "utf8" });
     rmSync(folder, { recursive: true });
     expect([judged.status, judged.stdout + judged.stderr]).toEqual([0, expect.stringContaining("Valid")]);
@@ -194,33 +184,14 @@ describe("the start script", () => {
   };
   const installed = (): string => readFileSync(join(root, "opt/aether/bin/node"), "utf8");
 
-  it.each([
-    ["nftables", [], "nftables"],
-    ["nftables", ["nft"], ""],
-    ["wireguard", [], "nftables iproute2 wireguard-tools conntrack wireguard-go"],
-    ["wireguard", ["nft", "ip", "unshare"], "wireguard-tools conntrack"],
-    ["wireguard", ["nft", "ip", "wg", "conntrack", "wireguard-go"], ""],
-  ] as const)("is followed by a command that brings %s to an agent whose image has %j", (tools, present, packages) => {
-    const [, ...words] = readUserData(userDataFor(joinFile, bundle, 2, true, tools)).runcmd.at(-1) ?? [];
-    const bin = toolbox([]);
-    writeFileSync(join(bin, "apt-get"), '#!/bin/sh\necho "$*"\n', { mode: 0o755 });
-    // An `unshare` that succeeds stands for a kernel with WireGuard.
-    for (const program of present) writeFileSync(join(bin, program), "#!/bin/sh\n", { mode: 0o755 });
-    // The command must find only this test's programs, and not those in this computer's sbin folders.
-    const confined = words.map((word) => word.replace(":/usr/sbin:/sbin", ""));
-    const printed = execFileSync("/bin/sh", confined, { env: { PATH: bin }, encoding: "utf8" });
-    expect(/update\n.* install --no-install-recommends (.*)\n$/.exec(printed)?.[1] ?? printed).toBe(packages);
-    expect(reveal(userDataFor(joinFile, bundle, 2, false, tools))).not.toContain("nftables");
-  });
-
   it("fetches again after a refusal and after another file than was promised, and unpacks what has the digest", async () => {
     const { bytes, sha256 } = tarball("one");
     answers = [null, Buffer.from("<html>welcome to the hotel"), bytes.subarray(0, 100), bytes];
-    const { status, output } = await run(startScript({ url, sha256 }));
+    const { status, output } = await run(startScript({ url, sha256 }, 2));
     expect([status, installed(), asked]).toEqual([0, "one", 4]);
     expect(output).toContain("try 3 of 30");
     expect(statSync(join(root, "opt/aether/bin/node")).mode & 0o111).not.toBe(0);
-    expect((await run(startScript({ url, sha256 }))).status).toBe(0);
+    expect((await run(startScript({ url, sha256 }, 2))).status).toBe(0);
     expect(asked, "what is there is not fetched again").toBe(4);
   });
 
@@ -228,7 +199,7 @@ describe("the start script", () => {
     const runWith = (node: string) => {
       const { bytes, sha256 } = tarball(node);
       answers = [bytes];
-      const files = readUserData(userDataFor(joinFile, { url, sha256 }, 2, hasAgent, "nftables")).write_files;
+      const files = readUserData(ofMember({ url, sha256 }, hasAgent)).write_files;
       return () => run(files.find(({ path }) => path.endsWith("start.sh"))?.content ?? "");
     };
     const foreign = runWith("\u007FELF\0");
@@ -244,12 +215,12 @@ describe("the start script", () => {
     const one = tarball("one");
     const two = tarball("two");
     answers = [one.bytes];
-    await run(startScript({ url, sha256: one.sha256 }));
+    await run(startScript({ url, sha256: one.sha256 }, 2));
     mkdirSync(join(root, "opt/aether.new/bin"), { recursive: true });
     writeFileSync(join(root, "opt/aether.new/bin/half"), "");
     writeFileSync(join(root, "opt/aether.tar.gz"), "half");
     answers = [two.bytes];
-    expect((await run(startScript({ url, sha256: two.sha256 }))).status).toBe(0);
+    expect((await run(startScript({ url, sha256: two.sha256 }, 2))).status).toBe(0);
     expect([installed(), existsSync(join(root, "opt/aether/bin/half")), existsSync(join(root, "opt/aether.tar.gz"))]).toEqual([
       "two",
       false,
@@ -268,7 +239,7 @@ describe("the start script", () => {
       permissions: "0755",
       content: `#!/bin/sh\ncase $* in *--help) ${help} ;; *) printf '%s\\n' "$@" ;; esac`,
     };
-    for (const { path, permissions, content } of [...readUserData(userDataFor(named, null, 2)).write_files, node]) {
+    for (const { path, permissions, content } of [...anyReleaseConfig(named, null).write_files, node]) {
       mkdirSync(dirname(root + path), { recursive: true });
       // Written by another process: a file that a thread of this one has open cannot be run.
       execFileSync("/bin/sh", ["-c", 'cat >"$0" && chmod "$1" "$0"', root + path, permissions], { input: content });
@@ -286,24 +257,24 @@ describe("the start script", () => {
 
   it("gives up after thirty tries, and has unpacked nothing", async () => {
     answers = [Buffer.from("something else")];
-    const { status } = await run(startScript({ url, sha256: "0".repeat(64) }));
+    const { status } = await run(startScript({ url, sha256: "0".repeat(64) }, 2));
     expect([status, asked, existsSync(join(root, "opt/aether"))]).toEqual([1, 30, false]);
   });
 
   it("needs no URL where the image has the bundle, and says so where it has not", async () => {
-    const none = await run(startScript(null));
+    const none = await run(startScript(null, 2));
     expect([none.status, none.output]).toEqual([1, expect.stringContaining("no bundle in")]);
     mkdirSync(join(root, "opt/aether/bin"), { recursive: true });
     writeFileSync(join(root, "opt/aether/bin/node"), "", { mode: 0o755 });
     writeFileSync(join(root, "opt/aether/aetherd.js"), "");
-    expect((await run(startScript(null))).status).toBe(0);
+    expect((await run(startScript(null, 2))).status).toBe(0);
   });
 
   it.for(["wget", "python3"])("fetches with %s where there is no curl", async (tool, { skip }) => {
     skip(spawnSync(tool, ["--version"]).status !== 0, `${tool} is not installed`);
     const { bytes, sha256 } = tarball(tool);
     answers = [bytes];
-    const { status, output } = await run(startScript({ url, sha256 }), [tool]);
+    const { status, output } = await run(startScript({ url, sha256 }, 2), [tool]);
     expect([output, status, installed()]).toEqual(["", 0, tool]);
   });
 
@@ -322,12 +293,12 @@ describe("the start script", () => {
       // Of what the unit names nothing is installed here, and that is all that may be wrong with it.
       writeFileSync(
         file,
-        unit(["--max-semi-space-size=16"]).replace(`${paths.home}/bin/node`, "/bin/sh").replace(paths.script, "/dev/null"),
+        unit(["--max-semi-space-size=16"], 2).replace(`${paths.home}/bin/node`, "/bin/sh").replace(paths.script, "/dev/null"),
       );
       const judged = spawnSync("systemd-analyze", ["verify", "--man=no", file], { encoding: "utf8" });
       const about = judged.stderr.split("\n").filter((line) => line.includes("aetherd.service"));
       expect(about).toEqual([]);
-      writeFileSync(file, unit([]).replace("Restart=", "Restrat="));
+      writeFileSync(file, unit([], 2).replace("Restart=", "Restrat="));
       expect(spawnSync("systemd-analyze", ["verify", "--man=no", file], { encoding: "utf8" }).stderr).toContain("Restrat");
     },
   );

@@ -1,11 +1,11 @@
 /**
  * What a new machine is given by the vendor: a cloud-config whose body is JSON, which is YAML too. Readable to every process of the machine:
- * its secrets are only this machine's tokens and host key.
+ * its secrets are only this machine's tokens and host key. The same arguments must give the same text as in the previous release, because
+ * providers recognise an attempt by its digest.
  */
 import { basename } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
-import type { NetworkTools } from "@aether/core/internal/config/network-settings";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import { agentNodeOptions, daemonNodeOptions } from "../../base/process/node-options.ts";
 import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
@@ -20,29 +20,8 @@ import {
   type ProgramSource,
   type StartAs,
 } from "./start-script.ts";
-import { installPackagesScript } from "./packages-of-070.ts";
 
 const head = "#cloud-config\n";
-
-/**
- * A member's user data below feature level 8; first-boot.ts has the later one. The same arguments must give the same text in every release, because
- * providers recognise an attempt by its digest. An aetherd of any release joins with either version.
- */
-export const userDataFor = (
-  joinFile: JoinFile,
-  bundle: Bundle | null,
-  version: JoinFileVersion = 1,
-  hasAgent = false,
-  tools: NetworkTools = "none",
-): Redacted => {
-  const ofMember = version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle);
-  // Only a cluster from 0.7.0 on has tools. Without them, an earlier release may have sent its text for the same attempt.
-  if (tools === "none") return userDataOf(withMemberAgent(ofMember, hasAgent, memberAgentUnitOf060));
-  if (hasAgent) return userDataOf(withNetworkTools(withMemberAgent(ofMember, true), tools));
-  return userDataOf(withNodeCheck(withNeedrestartException(ofMember)));
-};
-
-const memberAgentUnitOf060 = memberAgentUnit.replace(`EnvironmentFile=-${paths.agentEnvironment}\n`, "");
 
 export function withNodeCheck(config: CloudConfig): CloudConfig {
   const files = config.write_files.map((file) =>
@@ -57,23 +36,12 @@ export function withNeedrestartException(config: CloudConfig): CloudConfig {
   return { ...config, write_files: [...config.write_files, { path, permissions: "0644", content: text }] };
 }
 
-/**
- * For a machine with an agent. The command comes last, so a slow package mirror does not hold back the join. With "none" the text stays
- * that of earlier releases.
- */
-export function withNetworkTools(config: CloudConfig, tools: NetworkTools): CloudConfig {
-  if (tools === "none") return config;
-  // AETHER_ROOT marks a test's machine, which is a folder on somebody's computer.
-  const script = `[ -z "\${AETHER_ROOT:-}" ] || exit 0\nPATH=$PATH:/usr/sbin:/sbin\n${installPackagesScript(tools)}`;
-  return withNodeCheck({ ...config, runcmd: [...config.runcmd, ["sh", "-c", script]] });
-}
-
-/** For a member that runs workloads. Without an agent the text stays that of earlier releases. */
-export function withMemberAgent(config: CloudConfig, hasAgent: boolean, agentUnit = memberAgentUnit): CloudConfig {
+/** For a member that runs workloads. */
+export function withMemberAgent(config: CloudConfig, hasAgent: boolean): CloudConfig {
   if (!hasAgent) return config;
   const name = basename(paths.memberAgentUnit);
   return {
-    write_files: [...config.write_files, { path: paths.memberAgentUnit, permissions: "0644", content: agentUnit }],
+    write_files: [...config.write_files, { path: paths.memberAgentUnit, permissions: "0644", content: memberAgentUnit }],
     runcmd: [...config.runcmd, ["systemctl", "enable", name], ["systemctl", "start", "--no-block", name]],
   };
 }
@@ -121,7 +89,7 @@ const CloudConfig = Schema.Struct({
 export type CloudConfig = typeof CloudConfig.Type;
 const decode = Schema.decodeUnknownSync(CloudConfig, { onExcessProperty: "error" });
 
-/** Reads what {@link userDataFor} wrote. Throws on anything else; the error repeats none of the text. */
+/** Reads what {@link userDataOf} wrote. Throws on anything else; the error repeats none of the text. */
 export function readUserData(userData: Redacted): CloudConfig {
   const text = reveal(userData);
   if (!text.startsWith(head)) throw new Error("the user data is no cloud-config");
