@@ -26,6 +26,5 @@ it("is how commands call the API: none names a method and path itself", () => {
   const untyped = globSync("**/*.ts", { cwd })
     .filter((file) => !/\.test\.ts$|\btesting\//.test(file))
     .filter((file) => /\.call(?:<|\(\s*"[A-Z]+")/.test(readFileSync(join(cwd, file), "utf8")));
-  // A feed is no operation.
-  expect(untyped.toSorted()).toEqual(["cluster/log/feed.ts"]);
+  expect(untyped).toEqual([]);
 });

@@ -103,8 +103,10 @@ export function adviseOnHeldVolume(id: string, listed: Outcome | null, since: nu
   if (listed.backups.some(({ at }) => at >= since)) return [restore];
   // Its folder may not be mounted or copied yet.
   if (listed.isRepositoryMissing === true) return restoreOrRemove(`the repository of ${id} is missing; if there never was one`);
+  // Only the list of foreign backups shows that the repository was read.
+  if (listed.foreign === undefined) return restoreOrRemove(`the repository of ${id} may be missing; if it has no backup`);
   // The application may have been renamed after the cluster's backup.
-  if (listed.foreign?.some(({ at }) => at >= since) === true)
+  if (listed.foreign.some(({ at }) => at >= since))
     return restoreOrRemove(`the backups of ${id} name another application; if they are not its own`);
   return [];
 }
