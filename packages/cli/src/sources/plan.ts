@@ -16,7 +16,6 @@ import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Written } from "../base/context/api.ts";
 import type { Connection } from "../base/context/connection.ts";
-import { sendWithConsent } from "../base/placement/stakes.ts";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
@@ -188,7 +187,7 @@ export function commitPlan({ request, plan, values }: MadePlan, { api }: Connect
     revision: plan.revision,
     rollOut: plan.rollouts !== undefined,
   };
-  return sendWithConsent(consent, (fields) => clientOf(api).plans.apply(once({ body: { ...body, ...fields }, timeoutMs })));
+  return clientOf(api).plans.apply(once({ body: { ...body, ...consent }, timeoutMs }));
 }
 
 /** As `aether run` and `aether deploy` do. It throws at the first that fails; the others go on without it. */

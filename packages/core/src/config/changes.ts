@@ -67,7 +67,7 @@ export type StoredConfiguration = Readonly<Record<string, Readonly<Record<string
 
 /**
  * Key by key, in the Schema's order. A key that is left out has its default. `references` are the texts of the file's values that hold
- * references: clusters of earlier releases store these in place of values.
+ * references: a stored configuration may have these in place of values.
  */
 export function compareConfigurations(
   now: unknown,

@@ -36,7 +36,7 @@ const rejoinAskMs = 700;
 /** Members that start together pass their rejoin checks within this time. One that still waits then starts serving stale reads. */
 const aloneMs = 5_000;
 
-/** A member has no root, so it cannot write the exception. A machine that an earlier release set up has none unless it runs an agent. */
+/** A member has no root, so it cannot write the exception. An old machine may have none unless it runs an agent. */
 function warnOfNeedrestart({ log }: Aetherd): void {
   const isService = process.env["INVOCATION_ID"] !== undefined;
   if (!isService || !existsSync("/etc/needrestart") || existsSync(needrestartException.path)) return;

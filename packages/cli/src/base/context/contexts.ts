@@ -73,7 +73,7 @@ function decode(root: Record<string, unknown>, home: string): Contexts {
   return { current: typeof current === "string" ? current : null, contexts };
 }
 
-/** Paths are stored whole, as earlier releases need them. In a copy of the home, a context means the copy's own files. */
+/** Paths are stored whole. In a copy of the home, a context means the copy's own files. */
 function inThisHome(home: string, context: string, path: string): string {
   const ownFolders = [clusterFolder("/", context).pki, dirname(importedFiles("/", context).key)];
   const folder = ownFolders.find((one) => dirname(path).endsWith(one));

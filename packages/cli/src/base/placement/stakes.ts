@@ -1,6 +1,5 @@
 /** Asks the cluster what a command would put at stake, and sends the command with the consent to that. */
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { Consent } from "@aether/core/internal/storage/consent/commands";
 import { joinStakes, noStakes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, type Api } from "../context/api.ts";
 import { Failure } from "../terminal/failure.ts";
@@ -20,15 +19,4 @@ export async function readStakes(api: Api, command: Command, uploads: readonly s
 
 export async function readAllStakes(api: Api, commands: readonly Command[]): Promise<Stakes> {
   return joinStakes(await Promise.all(commands.map((command) => readStakes(api, command))));
-}
-
-/** During an upgrade a member of 0.6.0 may lead. It refuses the field of the consent, and does without it. The person has been asked. */
-export async function sendWithConsent<A>(consent: Consent, send: (consent: Consent) => Promise<A>): Promise<A> {
-  try {
-    return await send(consent);
-  } catch (error) {
-    const isUnknownField = error instanceof Failure && error.message.includes('"confirmVolumes" is not known');
-    if (isUnknownField) return await send({});
-    throw error;
-  }
 }

@@ -1,8 +1,7 @@
 import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
 import { expect, it } from "vitest";
-import { sendWithConsent } from "../placement/stakes.ts";
 import { askForConsent, confirmStakes } from "./confirm-stakes.ts";
-import { exit, refused } from "./failure.ts";
+import { exit } from "./failure.ts";
 import type { Shell } from "./shell.ts";
 
 const facts = { node: "n1", sizeBytes: 2 ** 30, usedBytes: null, lastBackupAt: null, owner: "workload db" };
@@ -52,13 +51,4 @@ it("a workload's first volume is neither shown nor asked about, and adds no fiel
 
 it.each([undefined, stakesOf()])("the flag is passed on also where the preview has given %j", async (stakes) => {
   expect(await confirmStakes(terminal("").shell, stakes, ["db.0.data"])).toEqual({ confirmVolumes: ["db.0.data"] });
-});
-
-it("a leader that does not know the field of the consent gets the request without it", async () => {
-  const message = 'DeclareWorkload: field "confirmVolumes" is not known';
-  const send = async (fields: object): Promise<string> => {
-    if ("confirmVolumes" in fields) throw refused({ reason: "invalid", message, hint: "" });
-    return "done";
-  };
-  expect(await sendWithConsent({ confirmVolumes: ["db.0.data"] }, send)).toBe("done");
 });

@@ -6,7 +6,6 @@ import { consentTo } from "@aether/core/internal/storage/consent/commands";
 import { volumesInDoubt } from "@aether/core/internal/storage/volume/in-doubt";
 import { clientOf, once } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
-import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -45,9 +44,7 @@ export const run: Run = (call, shell) =>
       throw new Failure(exit.rejected, what, `if that is what you want, add --yes --confirm-volume ${volumes.join(",")}`);
     // `--yes` names no volume, so it does not agree to old data.
     await confirmByName(shell, what, context.cluster.name, call.switched("yes") && unconfirmed.length === 0);
-    const written = await sendWithConsent(consentTo(volumes), (consent) =>
-      clientOf(api).cluster.command(once({ body: SettleGeneration.of(generationId, consent) })),
-    );
+    const written = await clientOf(api).cluster.command(once({ body: SettleGeneration.of(generationId, consentTo(volumes)) }));
     const answer = written.answer as { readonly abandoned: number };
     const words =
       `no longer waiting for ${counted(answer.abandoned, "agent")}; an agent that returns is still accepted\n` +

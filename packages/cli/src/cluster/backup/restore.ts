@@ -7,7 +7,6 @@ import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/conte
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { readOutages, awaitServing } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
-import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -125,9 +124,11 @@ async function apply(
   try {
     const body = { ...source, only: call.texts("only"), ...(!call.switched("yes") && { plan: plan.digest }) };
     const timeoutMs = call.duration("timeout") ?? waitMs;
-    return await sendWithConsent(consent, (fields) =>
-      clientOf(connection.api).backups.restore({ body: { ...body, ...fields }, idempotencyKey: randomUUID(), timeoutMs }),
-    );
+    return await clientOf(connection.api).backups.restore({
+      body: { ...body, ...consent },
+      idempotencyKey: randomUUID(),
+      timeoutMs,
+    });
   } finally {
     watching.stop();
     progress.end();

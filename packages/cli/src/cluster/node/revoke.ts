@@ -11,7 +11,6 @@ import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
@@ -21,8 +20,9 @@ export const run: Run = (call, shell) =>
   withAgents(call, shell, async (connection) => {
     const name = await nodeNamed(connection.api, call.arg("node"));
     const givenUp = await confirmRevocation(connection.api, shell, name, call.switched("yes"), confirmedVolumes(call));
-    const { index, changed } = await sendWithConsent(consentTo(givenUp), (consent) =>
-      clientOf(connection.api).agents.revoke(name, once({ body: { reason: call.text("reason"), ...consent } })),
+    const { index, changed } = await clientOf(connection.api).agents.revoke(
+      name,
+      once({ body: { reason: call.text("reason"), ...consentTo(givenUp) } }),
     );
     const pending = await membersBehind(connection, shell.home, index);
     const what = changed ? `revoked the agent of ${name} at index ${index}` : `the agent of ${name} was revoked already`;

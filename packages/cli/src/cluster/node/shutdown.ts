@@ -17,7 +17,6 @@ import { Evacuation } from "../../base/placement/evacuation.ts";
 import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
 import { drain } from "../../base/members/drain.ts";
 import { orNull } from "../../base/placement/read.ts";
-import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -95,7 +94,7 @@ async function beginShutdown(
   if (!options.force) await refuseLastCopies(api, name);
   const { force, reason } = options;
   // Without force, a consent counts only for the data that a failover has left on a cloud machine.
-  return sendWithConsent(consentTo(confirmed), (consent) => askDuty(api, name, "shutdown", { force, reason, ...consent }));
+  return askDuty(api, name, "shutdown", { force, reason, ...consentTo(confirmed) });
 }
 
 /** Refuses if the node has the only copy of an artifact. The log does not say who holds an artifact's bytes, so no rule can check this. */
@@ -146,7 +145,7 @@ export async function beginOrForce(
   const givenUp = await confirmDiskLoss(api, shell, name, confirmed, disk);
   const reason = options.reason === "" ? (await shell.ask("Why? It is written into the log: ")).trim() : options.reason;
   if (reason === "") throw usage("a forced shutdown needs a reason: nothing was changed", "give one, or --reason TEXT");
-  await sendWithConsent(consentTo(givenUp), (consent) => askDuty(api, name, "shutdown", { force: true, reason, ...consent }));
+  await askDuty(api, name, "shutdown", { force: true, reason, ...consentTo(givenUp) });
   return givenUp;
 }
 

@@ -12,7 +12,7 @@ import { hasStakes } from "@aether/core/internal/storage/consent/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
 import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
-import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
+import { readStakes } from "../../base/placement/stakes.ts";
 import { composeFlags } from "../compose/commands.ts";
 import type { ComposeBlueprint } from "../compose/deploy.ts";
 import { holdsOtherVariables, toProjectValues } from "../compose/secrets.ts";
@@ -217,7 +217,7 @@ type DeployRequest = Awaited<ReturnType<typeof buildRequest>>;
 
 async function submit({ api }: Connection, name: string, request: DeployRequest, consent: Consent = {}): Promise<DeployPlan> {
   const send = (fields: Consent) => clientOf(api).applications.deploy(name, once({ body: { ...request, ...fields } }));
-  return (await sendWithConsent(consent, send)).answer;
+  return (await send(consent)).answer;
 }
 
 async function askForWarnings(

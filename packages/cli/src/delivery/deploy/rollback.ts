@@ -5,7 +5,7 @@ import { RollBackDeployment } from "@aether/core/internal/delivery/deployment/co
 import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once } from "../../base/context/api.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
-import { readAllStakes, sendWithConsent } from "../../base/placement/stakes.ts";
+import { readAllStakes } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -51,9 +51,7 @@ export const run: Run = (call, shell) =>
     const ids = [];
     const notes = new Set<string>();
     for (const { name } of reverted) {
-      const { answer } = await sendWithConsent(consent, (fields) =>
-        clientOf(api).applications.revert(name, once({ body: { ...release, ...fields } })),
-      );
+      const { answer } = await clientOf(api).applications.revert(name, once({ body: { ...release, ...consent } }));
       ids.push(answer.deployment);
       for (const note of answer.notes ?? []) notes.add(note);
     }

@@ -4,7 +4,7 @@ import { ScaleService } from "@aether/core/internal/delivery/application/command
 import { withConnection } from "../../base/context/connection.ts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
-import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
+import { readStakes } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -26,7 +26,7 @@ export const run: Run = (call, shell) =>
     const name = await serviceMeant(api, call.arg("service"));
     const body = { total, floor: total, cause: call.text("reason") ?? "set by hand" };
     const consent = await confirmStakes(shell, await readStakes(api, ScaleService.unparsed(name, body)), confirmedVolumes(call));
-    await sendWithConsent(consent, (fields) => clientOf(api).applications.scale(name, once({ body: { ...body, ...fields } })));
+    await clientOf(api).applications.scale(name, once({ body: { ...body, ...consent } }));
     const what = `${name} has ${counted(total, "instance")}`;
     const service = call.switched("detach")
       ? await readService(api, name)

@@ -3,7 +3,6 @@ import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { readDiskStakes } from "../../storage/volume/disk-stakes.ts";
 import type { Box } from "./lab-file.ts";
@@ -32,9 +31,7 @@ export async function removeRows(api: Api, boxes: readonly Box[], report: (text:
       else if (["installing", "installed", "rescue"].includes(phase)) await machines.fail(name, once({ body: { reason } }));
       else if (!serves || request?.reason !== reason || request.force !== force) {
         const consent = force && node !== null ? await consentToDisk(api, node) : {};
-        await sendWithConsent(consent, (fields) =>
-          machines.retire(name, once({ body: { keepDisks: true, force, reason, ...fields } })),
-        );
+        await machines.retire(name, once({ body: { keepDisks: true, force, reason, ...consent } }));
       }
     }
     return rows.length === 0 ? { ready: removed.toSorted() } : { waiting: `retiring ${rows.map(({ name }) => name).join(", ")}` };

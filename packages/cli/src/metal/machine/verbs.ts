@@ -3,7 +3,6 @@ import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
 import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
 import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
-import { sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -112,9 +111,7 @@ const installing =
       const isRefused = verb === "install" && hasNode(before);
       const disks = isRefused ? [] : await consentedDisks(api, before, { verb: "install", ...choice }, call, shell);
       const consent = isRefused ? {} : await confirmVolumeLoss(api, before, "erased", call, shell);
-      const written = sendWithConsent(consent, (fields) =>
-        clientOf(api).machines[verb](before.name, once({ body: { ...options, disks, ...fields } })),
-      );
+      const written = clientOf(api).machines[verb](before.name, once({ body: { ...options, disks, ...consent } }));
       const asked = await requested(before.name, written);
       const isReached = (now: MachineDetail) => serves(now) && now.system?.plan !== before.system?.plan;
       await finish(api, [asked], { what: "active with a new system", isReached }, call, shell);
@@ -131,9 +128,7 @@ export const release: Run = (call, shell) =>
     };
     const goal: Goal = { what: "released", isReached: ({ request, disks }) => request === null && disks === "clean" };
     const consent = hasNode(machine) ? await confirmVolumeLoss(api, machine, "erased", call, shell) : {};
-    const written = sendWithConsent(consent, (fields) =>
-      clientOf(api).machines.release(machine.name, once({ body: { ...body, ...fields } })),
-    );
+    const written = clientOf(api).machines.release(machine.name, once({ body: { ...body, ...consent } }));
     await finish(api, [await requested(machine.name, written)], goal, call, shell);
   });
 
@@ -146,9 +141,7 @@ export const retire: Run = (call, shell) =>
     const wipes = !keepDisks && hasNode(machine);
     const disks = wipes ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [];
     const consent = await confirmVolumeLoss(api, machine, wipes ? "erased" : "kept", call, shell);
-    const written = sendWithConsent(consent, (fields) =>
-      clientOf(api).machines.retire(machine.name, once({ body: { ...options, keepDisks, disks, ...fields } })),
-    );
+    const written = clientOf(api).machines.retire(machine.name, once({ body: { ...options, keepDisks, disks, ...consent } }));
     const asked = await requested(machine.name, written);
     await finish(api, [asked], { what: "retired", isReached: ({ phase }) => phase === "retired" }, call, shell);
   });

@@ -2,7 +2,6 @@
 import { putsDataAtStake } from "@aether/core/internal/sources/git-source/volume-reasons";
 import { consentTo } from "@aether/core/internal/storage/consent/commands";
 import { clientOf, once } from "../../base/context/api.ts";
-import { sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -33,8 +32,9 @@ export const approve: Run = (call, shell) =>
       await confirm(shell, "this commit will be applied", call.switched("yes") && !isDataAtStake);
     }
     // A digest that the person gives covers the list of volumes, and the member refuses that of another list.
-    await sendWithConsent(consentTo(waiting.volumes ?? []), (consent) =>
-      clientOf(api).git.approve(name, once({ body: { digest: digest ?? waiting.digest, ...consent } })),
+    await clientOf(api).git.approve(
+      name,
+      once({ body: { digest: digest ?? waiting.digest, ...consentTo(waiting.volumes ?? []) } }),
     );
     return followSource(api, name, `approved commit ${shortId(waiting.commit)}`, call, shell);
   });

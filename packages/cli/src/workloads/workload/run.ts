@@ -6,7 +6,7 @@ import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { nullIfNotFound, orNull, readWorkload } from "../../base/placement/read.ts";
-import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
+import { readStakes } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -42,8 +42,9 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
     const consent = await confirmStakes(shell, stakes, confirmedVolumes(call));
     const atNextRestart = call.switched("at-next-restart");
     if (spec.template.kind === "vm") await announceMachineChange(api, shell, parsed.name, spec, atNextRestart);
-    let written = await sendWithConsent(consent, (fields) =>
-      clientOf(api).workloads.declare(name, once({ body: { spec, ...(atNextRestart && { atNextRestart }), ...fields } })),
+    let written = await clientOf(api).workloads.declare(
+      name,
+      once({ body: { spec, ...(atNextRestart && { atNextRestart }), ...consent } }),
     );
     if (!written.changed && spec.schedule === undefined) {
       const { state } = await readWorkload(api, name);

@@ -41,7 +41,7 @@ const doing: Readonly<Record<Purpose, string>> = {
 export const describeDisruption = ({ by, purpose, node }: Disruption): string =>
   `${by} is ${doing[purpose]} ${node === null ? "all members" : `member ${node}`}`;
 
-/** Released commands wait and ask again when the reason is `quorum_at_risk`. */
+/** Commands wait and ask again when the reason is `quorum_at_risk`. */
 export const budgetRefusal = (row: Disruption): Rejection =>
   reject(
     "quorum_at_risk",

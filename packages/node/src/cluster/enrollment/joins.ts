@@ -124,8 +124,7 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
       const agent = who.agent && { name: node, join: who.agent.join, token: redact(agentToken(who).text) };
       const start = { who, joinFile: joinFileOf(who), agent, bundle };
       const { userData, labels } = buildBoot(g, start, ca);
-      if (agent === undefined)
-        return { ...named, ...(machine && { machine }), labels: { ...named.labels, ...labels }, userData };
+      if (agent === undefined) return { ...named, ...(machine && { machine }), labels: { ...named.labels, ...labels }, userData };
       return {
         ...named,
         ...(machine && { machine: agentMachine(machine) }),

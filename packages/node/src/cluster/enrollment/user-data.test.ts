@@ -28,7 +28,9 @@ const joinFile: JoinFile = {
 const bundle = { url: `https://example.com/${"x".repeat(200)}/aether.tar.gz?a=b&c='d'`, sha256: "0f".repeat(32) };
 
 const ofMember = (source: ProgramSource, hasAgent = false) =>
-  userDataOf(firstBootConfig({ role: "member", hasAgent, node: withMemberAgent(anyReleaseConfig(joinFile, source), hasAgent) }, undefined));
+  userDataOf(
+    firstBootConfig({ role: "member", hasAgent, node: withMemberAgent(anyReleaseConfig(joinFile, source), hasAgent) }, undefined),
+  );
 
 it("a member without an agent is kept from needrestart", () => {
   expect(reveal(ofMember(bundle))).toContain("override_rc");

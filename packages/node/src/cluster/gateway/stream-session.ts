@@ -190,7 +190,7 @@ function commandSubmitter(socket: StreamSocket, caller: Identity, d: StreamDeps,
   };
 }
 
-/** Released clients and followers know this reason, and do not send the command again. */
+/** Clients and followers know this reason, and do not send the command again. */
 const ruleFailed = ({ type }: Command, node: string): Rejection =>
   reject("conflict", `${type} failed inside member ${node}`, `see why: aether node logs ${node}`);
 

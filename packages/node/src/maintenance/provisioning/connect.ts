@@ -3,7 +3,6 @@ import { specDigest } from "@aether/cloud/internal/contract/derivation";
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { networkToolsIn } from "@aether/core/internal/config/network-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { probeAddress } from "../../cluster/client/probe-address.ts";
@@ -16,7 +15,7 @@ import { makeBalancer } from "./balancer.ts";
 import { makeCall, placesBeside } from "./calls.ts";
 import type { Cloud } from "./executor.ts";
 import type { CloudConnection, CloudRequest } from "./controller.ts";
-import { offerProgram, withJoinVersion } from "./join-version.ts";
+import { offerProgram, withRecordedProgram } from "./program-offer.ts";
 import { entranceBalancers } from "./entrance-balancer.ts";
 import { machineInPool, placesIn } from "./pools.ts";
 import { makeOrphanScan } from "./orphan-scan.ts";
@@ -43,7 +42,7 @@ export async function connectCloud(p: ConnectParts): Promise<CloudConnection | {
   if ("why" in opened) return opened;
   const { provider, settings, secrets, pace, close } = opened;
   try {
-    const joins = withJoinVersion(await prepareJoins(p, settings, secrets), p.world);
+    const joins = withRecordedProgram(await prepareJoins(p, settings, secrets), p.world);
     const programDigest = settings.bundleUrl === null ? await digestOwnProgram() : null;
     return {
       ...createCloud(p, settings, provider, joins, pace),
@@ -69,7 +68,6 @@ const prepareJoins = (p: ConnectParts, settings: CloudSettings, { clusterSecret,
     files: { backupToken: p.settings.token, providerEnv },
     memberAgents: memberRolesIn(p.machines).agents,
     cloud: { settings, configuration: p.machines },
-    networkTools: networkToolsIn(p.machines),
   });
 };
 

@@ -135,22 +135,15 @@ it.each([null, `https://example.com/${"x".repeat(1_880)}#sha256=${"0".repeat(64)
     const cloud = { configuration, settings: parseCloudSettings(configuration) ?? expect.unreachable() };
     const joins = await makeJoins({ ...given, cloud, settings: { nodePort: 7400, bundleUrl }, memberAgents: true });
     const program = { sha256: "a".repeat(64), tokenHash: "", from: Array.from({ length: 12 }, () => "172.131.200.200:8400") };
-    const { userData } = joins.specOf({ node: "n".repeat(22), attempt: 1, zone: "a", size: "s", hasLogin: true, program });
+    const { userData } = joins.specOf({ node: "n".repeat(22), attempt: 1, zone: "a", size: "s", program });
     expect(reveal(userData).length).toBeLessThan(16_384);
   },
 );
 
 it("a member's unit gets the allocator's variables", async () => {
   const joins = await makeJoins(given);
-  const { userData } = joins.specOf({ node: "n4", attempt: 1, zone: "a", size: "s", hasLogin: true });
+  const { userData } = joins.specOf({ node: "n4", attempt: 1, zone: "a", size: "s" });
   expect(reveal(userData)).toMatch(/aetherd\.service\.d[^}]*Environment=MALLOC_MMAP_THRESHOLD_=/);
-});
-
-it("machines without a login have the specs that 0.7.0 gave them", async () => {
-  const joins = await makeJoins({ ...given, memberAgents: true, networkTools: "wireguard" });
-  const who = { node: "n4", attempt: 1, zone: "a", size: "s", joinVersion: 2 } as const;
-  const specs = [joins.specOf(who), joins.specOf({ ...who, agent: { join: ["10.0.0.1:8400"] } })];
-  expect(specs.map(specDigest)).toEqual(["6e5e4f8a69d5080457fb2f73da7a49d0c681331e", "2678bfd9faad62939559fb86eb0f7bbfc2a536e7"]);
 });
 
 it("an agent's workloads are kept from the user data, which has the host key", async () => {

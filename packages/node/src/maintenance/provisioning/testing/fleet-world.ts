@@ -22,7 +22,7 @@ import { EnrollmentFailed, type EnrollOptions } from "../../../cluster/enrollmen
 import { ask } from "../../../cluster/provider/ask.ts";
 import { makeCall, placesBeside } from "../calls.ts";
 import type { Cloud, PeriodicTask } from "../executor.ts";
-import { offerProgram, withJoinVersion } from "../join-version.ts";
+import { offerProgram, withRecordedProgram } from "../program-offer.ts";
 import { SteppedLeader } from "./stepped-leader.ts";
 import { findWitness } from "@aether/core/internal/maintenance/provisioning/silent-nodes";
 import { shareList } from "../shared-list.ts";
@@ -67,7 +67,7 @@ export class FleetWorld {
 
   constructor(vendor: Vendor, joins: Joins, settings: ProvisioningSettings) {
     this.vendor = vendor;
-    this.joins = withJoinVersion(joins, this.world);
+    this.joins = withRecordedProgram(joins, this.world);
     this.settings = settings;
     this.#log = makeLog(
       (line) => this.lines.push(line),
