@@ -10,7 +10,6 @@ import { verifyRepositories } from "./delivery/backup/verify.ts";
 import { run as restoreMachine } from "./storage/vm-backup/restore.ts";
 import { undoRestore } from "./storage/vm-backup/undo.ts";
 import type { MachineSession } from "./storage/vm-snapshot/api.ts";
-import { refuseVerbAsVolume } from "./storage/volume/backup-api.ts";
 import { restoreVolume } from "./storage/volume/restore.ts";
 import { printSnapshots } from "./storage/volume/snapshot-list.ts";
 
@@ -175,12 +174,6 @@ describe("a volume", () => {
     const member = new Member();
     await printSnapshots(member.open("volume snapshot list db.0.data"));
     expect(member.printed).toMatch(/^before-restore-0000000a .* replaced data/m);
-  });
-
-  it("is named like a verb only if it exists", async () => {
-    const check = (verb: string) => refuseVerbAsVolume(new Member().open(`volume snapshot ${verb}`), verb);
-    await expect(check("list")).rejects.toThrow("aether volume snapshot list needs VOLUME");
-    await expect(check("create")).resolves.toBeUndefined();
   });
 });
 

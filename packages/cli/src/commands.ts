@@ -1,7 +1,6 @@
 /** Every command of `aether`, as data. What a command does is loaded only when it runs. */
 import type { CommandSpec, Domain, Group } from "./base/terminal/command.ts";
 import { file, tableAndJson } from "./base/terminal/flags.ts";
-import { addCommandAliases, addGroupAliases } from "./base/terminal/old-spellings.ts";
 import { bundles } from "./bundles/commands.ts";
 import { applyCommands } from "./cluster/apply/commands.ts";
 import { cluster } from "./cluster/commands.ts";
@@ -82,9 +81,9 @@ export const domains: readonly Domain[] = [
 ];
 
 export const groups: readonly Group[] = domains.flatMap(({ heading, groups: own }) =>
-  own.map((group) => addGroupAliases({ ...group, heading })),
+  own.map((group) => ({ ...group, heading })),
 );
 
 export const commands: readonly CommandSpec[] = domains.flatMap(({ heading, commands: own }) =>
-  own.map((command) => addCommandAliases({ ...command, heading })),
+  own.map((command) => ({ ...command, heading })),
 );

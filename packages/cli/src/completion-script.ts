@@ -5,7 +5,7 @@
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { commands, groups } from "./commands.ts";
-import { globalFlags, listedFlags, type CommandSpec, type Completion, type Flag, type Run } from "./base/terminal/command.ts";
+import { globalFlags, type CommandSpec, type Completion, type Flag, type Run } from "./base/terminal/command.ts";
 import { nextWords } from "./base/terminal/parse.ts";
 import { exit, usage } from "./base/terminal/failure.ts";
 
@@ -21,7 +21,7 @@ export const run: Run = (call, shell) => {
 };
 
 const visible = (): readonly CommandSpec[] => commands.filter((command) => command.hidden !== true);
-const flagsOf = (command: CommandSpec) => [...listedFlags(command), ...globalFlags];
+const flagsOf = (command: CommandSpec) => [...command.flags, ...globalFlags];
 
 /** Every place where words may follow: the path so far and the words. */
 function branches(): readonly { readonly at: string; readonly words: readonly string[] }[] {
@@ -59,11 +59,10 @@ function bash(): string {
   const groupCases = branches().map(({ at, words }) => `    ${JSON.stringify(at)}) words=${JSON.stringify(words.join(" "))} ;;`);
   const commandCases = visible().map((command) => {
     const flags = flagsOf(command).map((flag) => `--${flag.name}`);
-    const args = [
-      ...nextWords(command.path, commands, groups),
-      ...command.args.map((argument) => candidates(argument.completion)),
-    ].join(" ");
-    const files = command.args.some(({ completion }) => completion === "file") ? "; _aether_offer_files && return" : "";
+    const verbs = nextWords(command.path, commands, groups);
+    const args = [...verbs, ...command.args.map((argument) => candidates(argument.completion))].join(" ");
+    const offerFiles = ["_aether_offer_files", ...verbs].join(" ");
+    const files = command.args.some(({ completion }) => completion === "file") ? `; ${offerFiles} && return` : "";
     return `    ${JSON.stringify(command.path.join(" "))}) flags="${flags.join(" ")}" words="${args}"${files} ;;`;
   });
   const flagCases = valueFlags().map((flag) => `    ${namesOf(flag)}) ${offerValue(flag)}`);

@@ -7,11 +7,15 @@
 _aether_no_space_after_slash() {
   case "${COMPREPLY[*]}" in */) compopt -o nospace 2>/dev/null || : ;; esac
 }
+# The arguments are the verbs that may stand in place of a file.
 _aether_offer_files() {
   case "$word" in -*) return 1 ;; esac
-  local IFS=$'\n'
+  local IFS=$'\n' verb
   compopt -o filenames 2>/dev/null
   COMPREPLY=($(compgen -f -- "$word"))
+  for verb in "$@"; do
+    case "$verb" in "$word"*) COMPREPLY+=("$verb") ;; esac
+  done
   return 0
 }
 _aether() {

@@ -3,15 +3,14 @@
  * them: loading and building the whole table takes a tenth of a short command's time.
  */
 import { Failure } from "./base/terminal/failure.ts";
-import { addCommandAliases, addGroupAliases } from "./base/terminal/old-spellings.ts";
 import { parseCommandLine, type Parsed } from "./base/terminal/parse.ts";
 import { delivery } from "./delivery/commands.ts";
 import { storage } from "./storage/commands.ts";
 import { workloads } from "./workloads/commands.ts";
 
 const domains = [workloads, storage, delivery];
-export const everydayCommands = domains.flatMap(({ commands }) => commands.map(addCommandAliases));
-export const everydayGroups = domains.flatMap(({ groups }) => groups.map(addGroupAliases));
+export const everydayCommands = domains.flatMap(({ commands }) => commands);
+export const everydayGroups = domains.flatMap(({ groups }) => groups);
 
 /** No other domain has a command or a group that begins with one of these words. The test beside this file checks that. */
 export const everydayWords = ["run", "workload", "logs", "exec", "secret", "volume", "deploy", "app", "service", "ingress"];

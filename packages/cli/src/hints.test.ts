@@ -4,7 +4,8 @@ import { join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import { commands, groups } from "./commands.ts";
 import { Failure } from "./base/terminal/failure.ts";
-import { findSpelled, parseCommandLine } from "./base/terminal/parse.ts";
+import { findByPath, parseCommandLine } from "./base/terminal/parse.ts";
+import { respelled } from "./testing/released/removed-spellings.ts";
 import { unpackManual } from "./testing/released-manuals/manual.ts";
 
 const packages = join(import.meta.dirname, "../..");
@@ -49,7 +50,7 @@ const wordsOf = (line: string): readonly string[] =>
 
 /** The most words at the beginning that name a command. */
 const commandPath = (words: readonly string[]): readonly string[] =>
-  [4, 3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, commands) !== undefined) ?? [];
+  [4, 3, 2, 1].map((count) => words.slice(0, count)).find((path) => findByPath(path, commands) !== undefined) ?? [];
 
 /** Null where it can be typed as it stands, or up to where the sentence around it goes on: "aether cluster start brings it back". */
 function faultOf(words: readonly string[]): string | null {
@@ -60,7 +61,7 @@ function faultOf(words: readonly string[]): string | null {
 }
 
 function parseFault(words: readonly string[]): string | null {
-  if (findSpelled(words, groups) !== undefined) return null;
+  if (findByPath(words, groups) !== undefined) return null;
   try {
     parseCommandLine(words, commands, groups);
     return null;
@@ -70,29 +71,11 @@ function parseFault(words: readonly string[]): string | null {
   }
 }
 
-/** The first old spelling of a command or flag in a line; null when it has none. */
-function findOldSpelling(words: readonly string[]): string | null {
-  const typed =
-    [4, 3, 2, 1].map((count) => words.slice(0, count)).find((path) => findSpelled(path, [...groups, ...commands])) ?? [];
-  const command = findSpelled(typed, commands);
-  // `aether fence` may name today's group; with an argument it is the old command.
-  const isGroup =
-    groups.some(({ path }) => path.join(" ") === typed.join(" ")) && ["--help", undefined].includes(words[typed.length]);
-  const named = isGroup ? undefined : (command ?? findSpelled(typed, groups));
-  if (named !== undefined && named.path.join(" ") !== typed.join(" ")) return typed.join(" ");
-  const oldFlags = (command?.flags ?? []).flatMap(({ name, short, aliases = [] }) => [
-    ...aliases.map((alias) => `--${alias}`),
-    ...(command?.args.some(({ flag }) => flag === name) === true ? [`--${name}`, `-${short ?? name}`] : []),
-  ]);
-  const own = words.includes("--") ? words.slice(0, words.indexOf("--")) : words;
-  return own.find((word) => oldFlags.includes(word.split("=", 1)[0] ?? "")) ?? null;
-}
-
-function listFaultsInBlocks(page: string): readonly string[] {
+function listFaultsInBlocks(page: string, respell = (line: string): string => line): readonly string[] {
   const blocks = readFileSync(page, "utf8").matchAll(/^```(?:sh|console)\n([^]*?)^```/gm);
   const lines = [...blocks].flatMap(([, block = ""]) => [...block.matchAll(mention)].map(([, , line = ""]) => line));
   return lines.flatMap((line) => {
-    const fault = faultOf(wordsOf(line));
+    const fault = faultOf(wordsOf(respell(line)));
     return fault === null ? [] : [`${relative(packages, page)}: aether ${line.trim()}: ${fault}`];
   });
 }
@@ -100,9 +83,9 @@ function listFaultsInBlocks(page: string): readonly string[] {
 describe("what the manual of the last release tells people to type", () => {
   const pages = globSync(join(unpackManual(), "docs/**/*.md"));
 
-  it("is still taken", () => {
+  it("is still taken, or is in the changelog's table", () => {
     expect(pages).not.toEqual([]);
-    expect(pages.flatMap(listFaultsInBlocks)).toEqual([]);
+    expect(pages.flatMap((page) => listFaultsInBlocks(page, respelled))).toEqual([]);
   });
 });
 
@@ -130,40 +113,17 @@ describe("what people are told to type", () => {
   });
 
   it("is right in the blocks of the docs, too", () => {
-    expect(docs.flatMap(listFaultsInBlocks)).toEqual([]);
+    expect(docs.flatMap((page) => listFaultsInBlocks(page))).toEqual([]);
   });
 
-  it("has no old spelling, in a hint or on a page", () => {
-    const lines = [
-      "settings get a",
-      "fence a1 --reason x",
-      "fence lock a1 --because x",
-      "apply -f a",
-      "tls",
-      "fence",
-      "exec a -- ls --lines",
-    ];
-    expect(lines.map((line) => findOldSpelling(wordsOf(line)))).toEqual([
-      "settings get",
-      "fence",
-      "--because",
-      "-f",
-      "tls",
-      null,
-      null,
-    ]);
-    const onPages = [...docs, join(packages, "../README.md")]
-      .filter((file) => !file.endsWith("old-spellings.md"))
-      .flatMap((file) =>
-        [...readFileSync(file, "utf8").matchAll(mention)].map(([, , line = ""]) => ({
-          file: relative(packages, file),
-          words: wordsOf(line),
-        })),
-      );
-    const wrong = [...mentions, ...onPages].flatMap(({ file, words }) => {
-      const old = findOldSpelling(words);
-      return old === null ? [] : [`${file}: aether ${words.join(" ")}: ${old}`];
-    });
+  it("has only commands and flags that exist, also in the text of a page", () => {
+    const wrong = [...docs, join(packages, "../README.md")].flatMap((file) =>
+      [...readFileSync(file, "utf8").matchAll(mention)].flatMap(([, quote, line = ""]) => {
+        const fault = quote === "`" ? parseFault(wordsOf(line)) : null;
+        const isUnknown = fault !== null && / has no (?:command|flag) /.test(fault);
+        return isUnknown ? [`${relative(packages, file)}: aether ${line.trim()}: ${fault}`] : [];
+      }),
+    );
     expect(wrong).toEqual([]);
   });
 

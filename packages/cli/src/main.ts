@@ -17,10 +17,6 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     if (parsed.kind === "help") {
       const { commands, groups } = await import("./commands.ts");
       const { renderHelp } = await import("./base/terminal/help.ts");
-      if (parsed.oldPath !== undefined)
-        shell.out(
-          `aether ${parsed.oldPath.join(" ")} is now: aether ${parsed.path.join(" ")}. The old spelling keeps working.\n\n`,
-        );
       shell.out(renderHelp(parsed.path, commands, groups));
       return exit.done;
     }

@@ -1,7 +1,7 @@
 /** Generates the pages of docs/reference/cli/ from the command table. */
-import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./base/terminal/command.ts";
+import { formatArgument, globalFlags, type CommandSpec, type Flag, type Group } from "./base/terminal/command.ts";
 import { listHeadings } from "./base/terminal/headings.ts";
-import { findSpelled } from "./base/terminal/parse.ts";
+import { findByPath } from "./base/terminal/parse.ts";
 
 /** The exit codes and, below, the environment variables. The man page lists the same. */
 export const exitMeanings = [
@@ -27,7 +27,7 @@ Made from the command table by \`AETHER_WRITE_DOCS=1 npm test -- --project unit 
 
 Data goes to stdout, messages and progress to stderr. A command that changes something waits until the change is complete,
 unless its help says otherwise. For example, [a deployment](deploy.md) in steps returns when its first step has traffic.
-Defaults are in parentheses. Commands and flags of earlier releases keep working: see the [old spellings](old-spellings.md).
+Defaults are in parentheses.
 `;
 
 const conventions = `## Grammar
@@ -36,6 +36,9 @@ A command is a singular noun and a verb: \`list\` shows many, \`show\` one, \`se
 \`cancel\` begin and end a long operation. A file to submit is an argument. \`--reason\` records why, \`--dry-run\` changes nothing,
 \`--limit\` says how many, \`--since\` from when, \`--detach\` does not wait, and \`--yes\` does not ask.
 Every command accepts \`--yes\` and \`-y\`, also one that has no question.
+
+A few everyday commands have a form outside this grammar: \`deploy status\`, \`deploy promote\`, \`deploy rollback\`, \`deploy complete\`,
+\`rollback\`, \`scale\`, \`alerts\`, \`thresholds set\` and \`backup trigger\`.
 
 ## Exit codes and environment
 
@@ -48,12 +51,11 @@ ${exitMeanings.map(([code, meaning]) => `| ${code} | ${meaning} |`).join("\n")}
 ${variables.map(([name, meaning]) => `| \`${name}\` | ${meaning} |`).join("\n")}
 `;
 
-/** Every page of the folder, by its file's name: the index, the old spellings, and one for each top-level word. */
+/** Every page of the folder, by its file's name: the index, and one for each top-level word. */
 export function renderReferencePages(commands: readonly CommandSpec[], groups: readonly Group[]): ReadonlyMap<string, string> {
   const words = listHeadings(commands, groups).flatMap(([, own]) => own);
   return new Map([
     ["README.md", renderReference(commands, groups)],
-    ["old-spellings.md", renderOldSpellings(commands)],
     ...words.map((word) => [`${word}.md`, renderWord(word, commands, groups)] as const),
   ]);
 }
@@ -62,7 +64,7 @@ export function renderReferencePages(commands: readonly CommandSpec[], groups: r
 export function renderReference(commands: readonly CommandSpec[], groups: readonly Group[]): string {
   const parts = listHeadings(commands, groups).map(([title, words]) => {
     const rows = words.map((word) =>
-      row([`[${word}](${word}.md)`, findSpelled([word], [...groups, ...commands])?.summary ?? ""]),
+      row([`[${word}](${word}.md)`, findByPath([word], [...groups, ...commands])?.summary ?? ""]),
     );
     return `## ${title}\n\n${row(["command", "for"])}|---|---|\n${rows.join("")}`;
   });
@@ -71,42 +73,15 @@ export function renderReference(commands: readonly CommandSpec[], groups: readon
 
 /** The page of one top-level word, such as `cluster`, with every command below it. */
 function renderWord(word: string, commands: readonly CommandSpec[], groups: readonly Group[]): string {
-  const summary = findSpelled([word], groups)?.summary;
+  const summary = findByPath([word], groups)?.summary;
   const parts = commands.filter(({ path, hidden }) => hidden !== true && path[0] === word).map(renderCommand);
   const lead = `${summary === undefined ? "" : `${summary}. `}Generated; the [index](README.md) has the exit codes and the common flags.`;
   return [`# aether ${word}\n\n${lead}\n`, ...parts].join("\n");
 }
 
-function renderOldSpellings(commands: readonly CommandSpec[]): string {
-  const paths = commands.flatMap(({ path, aliases = [] }) =>
-    aliases.map((alias) => row([`\`${alias.join(" ")}\``, `[\`${path.join(" ")}\`](${path[0]}.md)`])),
-  );
-  const flags = commands.flatMap(({ path, args, flags: own }) =>
-    [
-      ...own.flatMap(({ name, aliases = [] }) => aliases.map((alias) => [`--${alias}`, `--${name}`])),
-      ...args.flatMap(({ name, flag }) => (flag === undefined ? [] : [[`--${flag} ${name.toUpperCase()}`, name.toUpperCase()]])),
-    ].map((pair) => row([path.join(" "), ...pair].map((cell) => `\`${cell}\``))),
-  );
-  return `# Old spellings
-
-Generated; see the [index](README.md). These spellings of earlier releases keep working, with the same results and exit codes.
-Help and completion do not list them. \`aether OLD --help\` names the new spelling.
-
-## Commands
-
-| before | now |
-|---|---|
-${paths.toSorted().join("")}
-## Flags
-
-| command | before | now |
-|---|---|---|
-${flags.toSorted().join("")}`;
-}
-
 function renderCommand(command: CommandSpec): string {
   const examples = command.examples.map(({ line, about }) => (about === "" ? line : `${line}   # ${about}`));
-  const flags = listedFlags(command);
+  const { flags } = command;
   return [
     `## aether ${[...command.path, ...command.args.map(formatArgument)].join(" ")}\n`,
     `${command.summary}.${command.about === undefined ? "" : ` ${command.about.replaceAll("\n", " ")}`}\n`,

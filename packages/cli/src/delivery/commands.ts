@@ -10,6 +10,7 @@ import { backupCommands } from "./backup/commands.ts";
 export const delivery: Domain = {
   heading: "Delivery",
   groups: [
+    { path: ["deploy"], summary: "Release the application that a blueprint describes" },
     { path: ["app"], summary: "Applications: their services, deployments and size" },
     { path: ["app", "deployment"], summary: "The record of each deployment" },
     { path: ["app", "backup"], summary: "Backups of all volumes of an application, taken together" },

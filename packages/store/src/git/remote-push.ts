@@ -11,7 +11,7 @@ import { type Advertisement, negotiate, flush, pktLine, PktReader, ProtocolFault
 import { type Line, lineFor, type PushedBefore } from "./push-line.ts";
 import { Contested, Diverged, Refused } from "./remote-faults.ts";
 import { branch, type Repository } from "./repository.ts";
-import { firstBand as dataBand, ServerMessages } from "./side-band.ts";
+import { firstBand, ServerMessages } from "./side-band.ts";
 import { askForRefs, callService, type HttpRemote, shown } from "./smart-http.ts";
 import type { Sent, Transfer } from "./transfer.ts";
 
@@ -115,7 +115,7 @@ async function expectDone(
   ref = branch,
 ): Promise<void> {
   const serverMessages = new ServerMessages();
-  const lines = new PktReader(capabilities.has("side-band-64k") ? dataBand(answer, serverMessages) : answer);
+  const lines = new PktReader(capabilities.has("side-band-64k") ? firstBand(answer, serverMessages) : answer);
   const report: string[] = [];
   for (let line = await lines.next(); line !== null && line !== undefined; line = await lines.next())
     report.push(line.toString().trimEnd());
@@ -137,13 +137,3 @@ const lostRace = /failed to (update ref|lock)|cannot lock ref|reference already 
 const cutOff =
   "the older part of this history is cut off ([backup] keep), and the server takes only whole ones. It gets one once every member runs " +
   "this version of Aether; on a server of your own `git config receive.shallowUpdate true` in the repository allows it at once";
-
-/** @deprecated Use `firstBand` of side-band.ts. */
-export async function* firstBand(answer: AsyncIterable<Uint8Array>, messages: string[]): AsyncIterable<Buffer> {
-  const serverMessages = new ServerMessages();
-  try {
-    yield* dataBand(answer, serverMessages);
-  } finally {
-    if (serverMessages.text !== "") messages.push(serverMessages.text);
-  }
-}

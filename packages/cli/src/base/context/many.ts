@@ -23,7 +23,7 @@ const withinMs = 30_000;
 const outputCharsMax = 8 * 1024 * 1024;
 
 /** Only these are taken, so a new command is refused until it is known to read. The connection refuses a write as well. */
-const readingVerbs = new Set(["list", "show", "status", "history", "health", "levels", "inventory", "version", "why"]);
+const readingVerbs = new Set(["list", "show", "status", "history", "health", "levels", "inventory", "version", "why", "alerts"]);
 /** They ask no cluster. */
 const localCommands = /^(?:context|lab|agent status)\b/;
 const endless = ["watch", "follow", "wait"];

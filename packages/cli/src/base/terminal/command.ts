@@ -41,8 +41,6 @@ export interface Domain {
 
 export interface Flag {
   readonly name: string;
-  /** Names that it had in earlier releases: accepted for ever, and absent from help. */
-  readonly aliases?: readonly string[];
   readonly short?: string;
   readonly kind: FlagKind;
   /** What stands for the value in help, "FILE". */
@@ -51,8 +49,6 @@ export interface Flag {
   readonly required?: boolean;
   /** Whether it may be given several times. Only flags of the kind "text" may. */
   readonly many?: boolean;
-  /** It is given instead of the command's argument. */
-  readonly replacesArgument?: boolean;
   readonly completion?: Completion;
   /** Default: the whole value is a name, if its completion is "workload", "app" or "volume". */
   readonly names?: readonly NameSlot[];
@@ -62,11 +58,6 @@ export interface Argument {
   readonly name: string;
   readonly about: string;
   readonly optional?: boolean;
-  /**
-   * The flag that gave this value in an earlier release. That flag is accepted for ever and absent from help. The parser copies the
-   * argument to it, so the command reads only the flag.
-   */
-  readonly flag?: string;
   /** The last argument may take all remaining words. */
   readonly many?: boolean;
   readonly completion?: Completion;
@@ -84,8 +75,6 @@ export type OutputFormat = "table" | "wide" | "json";
 export interface CommandSpec {
   /** ["cluster", "status"]. */
   readonly path: readonly string[];
-  /** Paths that it had in earlier releases; they come from old-spellings.ts. */
-  readonly aliases?: readonly (readonly string[])[];
   /** The heading of its domain, under which help lists it. */
   readonly heading?: string;
   /** One line, without a full stop. */
@@ -127,14 +116,25 @@ export interface Invocation {
 /** A group of commands, "cluster". */
 export interface Group {
   readonly path: readonly string[];
-  readonly aliases?: readonly (readonly string[])[];
   readonly heading?: string;
   readonly summary: string;
 }
 
-/** The flags that help, completion and the reference show. */
-export const listedFlags = ({ flags, args }: CommandSpec): readonly Flag[] =>
-  flags.filter(({ name }) => !args.some(({ flag }) => flag === name));
+/** The same command under a second path. Its code sees the first one. */
+export function withSecondPath(path: readonly string[], command: CommandSpec): CommandSpec {
+  const first = ["aether", ...command.path].join(" ");
+  const second = ["aether", ...path].join(" ");
+  return {
+    ...command,
+    path,
+    about: `It is the same as \`${first}\`.`,
+    examples: command.examples.map(({ line, about }) => ({ line: line.replace(first, second), about })),
+    load: async () => {
+      const { run } = await command.load();
+      return { run: (call, shell) => run({ ...call, command }, shell) };
+    },
+  };
+}
 
 const slotsByCompletion = new Map<Completion | undefined, readonly NameSlot[]>([
   ["workload", [{ kinds: ["workload"] }]],

@@ -22,7 +22,6 @@ export const confirmVolume: Flag = {
 export const reason: Flag = { name: "reason", kind: "text", placeholder: "TEXT", about: "why, for the record" };
 export const from: Flag = {
   name: "from-index",
-  aliases: ["from"],
   kind: "integer",
   placeholder: "INDEX",
   about: "first index wanted",

@@ -1,5 +1,5 @@
 /** Help, examples first. */
-import { formatArgument, globalFlags, listedFlags, type CommandSpec, type Flag, type Group } from "./command.ts";
+import { formatArgument, globalFlags, type CommandSpec, type Flag, type Group } from "./command.ts";
 import { listHeadings } from "./headings.ts";
 import { nextWords } from "./parse.ts";
 
@@ -31,7 +31,7 @@ function entriesBelow(path: readonly string[], commands: readonly CommandSpec[],
 
 /** `below`: commands under it, where it is a group as well. */
 function commandHelp(command: CommandSpec, below: Entries): string {
-  const words = ["aether", ...command.path, ...command.args.map(formatArgument), ...listedFlags(command).map(usageOfFlag)];
+  const words = ["aether", ...command.path, ...command.args.map(formatArgument), ...command.flags.map(usageOfFlag)];
   const outputs = globalFlags.map((flag) => (flag.name === "output" ? { ...flag, about: command.outputs.join(" or ") } : flag));
   return [
     `${command.summary}.\n`,
@@ -47,7 +47,7 @@ function commandHelp(command: CommandSpec, below: Entries): string {
     ),
     section(
       "Flags",
-      listedFlags(command).map((flag) => [titleOfFlag(flag), flag.about] as const),
+      command.flags.map((flag) => [titleOfFlag(flag), flag.about] as const),
     ),
     section("Commands", below),
     section(

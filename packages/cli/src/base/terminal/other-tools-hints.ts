@@ -24,6 +24,10 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["rollout pause", meant("aether operation pause")],
   ["rollout resume", meant("aether operation resume")],
   ["rollout cancel", meant("aether operation cancel")],
+  ["app cancel, app abort", meant("aether deploy rollback")],
+  ["alert threshold set", meant("aether thresholds set")],
+  ["thresholds list", meant("aether alert threshold list")],
+  ["thresholds remove, thresholds unset", meant("aether alert threshold remove")],
   ["rollout undo, revert, job revert", meant("aether app rollback NAME")],
   [
     "workload rollback, workload snapshot rollback, workload snapshot revert",
@@ -67,8 +71,8 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["workload scale", "change replicas in its file, then: aether run FILE"],
   ["fence status", meant("aether fence list")],
   ["logs --tail", meant("--limit")],
-  ["app scale --replicas, app scale --count", meant("--instances")],
-  ["run -f, run --file, deploy -f, deploy --file", "name the file without a flag"],
+  ["app scale --replicas, app scale --count, scale --replicas, scale --count", meant("--instances")],
+  ["run -f, run --file, deploy -f, deploy --file, apply -f, apply --file", "name the file without a flag"],
   [
     "run --image, run -p, run -e, run -it, run --rm",
     "that is a key of the workload file; for an example, see: aether run --help",
@@ -94,29 +98,31 @@ const kinds: readonly (readonly [RegExp, string])[] = [
   [/^(?:services?|svc)$/, "service"],
   [/^(?:volumes?|pvc?s?)$/, "volume"],
   [/^secrets?$/, "secret"],
-  [/^(?:ingress(?:es)?|ing|routes?)$/, "ingress"],
+  [/^(?:ingress(?:es)?|ing|routes?|entrances?)$/, "ingress"],
+  [/^alerts?$/, "alert"],
+  [/^settings?$/, "setting"],
   [/^(?:namespaces?|ns)$/, "tenant"],
 ];
 
-/**
- * `word` is the one that `path` does not have, a command or a flag, and `next` the one after it. `wordsBelow` gives the commands of a group.
- */
-export function habitHint(
-  path: readonly string[],
-  word: string,
-  next = "",
-  wordsBelow: (path: readonly string[]) => readonly string[] = () => [],
-): string | undefined {
+/** Gives the commands of a group. */
+type WordsBelow = (path: readonly string[]) => readonly string[];
+
+/** `word` is the one that `path` does not have, a command or a flag, and `next` the one after it. */
+export function habitHint(path: readonly string[], word: string, next = "", wordsBelow: WordsBelow = () => []): string | undefined {
   const typed = [...path, word.split("=", 1)[0]].join(" ");
-  const inGroup = (group: readonly string[], verb: string): string | undefined => {
-    const own = [verb, ...(verbs.get(verb) ?? [])].find((each) => wordsBelow(group).includes(each));
-    return habits.get([...group, verb].join(" ")) ?? (own && meant(["aether", ...group, own].join(" ")));
-  };
-  if (path.length > 0) return habits.get(typed) ?? inGroup(path, word);
-  const kindOf = (name: string) => kinds.find(([pattern]) => pattern.test(name.split("/", 1)[0] ?? ""))?.[1];
-  const object = kindOf(next);
-  const subject = kindOf(word);
+  if (path.length > 0) return habits.get(typed) ?? verbHint(path, word, wordsBelow);
   // `get nodes` and `delete secret`, or `job stop` and `nodes ls`.
-  const turned = object && inGroup([object], word === "get" ? "list" : word);
-  return habits.get(`${typed} ${next}`) ?? turned ?? (subject && inGroup([subject], next)) ?? habits.get(typed);
+  const turned = kindHint(next, word === "get" ? "list" : word, wordsBelow);
+  return habits.get(`${typed} ${next}`) ?? turned ?? kindHint(word, next, wordsBelow) ?? habits.get(typed);
+}
+
+/** Names the command that does this to things of a kind. */
+export function kindHint(kind: string, verb: string, wordsBelow: WordsBelow): string | undefined {
+  const group = kinds.find(([pattern]) => pattern.test(kind.split("/", 1)[0] ?? ""))?.[1];
+  return group === undefined ? undefined : verbHint([group], verb, wordsBelow);
+}
+
+function verbHint(group: readonly string[], verb: string, wordsBelow: WordsBelow): string | undefined {
+  const own = [verb, ...(verbs.get(verb) ?? [])].find((each) => wordsBelow(group).includes(each));
+  return habits.get([...group, verb].join(" ")) ?? (own && meant(["aether", ...group, own].join(" ")));
 }

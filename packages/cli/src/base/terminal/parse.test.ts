@@ -146,8 +146,30 @@ describe("a command line", () => {
     ["app scale api --replicas 3", "--instances"],
     ["scale api --replicas=3", "--instances"],
     ["deploy -f blueprint.toml", "without a flag"],
+    ["apply -f live", "without a flag"],
   ])("leads from another tool's `%s` to the right command", (line, hint) => {
     expect(failure(line).hint).toContain(hint);
+  });
+
+  it.each([
+    ["settings get a", "setting show"],
+    ["apps", "app"],
+    ["alerts ack disk", "alert ack"],
+    ["deploy history shop", "app history"],
+    ["deploy stauts shop", "deploy status"],
+    ["app cancel shop", "deploy rollback"],
+    ["alert threshold set cpu_warning 0.8", "thresholds set"],
+    ["thresholds list", "alert threshold list"],
+    ["entrance open a1", "ingress open"],
+    ["tls list", "ingress tls list"],
+    ["history node/n1", "cluster history"],
+    ["audit verify", "cluster audit verify"],
+    ["cp a web:b", "workload cp"],
+    ["volume cancel 1f", "volume job cancel"],
+    ["volume backups db.0.data", "volume backup"],
+    ["artifact delete a", "artifact remove"],
+  ])("leads from `%s` to `%s`", (line, meant) => {
+    expect(failure(line).hint).toBe(`did you mean: aether ${meant}`);
   });
 
   it("lists first what runs something, and every command under one heading", () => {

@@ -3,7 +3,7 @@
  *
  * The steps run in this order, and the first fault is the one that the user sees:
  * 1. `--version` and `help COMMAND` are rewritten to Aether's own spelling.
- * 2. The leading words that name a group or a command are taken as the path. Spellings of earlier releases count too.
+ * 2. The leading words that name a group or a command are taken as the path.
  * 3. A group with `--help`, and a line without a path and without other words, show help. Otherwise the path must name a command.
  * 4. The flags are read from left to right. They may stand anywhere after the path, and `--` ends them.
  * 5. `--help` shows the command's help. So help forgives a missing flag or argument, but not an unknown flag or a wrong value.
@@ -13,7 +13,6 @@
  */
 import {
   globalFlags,
-  listedFlags,
   type Argument,
   type CommandSpec,
   type Flag,
@@ -22,16 +21,15 @@ import {
   type OutputFormat,
 } from "./command.ts";
 import { usage, type Failure } from "./failure.ts";
-import { endsInFormerName } from "./old-spellings.ts";
-import { habitHint } from "./other-tools-hints.ts";
+import { habitHint, kindHint } from "./other-tools-hints.ts";
 import { flagMs } from "./span.ts";
 import { suggest } from "./suggest.ts";
 import { homePath } from "./text-file.ts";
 
 export type Parsed =
   | { readonly kind: "run"; readonly call: Invocation }
-  /** Help was asked for; the path may be a command, a group or empty. `oldPath`: the old spelling that was typed. */
-  | { readonly kind: "help"; readonly path: readonly string[]; readonly oldPath?: readonly string[] };
+  /** Help was asked for; the path may be a command, a group or empty. */
+  | { readonly kind: "help"; readonly path: readonly string[] };
 
 /** The words that name a command or a group, such as ["cluster", "status"]. */
 type Path = readonly string[];
@@ -46,8 +44,7 @@ interface CommandTable {
 
 /** A command line, divided into its path and the rest. */
 interface SplitLine {
-  /** The path may be a spelling of an earlier release. */
-  readonly typedPath: Path;
+  readonly path: Path;
   /** All words that are not the path, with the flags that stood before or within it. */
   readonly otherWords: readonly string[];
   /** The word at which the path ended: a mistyped verb, or the command's first argument or flag. Undefined at the end of the line. */
@@ -56,11 +53,9 @@ interface SplitLine {
 }
 
 interface FlagsAndArguments {
-  /** By the flag's present name. */
+  /** By the flag's name. */
   readonly values: Map<string, FlagValue>;
   readonly positional: readonly string[];
-  /** Whether a flag was typed by a name that it had in an earlier release. */
-  readonly hasOldFlagName: boolean;
 }
 
 const dayMs = 86_400_000;
@@ -72,32 +67,21 @@ const yes: Flag = { name: "yes", short: "y", kind: "switch", about: "do not ask"
 export function parseCommandLine(words: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): Parsed {
   const table = { commands, groups };
   const line = splitAtPath(rewriteHabits(words), table);
-  const command = findSpelled(line.typedPath, commands);
-  const group = findSpelled(line.typedPath, groups);
-  const path = group?.path ?? line.typedPath;
-
-  // One word may be a group today and the old spelling of a command. Help is then about the group, as in `aether fence --help`.
-  const isHelpAboutGroup = command === undefined || (group !== undefined && !samePath(command.path, line.typedPath));
-  if (isHelpAboutGroup && asksOnlyForHelp(line)) return helpFor(path, line.typedPath);
-  if (command === undefined) throw missingCommand(path, line, table);
+  const { path } = line;
+  const command = findByPath(path, commands);
+  if (command === undefined && asksOnlyForHelp(line)) return { kind: "help", path };
+  if (command === undefined) throw missingCommand(line, table);
   try {
-    return parseCall(command, line);
+    return parseCall(command, line.otherWords);
   } catch (error) {
-    const asReleased = parseVerbAsName(line, commands);
-    if (asReleased !== undefined) return asReleased;
-    // A command that is a group as well takes a mistyped verb for its argument. If that is likely, the error speaks of the group's verbs.
-    if (group !== undefined && seemsToLackVerb(path, line, table)) throw missingCommand(path, line, table);
-    throw error;
+    throw findMistakenVerb(line, table) ?? error;
   }
 }
 
-/** The command or group that has this path, or had it in a release. */
-export const findSpelled = <Named extends CommandSpec | Group>(
-  path: readonly string[],
-  all: readonly Named[],
-): Named | undefined => all.find((named) => spellings(named).some((spelling) => samePath(spelling, path)));
+export const findByPath = <Named extends CommandSpec | Group>(path: readonly string[], all: readonly Named[]): Named | undefined =>
+  all.find((named) => samePath(named.path, path));
 
-/** The words that may follow a path, in the order of the table. Hidden commands and old spellings are left out. */
+/** The words that may follow a path, in the order of the table. Hidden commands are left out. */
 export function nextWords(
   path: readonly string[],
   commands: readonly CommandSpec[],
@@ -128,21 +112,21 @@ function rewriteHabits(words: readonly string[]): readonly string[] {
 
 /** Takes the longest run of leading words that names a group or a command. Global flags may stand before and between those words. */
 function splitAtPath(words: readonly string[], table: CommandTable): SplitLine {
-  const knownPaths = [...table.commands, ...table.groups].flatMap(spellings);
-  let typedPath: Path = [];
+  const knownPaths = [...table.commands, ...table.groups].map((named) => named.path);
+  let path: Path = [];
   const otherWords: string[] = [];
   let index = 0;
   for (; index < words.length; index++) {
     const word = words[index] ?? "";
     if (!word.startsWith("-") || word === "--") {
-      const longerPath = extendPath(typedPath, word, knownPaths, table);
-      if (longerPath === undefined) break;
-      typedPath = longerPath;
+      const longerPath = [...path, word];
+      if (!knownPaths.some((known) => startsWith(known, longerPath))) break;
+      path = longerPath;
       continue;
     }
     const globalFlag = findFlag(word, globalFlags);
     // A flag of the command's own ends the path, because the next word may be its value.
-    if (globalFlag === undefined && findSpelled(typedPath, table.commands) !== undefined) break;
+    if (globalFlag === undefined && findByPath(path, table.commands) !== undefined) break;
     otherWords.push(word);
     const takesNextWord = globalFlag !== undefined && globalFlag.kind !== "switch" && attachedValue(word) === undefined;
     if (takesNextWord) {
@@ -151,101 +135,69 @@ function splitAtPath(words: readonly string[], table: CommandTable): SplitLine {
     }
   }
   otherWords.push(...words.slice(index));
-  return { typedPath, otherWords, stopWord: words[index], wordAfterStop: words[index + 1] };
-}
-
-/** The path with one more word. Undefined if no command or group begins like that. */
-function extendPath(path: Path, word: string, knownPaths: readonly Path[], table: CommandTable): Path | undefined {
-  // Today's verbs follow a group's old name too, but not where a release took the word for a name: `apps scale` shows an application.
-  const takesArgument = (findSpelled(path, table.commands)?.args.length ?? 0) > 0;
-  const presentGroupPath = takesArgument ? undefined : findSpelled(path, table.groups)?.path;
-  const candidates = [path, presentGroupPath ?? path].map((start) => [...start, word]);
-  return candidates.find((candidate) => knownPaths.some((known) => startsWith(known, candidate)));
+  return { path, otherWords, stopWord: words[index], wordAfterStop: words[index + 1] };
 }
 
 /** A word that names nothing is an error even beside `--help`, so that `aether nodee --help` suggests `aether node`. */
-function asksOnlyForHelp({ typedPath, otherWords, stopWord }: SplitLine): boolean {
+function asksOnlyForHelp({ path, otherWords, stopWord }: SplitLine): boolean {
   if (stopWord !== undefined) return false;
-  const isEmptyLine = typedPath.length === 0 && otherWords.length === 0;
+  const isEmptyLine = path.length === 0 && otherWords.length === 0;
   return isEmptyLine || otherWords.includes("--help") || otherWords.includes("-h");
 }
 
-const helpFor = (path: Path, typedPath: Path): Parsed =>
-  samePath(path, typedPath) ? { kind: "help", path } : { kind: "help", path, oldPath: typedPath };
-
-/** Whether the group's name is followed by nothing, by a verb of another tool, or by a word that is near one of the group's verbs. */
-function seemsToLackVerb(groupPath: Path, line: SplitLine, table: CommandTable): boolean {
-  const { stopWord } = line;
-  if (stopWord === undefined) return true;
-  if (!stopWord.startsWith("-") && otherToolsHint(groupPath, stopWord, line, table) !== undefined) return true;
-  return suggest(stopWord, nextWords(groupPath, table.commands, table.groups)) !== undefined;
+/** A command takes a wrong verb for its argument. If that is the likely fault of a refused line, this failure speaks of the verb. */
+function findMistakenVerb(line: SplitLine, table: CommandTable): Failure | undefined {
+  const { path, stopWord } = line;
+  if (stopWord === undefined || stopWord.startsWith("-")) return undefined;
+  const wordsBelow = (group: Path): readonly string[] => nextWords(group, table.commands, table.groups);
+  const ofOtherGroup = kindHint(path.join(" "), stopWord, wordsBelow);
+  if (ofOtherGroup !== undefined) return usage(`${commandText(path)} has no command ${JSON.stringify(stopWord)}`, ofOtherGroup);
+  if (findByPath(path, table.groups) === undefined) return undefined;
+  const isLikeVerb = (otherToolsHint(stopWord, line, table) ?? suggest(stopWord, wordsBelow(path))) !== undefined;
+  return isLikeVerb ? missingCommand(line, table) : undefined;
 }
 
 /** The hint for a line that kubectl, Docker, Nomad or Proxmox would take, such as `get pods`. Undefined for other lines. */
-const otherToolsHint = (path: Path, word: string, line: SplitLine, { commands, groups }: CommandTable): string | undefined =>
-  habitHint(path, word, line.wordAfterStop, (group) => nextWords(group, commands, groups));
+const otherToolsHint = (word: string, line: SplitLine, { commands, groups }: CommandTable): string | undefined =>
+  habitHint(line.path, word, line.wordAfterStop, (group) => nextWords(group, commands, groups));
 
-/** The hint is the first that applies: another tool's habit, a longer command that ends in the word, a verb near the word, the help. */
-function missingCommand(path: Path, line: SplitLine, table: CommandTable): Failure {
-  const { stopWord } = line;
+/** The hint is the first that applies: another tool's habit, a longer path that has the word, a verb near the word, the help. */
+function missingCommand(line: SplitLine, table: CommandTable): Failure {
+  const { path, stopWord } = line;
   const verbs = nextWords(path, table.commands, table.groups);
-  if (stopWord === undefined) {
-    const ownArgument = table.commands.find((command) => samePath(command.path, path))?.args[0];
-    const needed = ownArgument === undefined ? "a command" : `${ownArgument.name.toUpperCase()} or a command`;
-    return usage(`${commandText(path)} needs ${needed}: ${verbs.join(", ")}`, seeHelp(path));
-  }
-  // For `aether status` the longer command is `aether cluster status`. Only a line's first word is looked up like that.
-  const longerPath = path.length === 0 ? table.commands.find((command) => endsInVerb(command, stopWord))?.path : undefined;
+  if (stopWord === undefined) return usage(`${commandText(path)} needs a command: ${verbs.join(", ")}`, seeHelp(path));
   const nearVerb = suggest(stopWord, verbs);
-  const meantPath = longerPath ?? (nearVerb === undefined ? undefined : [...path, nearVerb]);
+  const meantPath = findLongerPath(line, table) ?? (nearVerb === undefined ? undefined : [...path, nearVerb]);
   const ownHint = meantPath === undefined ? seeHelp(path) : `did you mean: ${commandText(meantPath)}`;
-  const hint = otherToolsHint(path, stopWord, line, table) ?? ownHint;
+  const hint = otherToolsHint(stopWord, line, table) ?? ownHint;
   return usage(`${commandText(path)} has no command ${JSON.stringify(stopWord)}`, hint);
 }
 
-const endsInVerb = ({ path, hidden }: CommandSpec, verb: string): boolean =>
-  hidden !== true && path.length > 1 && path.at(-1) === verb;
+/** For `aether status` it is `cluster status`, for `aether tls list` `ingress tls list`, and for `aether volume cancel` `volume job cancel`. */
+function findLongerPath({ path, stopWord = "", wordAfterStop = "" }: SplitLine, { commands, groups }: CommandTable): Path | undefined {
+  const below = [...commands.filter(({ hidden }) => hidden !== true), ...groups]
+    .map((named) => named.path)
+    .filter((known) => startsWith(known, path));
+  const endingIn = (end: Path): Path | undefined => below.find((known) => samePath(known.slice(-end.length), end));
+  return endingIn([stopWord, wordAfterStop]) ?? endingIn([stopWord]);
+}
 
 // Reading the command's flags and arguments
 
-function parseCall(command: CommandSpec, { typedPath, otherWords }: SplitLine): Parsed {
-  const given = readFlags(otherWords, command);
-  const { values } = given;
-  if (values.get("help") === true) return helpFor(command.path, typedPath);
+function parseCall(command: CommandSpec, words: readonly string[]): Parsed {
+  const { values, positional } = readFlags(words, command);
+  if (values.get("help") === true) return { kind: "help", path: command.path };
   checkRequiredFlags(command, values);
 
-  const positional = isVerbAnArgument(command, typedPath, given) ? typedPath.slice(-1) : given.positional;
-  const args = readArguments(command, positional, values);
+  const args = readArguments(command, positional);
   refuseSurplusArgument(command, positional);
   const lastArgument = command.args.at(-1);
   // A command reads an argument of many words as it reads a repeated flag, with `call.texts`.
-  if (lastArgument?.many === true && lastArgument.flag === undefined)
-    values.set(lastArgument.name, positional.slice(command.args.length - 1));
-  copyArgumentsToFlags(command, positional, values);
-  return { kind: "run", call: makeInvocation(command, values, args) };
-}
-
-/**
- * `fence start --because TEXT` was released as the fence of a node named "start", and keeps that meaning. So the path's last word is the
- * argument if a flag has its old name, nothing else names a subject, and the path without that word is an old spelling of the command.
- */
-function isVerbAnArgument(command: CommandSpec, typedPath: Path, given: FlagsAndArguments): boolean {
-  if (!given.hasOldFlagName || given.positional.length > 0) return false;
-  if (command.flags.some((flag) => flag.replacesArgument === true && given.values.has(flag.name))) return false;
-  return command.aliases?.some((alias) => samePath(alias, typedPath.slice(0, -1))) === true;
-}
-
-/** The line as a release read it, for which its verb was a name. Undefined if no release took the line. */
-function parseVerbAsName(line: SplitLine, commands: readonly CommandSpec[]): Parsed | undefined {
-  const typedPath = line.typedPath.slice(0, -1);
-  const command = findSpelled(typedPath, commands);
-  if (command === undefined || !endsInFormerName(line.typedPath)) return undefined;
-  try {
-    return parseCall(command, { ...line, typedPath, otherWords: [...line.typedPath.slice(-1), ...line.otherWords] });
-  } catch {
-    // The caller reports the fault of today's command.
-    return undefined;
+  if (lastArgument?.many === true) {
+    const texts = positional.slice(command.args.length - 1).map((word) => expandIfFile(lastArgument, word));
+    values.set(lastArgument.name, texts);
   }
+  return { kind: "run", call: makeInvocation(command, values, args) };
 }
 
 /** Separates flags from arguments. A flag with a value takes the next word whatever that is, even if it begins with "-". */
@@ -253,7 +205,6 @@ function readFlags(words: readonly string[], command: CommandSpec): FlagsAndArgu
   const flags = [...command.flags, ...globalFlags, yes];
   const values = new Map<string, FlagValue>();
   const positional: string[] = [];
-  let hasOldFlagName = false;
   for (let index = 0; index < words.length; index++) {
     const word = words[index] ?? "";
     if (word === "--") {
@@ -267,7 +218,6 @@ function readFlags(words: readonly string[], command: CommandSpec): FlagsAndArgu
     const flag = findFlag(word, flags);
     // In `aether exec web apt install -y` the flag must not vanish without a word.
     if (flag === undefined || (flag === yes && followsProgram(command, positional))) throw unknownFlag(word, command, positional);
-    hasOldFlagName ||= isOldName(word, flag);
     if (values.has(flag.name) && flag.many !== true) throw usage(`--${flag.name} is given twice`, seeHelp(command.path));
     if (flag.kind === "switch") {
       if (word.includes("=")) throw usage(`--${flag.name} takes no value`, seeHelp(command.path));
@@ -280,24 +230,22 @@ function readFlags(words: readonly string[], command: CommandSpec): FlagsAndArgu
     if (flag.many === true) appendValues(values, flag.name, [String(value)]);
     else values.set(flag.name, value);
   }
-  return { values, positional, hasOldFlagName };
+  return { values, positional };
 }
 
 /** A lone "-" and a negative number are arguments, not flags. */
 const looksLikeFlag = (word: string): boolean => word.startsWith("-") && word !== "-" && !/^-\d/.test(word);
 
-/** Finds a flag by its name, an old name or its letter. A long name is never abbreviated, and letters cannot be combined as in `-it`. */
+/** Finds a flag by its name or its letter. A long name is never abbreviated, and letters cannot be combined as in `-it`. */
 function findFlag(word: string, flags: readonly Flag[]): Flag | undefined {
   const name = withoutValue(word);
   const named = flags.find(
-    (flag) => name === `--${flag.name}` || isOldName(word, flag) || (flag.short !== undefined && name === `-${flag.short}`),
+    (flag) => name === `--${flag.name}` || (flag.short !== undefined && name === `-${flag.short}`),
   );
   if (named !== undefined) return named;
   // A value may follow the letter directly, as in `-ojson`.
   return flags.find((flag) => flag.kind !== "switch" && flag.short !== undefined && word.startsWith(`-${flag.short}`));
 }
-
-const isOldName = (word: string, { aliases = [] }: Flag): boolean => aliases.some((alias) => withoutValue(word) === `--${alias}`);
 
 /** "--output" of "--output=json". */
 const withoutValue = (word: string): string => word.split("=", 1)[0] ?? "";
@@ -317,7 +265,7 @@ const followsProgram = ({ args }: CommandSpec, positionalSoFar: readonly string[
 function unknownFlag(word: string, command: CommandSpec, positionalSoFar: readonly string[]): Failure {
   const message = `${commandText(command.path)} has no flag ${withoutValue(word)}`;
   if (followsProgram(command, positionalSoFar)) return usage(message, "if it is the command's, write -- before the command");
-  const knownNames = [...listedFlags(command), ...globalFlags].map((flag) => flag.name);
+  const knownNames = [...command.flags, ...globalFlags].map((flag) => flag.name);
   const nearName = suggest(withoutValue(word).replace(/^-+/, ""), knownNames);
   const ownHint = nearName === undefined ? seeHelp(command.path) : `did you mean: --${nearName}`;
   return usage(message, habitHint(command.path, word) ?? ownHint);
@@ -358,18 +306,12 @@ function checkRequiredFlags({ path, flags }: CommandSpec, values: ReadonlyMap<st
   if (missing !== undefined) throw usage(`${commandText(path)} needs ${flagSyntax(missing)} (${missing.about})`, seeHelp(path));
 }
 
-/** A required argument may be left out if the flag that gave it in an earlier release is there instead. */
-function readArguments(
-  command: CommandSpec,
-  positional: readonly string[],
-  values: ReadonlyMap<string, FlagValue>,
-): Record<string, string> {
+function readArguments(command: CommandSpec, positional: readonly string[]): Record<string, string> {
   const args: Record<string, string> = {};
   for (const [index, argument] of command.args.entries()) {
     const word = positional[index];
-    const isGivenAsFlag = argument.flag !== undefined && values.has(argument.flag);
     if (word !== undefined) args[argument.name] = expandIfFile(argument, word);
-    else if (argument.optional !== true && !isGivenAsFlag)
+    else if (argument.optional !== true)
       throw usage(`${commandText(command.path)} needs ${argument.name.toUpperCase()} (${argument.about})`, seeHelp(command.path));
   }
   return args;
@@ -385,21 +327,6 @@ function refuseSurplusArgument({ path, args, flags }: CommandSpec, positional: r
   throw usage(`${commandText(path)} takes ${taken}: what is ${JSON.stringify(surplus)} for?`, seeHelp(path));
 }
 
-/**
- * Stores each argument that was a flag in an earlier release under that flag too, because the command reads only the flag. If both are
- * given, an argument of many words is appended to the flag's values, and any other argument is refused.
- */
-function copyArgumentsToFlags(command: CommandSpec, positional: readonly string[], values: Map<string, FlagValue>): void {
-  for (const [index, argument] of command.args.entries()) {
-    const { flag, many, name } = argument;
-    const words = positional.slice(index).map((word) => expandIfFile(argument, word));
-    if (flag === undefined || words[0] === undefined) continue;
-    if (many === true) appendValues(values, flag, words);
-    else if (values.has(flag)) throw usage(`${name.toUpperCase()} is given twice, once with --${flag}`, seeHelp(command.path));
-    else values.set(flag, words[0]);
-  }
-}
-
 function appendValues(values: Map<string, FlagValue>, name: string, added: readonly string[]): void {
   const earlier = (values.get(name) ?? []) as readonly string[];
   values.set(name, [...earlier, ...added]);
@@ -412,7 +339,7 @@ function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, FlagVa
     throw usage(`${commandText(command.path)} has no output ${output}`, `it has: ${command.outputs.join(", ")}`);
   const declared = [...command.flags, ...globalFlags, yes, ...command.args.filter(({ many }) => many === true)];
   const valueOf = (name: string): FlagValue | undefined => {
-    const flag = declared.find((each) => each.name === name) ?? command.flags.find(({ aliases }) => aliases?.includes(name));
+    const flag = declared.find((each) => each.name === name);
     if (flag === undefined) throw new Error(`${command.path.join(" ")} declares no flag ${name}`);
     return values.get(flag.name);
   };
@@ -433,7 +360,6 @@ function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, FlagVa
   };
 }
 
-const spellings = ({ path, aliases = [] }: CommandSpec | Group): readonly Path[] => [path, ...aliases];
 const startsWith = (path: Path, start: Path): boolean => start.every((word, index) => path[index] === word);
 const samePath = (a: Path, b: Path): boolean => a.length === b.length && startsWith(a, b);
 const commandText = (path: Path): string => ["aether", ...path].join(" ");

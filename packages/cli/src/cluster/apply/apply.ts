@@ -38,7 +38,7 @@ import { syncJournal } from "../journal/sync.ts";
 const waitMs = 120_000;
 
 export const run: Run = async (call, shell) => {
-  const { result: plan } = await readClusterFile(call.text("config") ?? "", shell);
+  const { result: plan } = await readClusterFile(call.arg("file"), shell);
   const connection = await connectContext(await contextFor(plan.name, call, shell));
   const progress = follow(shell);
   const withinMs = call.duration("timeout") ?? waitMs;

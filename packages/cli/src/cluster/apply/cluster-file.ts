@@ -25,12 +25,12 @@ export function findClusterFile([cluster, second]: readonly Document[]): Documen
   return cluster;
 }
 
-/** Runs `aether cluster apply` on the file. `aether apply` declares neither --config nor --skip-route-check, so both are answered here. */
+/** Runs `aether cluster apply` on the file. `aether apply` does not declare --skip-route-check, so that is answered here. */
 export async function applyClusterFile({ file }: Document, call: Invocation, shell: Shell): Promise<number> {
   const { run: clusterApply } = await import("./apply.ts");
   const asCluster: Invocation = {
     ...call,
-    text: (flag) => (flag === "config" ? file : call.text(flag)),
+    arg: () => file,
     switched: (flag) => flag !== "skip-route-check" && call.switched(flag),
   };
   return await clusterApply(asCluster, shell);

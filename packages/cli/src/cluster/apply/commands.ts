@@ -21,17 +21,8 @@ export const applyCommands: readonly CommandSpec[] = [
       { line: "aether apply live/ --revision 5f3a9c1e5f3a9c1e", about: "exactly those, or nothing" },
       { line: "aether apply live/ --owner ci --prune", about: "also removes what no file has" },
     ],
-    args: [{ ...files, flag: "file" }],
+    args: [files],
     flags: [
-      {
-        name: "file",
-        short: "f",
-        kind: "text",
-        placeholder: "FILE|DIR",
-        about: "a file, a folder of files, or - for standard input",
-        many: true,
-        completion: "file",
-      },
       { name: "dry-run", kind: "switch", about: "print the plan; change nothing" },
       text("revision", "REVISION", "apply only the plan that a dry run printed; do not ask"),
       ...planFlags,

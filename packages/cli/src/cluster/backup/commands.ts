@@ -64,8 +64,7 @@ const readCommands: readonly CommandSpec[] = [
   },
 ];
 
-const actionCommands: readonly CommandSpec[] = [
-  {
+const create: CommandSpec = {
     path: ["backup", "create"],
     summary: "Back up now, and wait until enough members hold the commit",
     examples: [
@@ -79,7 +78,11 @@ const actionCommands: readonly CommandSpec[] = [
     ],
     outputs: tableAndJson,
     load: () => import("./create.ts"),
-  },
+  };
+
+const actionCommands: readonly CommandSpec[] = [
+  create,
+  withSecondPath(["backup", "trigger"], create),
   {
     path: ["backup", "restore"],
     summary: "Atomically restore the desired state of a commit, index or time",
@@ -172,7 +175,6 @@ const actionCommands: readonly CommandSpec[] = [
     flags: [
       {
         name: "from-backup",
-        aliases: ["from"],
         kind: "text",
         placeholder: "SOURCE",
         about: "a commit of the cluster, or REPO[@COMMIT] (path or https URL)",

@@ -41,10 +41,13 @@ const cloudWaitMs = 600_000;
 
 /** Exit code 0 when the cluster is ready, whether it was made now, finished now or found. */
 export const run: Run = async (call, shell) => {
-  if (call.switched("dry-run")) return (await import("./dry-run.ts")).dryRun(call, shell);
+  if (call.args["file"] !== undefined && call.text("config") !== undefined)
+    throw usage("FILE is given twice, once with --config", "see: aether cluster bootstrap --help");
+  const file = call.args["file"] ?? call.text("config");
+  if (call.switched("dry-run")) return (await import("./dry-run.ts")).dryRun(file, call, shell);
   const from = call.text("from-backup");
   const asked: Asked = {
-    file: call.text("config") ?? (await clusterFileHere(shell)),
+    file: file ?? (await clusterFileHere(shell)),
     from: from === undefined ? null : parsePlace(from),
     waitMs: call.duration("timeout") ?? null,
     rollback: call.switched("rollback"),

@@ -9,8 +9,8 @@ import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { refuseOpenSsh } from "./admin-sources.ts";
 import { spotWarning } from "@aether/core/internal/config/pool-settings";
 
-export async function dryRun(call: Invocation, shell: Shell): Promise<number> {
-  const { result: plan } = await readClusterFile(call.text("config") ?? fileDefault, shell);
+export async function dryRun(file: string | undefined, call: Invocation, shell: Shell): Promise<number> {
+  const { result: plan } = await readClusterFile(file ?? fileDefault, shell);
   const { journal: path } = clusterFolder(shell.home, plan.name);
   const journal = await readJournal(path);
   const { shown, words } = journal?.state === "ready" ? await found(plan, journal, shell) : await wouldMake(plan, journal, shell);

@@ -7,7 +7,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checkCloud, type Checked } from "./checks.ts";
 
 export const run: Run = async (call, shell) => {
-  const { result: file } = await readClusterFile(call.text("config") ?? "", shell);
+  const { result: file } = await readClusterFile(call.arg("file"), shell);
   const plan = planToBootstrap(file, null);
   const checks = await runChecks(plan, shell);
   const hosts: readonly Column<Checked>[] = plan.hosts === undefined ? [] : [{ title: "HOST", cell: ({ host }) => host ?? "-" }];

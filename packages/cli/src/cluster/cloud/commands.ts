@@ -13,8 +13,8 @@ export const cloudCommands: readonly CommandSpec[] = [
       { line: "aether cloud check cluster.toml", about: "a table, with a hint for each thing that is wrong" },
       { line: "aether cloud check cluster.toml -o json", about: "for programs" },
     ],
-    args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
-    flags: [{ name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", completion: "file" }],
+    args: [{ name: "file", about: "the cluster's file", completion: "file" }],
+    flags: [],
     outputs: ["table", "json"],
     load: () => import("./check.ts"),
   },
@@ -32,14 +32,12 @@ export const cloudCommands: readonly CommandSpec[] = [
     args: [
       {
         name: "file",
-        flag: "config",
         about: "selects the account and region; by default those of all clusters known here",
         optional: true,
         completion: "file",
       },
     ],
     flags: [
-      file("config", "FILE", "selects the account and region; by default those of all clusters known here"),
       { name: "delete", kind: "switch", about: "delete what is found" },
       confirmVolume,
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },

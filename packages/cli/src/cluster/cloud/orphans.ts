@@ -45,7 +45,7 @@ interface Found extends Orphan {
 }
 
 export const run: Run = async (call, shell) => {
-  const file = call.text("config");
+  const file = call.args["file"];
   const plan = file === undefined ? null : (await readClusterFile(file, shell)).result;
   const known = await knownClusters(shell);
   const placesInFile = plan === null || plan.cloud === null ? [] : [plan.cloud];

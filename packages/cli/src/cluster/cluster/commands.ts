@@ -42,14 +42,13 @@ export const clusterCommands: readonly CommandSpec[] = [
     args: [
       {
         name: "file",
-        flag: "config",
         about: "the cluster's file (cluster.toml here; one for this computer is written when there is none)",
         optional: true,
         completion: "file",
       },
     ],
     flags: [
-      file("config", "FILE", "the cluster's file (cluster.toml here; one for this computer is written when there is none)"),
+      file("config", "FILE", "the cluster's file, in place of the argument"),
       file("from-backup", "REPO[@COMMIT]", "begin with this backup's state: a path or https URL; by default its newest commit"),
       { name: "without-secrets", kind: "switch", about: "with --from-backup: go on although its secrets cannot be read" },
       { name: "dry-run", kind: "switch", about: "show what would be created and billed; create nothing" },
@@ -75,9 +74,8 @@ export const clusterCommands: readonly CommandSpec[] = [
       { line: "aether cluster apply cluster.toml --dry-run", about: "what differs, and nothing else" },
       { line: "aether cluster apply cluster.toml", about: "asks, then applies it" },
     ],
-    args: [{ name: "file", flag: "config", about: "the cluster's file", completion: "file" }],
+    args: [{ name: "file", about: "the cluster's file", completion: "file" }],
     flags: [
-      { name: "config", kind: "text", placeholder: "FILE", about: "the cluster's file", completion: "file" },
       { name: "dry-run", kind: "switch", about: "print what differs; change nothing" },
       { name: "skip-route-check", kind: "switch", about: "on hosts: do not try changed routes first" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
@@ -177,13 +175,8 @@ export const clusterCommands: readonly CommandSpec[] = [
     ],
     args: [],
     flags: [
-      {
-        name: "members",
-        aliases: ["nodes"],
-        kind: "integer",
-        placeholder: "N",
-        about: "how many members: 1 to 7, preferably odd",
-      },
+      { name: "members", kind: "integer", placeholder: "N", about: "how many members: 1 to 7, preferably odd" },
+      { name: "nodes", kind: "integer", placeholder: "N", about: "the same as --members" },
       { name: "agents", kind: "integer", placeholder: "N", about: "how many agents; 0 removes them" },
       text("pool", "NAME", "in a cloud: the name in [[pools]] that --agents counts (default)"),
       texts("host", "HOST", "on hosts: use this one next; a name in [[hosts]], or [USER@]ADDRESS"),

@@ -48,7 +48,9 @@ const isLocal = (s: Scaling): s is LocalScaling => isMadeHere(s.journal);
 const isMadeHere = (journal: Journal | null): boolean => journal?.provider === "local";
 
 export const run: Run = async (call, shell) => {
-  const size = call.integer("members");
+  if (call.integer("members") !== undefined && call.integer("nodes") !== undefined)
+    throw usage("--members and --nodes mean the same", "give one of them");
+  const size = call.integer("members") ?? call.integer("nodes");
   const count = call.integer("agents");
   if (size === undefined && count === undefined)
     throw usage("--members or --agents is required", "for example: aether cluster scale --members 5");

@@ -72,7 +72,7 @@ export const logCommands: readonly CommandSpec[] = [
     args: [{ name: "file", about: "files or folders that a sink has written", optional: true, many: true, completion: "file" }],
     flags: [
       from,
-      { name: "to-index", aliases: ["to"], kind: "integer", placeholder: "INDEX", about: "last index wanted" },
+      { name: "to-index", kind: "integer", placeholder: "INDEX", about: "last index wanted" },
       { name: "member", kind: "text", placeholder: "NODE", about: "ask this member for its copy", completion: "node" },
       file("ca", "FILE", "for files: the certificate of the cluster's CA"),
       file("retired-ca", "FILE", "for files: the CAs before it, if the secret was rotated"),

@@ -88,7 +88,7 @@ export const nodeCommands: readonly CommandSpec[] = [
       ...filters,
       watch("refresh every 5 s, until Ctrl-C"),
       { name: "history", kind: "switch", about: "what the members have recorded of one node" },
-      { name: "since", aliases: ["last"], kind: "text", placeholder: "TIME", about: "how much of the history, up to 14d (1h)" },
+      { name: "since", kind: "text", placeholder: "TIME", about: "how much of the history, up to 14d (1h)" },
     ],
     outputs: allOutputs,
     load: () => import("./top.ts"),
@@ -245,7 +245,6 @@ export const nodeCommands: readonly CommandSpec[] = [
       { name: "follow", short: "f", kind: "switch", about: "print new lines as they are written, until Ctrl-C" },
       {
         name: "limit",
-        aliases: ["lines"],
         short: "n",
         kind: "integer",
         placeholder: "N",

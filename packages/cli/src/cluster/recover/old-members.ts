@@ -164,9 +164,3 @@ export function refuseLiving(old: OldMembers, seen: readonly Seen[], cluster: st
     `${hint}; a leader that has just lost its quorum notices within seconds: then run this again`,
   );
 }
-
-/** @deprecated Null does not mean that nobody is there: use `probeAddress`. */
-export async function memberNameAt(address: string, clusterId: string): Promise<string | null> {
-  const presence = await probeAddress(address, clusterId);
-  return presence.is === "member" ? presence.name : null;
-}

@@ -1,4 +1,4 @@
-/** `aether setting …` and `aether alert threshold …`, as data. */
+/** `aether setting …`, `aether alert threshold …` and `aether thresholds set`, as data. */
 import { scopeFlags } from "../../monitoring/alerts/commands.ts";
 import type { CommandSpec } from "../../base/terminal/command.ts";
 import { allOutputs, tableAndJson } from "../../base/terminal/flags.ts";
@@ -70,6 +70,7 @@ export const settingCommands: readonly CommandSpec[] = [
   {
     path: ["alert", "threshold", "list"],
     summary: "Show the thresholds",
+    about: "To change one: aether thresholds set METRIC VALUE",
     examples: [
       { line: "aether alert threshold list", about: "" },
       { line: "aether alert threshold list --node box7", about: "those in effect for one node" },
@@ -80,7 +81,7 @@ export const settingCommands: readonly CommandSpec[] = [
     load: () => import("./thresholds-list.ts"),
   },
   {
-    path: ["alert", "threshold", "set"],
+    path: ["thresholds", "set"],
     summary: "Set one threshold, a share from 0 to 1",
     about: "A node goes by the narrowest that is set: its own, a label's, its class's, its\npool's, then that of all nodes.",
     examples: [

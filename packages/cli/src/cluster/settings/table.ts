@@ -67,13 +67,3 @@ function tablePrinter(shell: Output, wide: boolean): SettingsPrinter {
     end: print,
   };
 }
-
-/** @deprecated Use {@link settingsPrinter}, which does not hold the whole list. */
-export function settingsTable(settings: readonly SettingAnswer[], wide: boolean): string {
-  const rows = settings.map((setting) => ({ ...setting, value: (wide ? printable : shorten)(showValue(setting.value)) }));
-  return renderTable(
-    columns,
-    rows.toSorted((a, b) => (a.key < b.key ? -1 : 1)),
-    wide,
-  );
-}

@@ -1,4 +1,4 @@
-/** `aether thresholds set` and `remove`. The cluster, not this command, checks that warning stays below critical. */
+/** `aether thresholds set` and `aether alert threshold remove`. The cluster, not this command, checks that warning stays below critical. */
 import { thresholdOf, thresholds, type Threshold } from "@aether/core/internal/cluster/setting/thresholds";
 import { parseScope } from "../../monitoring/alerts/scope.ts";
 import { withAlerts } from "../../monitoring/alerts/with-alerts.ts";

@@ -19,8 +19,7 @@ import { shownServiceState, describeProblem } from "@aether/core/internal/monito
 /** `aether app list` and `aether app show NAME`. */
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async ({ api }) => {
-    // The released `apps list` has "list" as its NAME, and shows all.
-    const name = call.args["name"] === "list" && call.command.path[1] === "list" ? undefined : call.args["name"];
+    const name = call.args["name"];
     const read = async () =>
       servicesNamed(await readServices(api), name).toSorted((a, b) => a.application.localeCompare(b.application));
     const table = (list: readonly ServiceShown[]): string =>

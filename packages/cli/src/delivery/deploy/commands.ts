@@ -1,5 +1,5 @@
-/** `aether init`, `aether deploy` and `aether app …`, as data. */
-import type { CommandSpec, Flag, NameSlot } from "../../base/terminal/command.ts";
+/** `aether init`, `aether deploy …`, `aether app …`, `aether rollback` and `aether scale`, as data. */
+import { withSecondPath, type CommandSpec, type Flag, type NameSlot } from "../../base/terminal/command.ts";
 import { allOutputs, confirmVolume, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
 import { composeFlags, startEmpty } from "../compose/commands.ts";
 import { defaultTemplate, templates } from "./template-list.ts";
@@ -56,6 +56,59 @@ const order = (name: string, summary: string, about: string): CommandSpec => ({
   outputs: tableAndJson,
   load: () => import("./stop.ts"),
 });
+
+const status: CommandSpec = {
+    ...verb("status", "Show a deployment, with both releases side by side"),
+    examples: [
+      { line: "aether app status", about: "those under way, or the newest" },
+      { line: "aether app status shop --watch", about: "until it has ended" },
+    ],
+    flags: [watch],
+    load: () => import("./status.ts"),
+  };
+
+const promote = verb("promote", "End a deployment's current step or wait, and go to the next", [
+    { name: "full", kind: "switch", about: "go straight to 100%" },
+    { name: "force", kind: "switch", about: "although the candidate was found to be worse" },
+    wait,
+  ]);
+
+const complete = verb("complete", "End a deployment's hold at 100%, and stop the old instances");
+
+const rollback: CommandSpec = {
+    path: ["app", "rollback"],
+    summary: "Take back a deployment, or return to the release before",
+    about:
+      "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
+    examples: [
+      { line: "aether app rollback shop", about: "" },
+      { line: "aether app rollback web --to 7", about: "a release from aether app history" },
+    ],
+    args: [{ ...target, about: "an application or a service" }],
+    flags: [
+      { name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" },
+      confirmVolume,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./rollback.ts"),
+  };
+
+const scale: CommandSpec = {
+    path: ["app", "scale"],
+    summary: "Set the number of a service's instances",
+    about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
+    examples: [{ line: "aether app scale my-service --instances 5", about: "" }],
+    args: [{ name: "service", about: "its name", completion: "app", names: nameOrCoordinates }],
+    flags: [
+      { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
+      confirmVolume,
+      reason,
+      ...following,
+    ],
+    outputs: tableAndJson,
+    load: () => import("./scale.ts"),
+  };
 
 export const deployCommands: readonly CommandSpec[] = [
   {
@@ -125,22 +178,23 @@ export const deployCommands: readonly CommandSpec[] = [
     outputs: tableAndJson,
     load: () => import("./deploy.ts"),
   },
+  withSecondPath(["deploy", "status"], status),
+  withSecondPath(["deploy", "promote"], promote),
   {
-    ...verb("status", "Show a deployment, with both releases side by side"),
+    ...verb("rollback", "Cancel a deployment: return the traffic to the stable release", [confirmVolume]),
+    path: ["deploy", "rollback"],
+    about: "To return to the release before a completed one: aether app rollback NAME",
     examples: [
-      { line: "aether app status", about: "those under way, or the newest" },
-      { line: "aether app status shop --watch", about: "until it has ended" },
+      { line: "aether deploy rollback", about: "when one application is being deployed" },
+      { line: "aether deploy rollback shop", about: "" },
     ],
-    flags: [watch],
-    load: () => import("./status.ts"),
   },
-  verb("promote", "End a deployment's current step or wait, and go to the next", [
-    { name: "full", kind: "switch", about: "go straight to 100%" },
-    { name: "force", kind: "switch", about: "although the candidate was found to be worse" },
-    wait,
-  ]),
-  verb("cancel", "Cancel a deployment: return the traffic to the stable release", [confirmVolume]),
-  verb("complete", "End a deployment's hold at 100%, and stop the old instances"),
+  withSecondPath(["deploy", "complete"], complete),
+  withSecondPath(["rollback"], rollback),
+  withSecondPath(["scale"], scale),
+  status,
+  promote,
+  complete,
   verb("pause", "Keep a deployment at its share; a bad release is still rolled back"),
   verb("resume", "Continue a paused deployment, or observe its step once more", [wait]),
   {
@@ -166,39 +220,8 @@ export const deployCommands: readonly CommandSpec[] = [
     flags: [],
     load: () => import("./status.ts"),
   },
-  {
-    path: ["app", "rollback"],
-    summary: "Take back a deployment, or return to the release before",
-    about:
-      "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
-    examples: [
-      { line: "aether app rollback shop", about: "" },
-      { line: "aether app rollback web --to 7", about: "a release from aether app history" },
-    ],
-    args: [{ ...target, about: "an application or a service" }],
-    flags: [
-      { name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" },
-      confirmVolume,
-      ...following,
-    ],
-    outputs: tableAndJson,
-    load: () => import("./rollback.ts"),
-  },
-  {
-    path: ["app", "scale"],
-    summary: "Set the number of a service's instances",
-    about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
-    examples: [{ line: "aether app scale my-service --instances 5", about: "" }],
-    args: [{ name: "service", about: "its name", completion: "app", names: nameOrCoordinates }],
-    flags: [
-      { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
-      confirmVolume,
-      reason,
-      ...following,
-    ],
-    outputs: tableAndJson,
-    load: () => import("./scale.ts"),
-  },
+  rollback,
+  scale,
   order(
     "stop",
     "Drain an application or a service, and keep it stopped",

@@ -22,7 +22,6 @@ import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { isYaml, refuseOtherKind } from "../../base/terminal/file-kind.ts";
-import { currentSpelling } from "../../base/terminal/old-spellings.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
@@ -144,20 +143,22 @@ async function followPlan(following: Following, result: Pick<DeployPlan, "servic
 
 const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;
 
+/** A bare word in place of the file may be a mistyped verb, or one of `aether app`. */
+function verbHint(path: string): string | undefined {
+  if (/[./]/.test(path)) return undefined;
+  const ownVerb = suggest(path, ["status", "promote", "rollback", "complete"]);
+  if (ownVerb !== undefined) return `did you mean: aether deploy ${ownVerb}`;
+  const verb = suggest(path, ["pause", "resume", "list", "show", "history"]);
+  return verb === undefined ? undefined : `did you mean: aether app ${verb}`;
+}
+
 export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint | ComposeBlueprint> {
   const path = blueprintPath(call);
   const stage = call.text("stage");
   const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   const choices = { name: chosenName(call), stage, strategy };
-  // A bare word in place of the file may be a mistyped verb, as in `aether deploy status`.
-  const verb = /[./]/.test(path)
-    ? undefined
-    : suggest(path, ["status", "promote", "rollback", "complete", "pause", "resume", "list", "show", "history"]);
-  const hint =
-    verb === undefined
-      ? "name a blueprint or a Compose file, or write an example: aether init"
-      : `did you mean: aether ${currentSpelling(`deploy ${verb}`)}`;
+  const hint = verbHint(path) ?? "name a blueprint or a Compose file, or write an example: aether init";
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
   if (isYaml(path, text)) return (await import("../compose/deploy.ts")).readComposeFile(call, shell, choices);

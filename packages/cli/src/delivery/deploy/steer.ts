@@ -10,11 +10,11 @@ import { deploymentsNamed, ofOneApplication } from "./targets.ts";
 
 type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
 
-/** `aether app promote|cancel|complete|pause|resume [NAME]`. */
+/** `aether app promote|complete|pause|resume [NAME]` and `aether deploy rollback [NAME]`. */
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async (connection) => {
     const { api } = connection;
-    const verb = call.command.path[1] === "cancel" ? "rollback" : (call.command.path[1] as Verb);
+    const verb = call.command.path[1] as Verb;
     const all = ofOneApplication(await deploymentsNamed(api, call.args["name"]), call);
     const rollbacks = verb === "rollback" ? all.map(({ id }) => RollBackDeployment.unparsed(id, {})) : [];
     const body = {

@@ -88,7 +88,7 @@ describe.skipIf(!canRun)("docs/start/run-postgresql.md", { timeout: 600_000 }, (
         await trial.reboot(next);
         left = left.filter((node) => node !== next);
       }
-      await trial.run("aether reboot show --watch");
+      await trial.run("aether operation show --watch");
     });
     await expectAllWrites();
   });

@@ -7,14 +7,12 @@ export const powerActions = ["on", "off", "reset", "boot", "eject", "status"] as
 export const powerAction = { name: "action", about: "on, off, reset, boot, eject or status", completion: powerActions };
 export const bootFrom: Flag = {
   name: "boot-source",
-  aliases: ["from"],
   kind: "text",
   placeholder: "SOURCE",
   about: "for boot: pxe, cdrom, usb, or the URL of an image for the BMC's virtual media",
 };
 
-/** `--reason`, where it is required. Earlier releases called it `--because`. */
-const because: Flag = { ...reason, aliases: ["because"], required: true };
+const requiredReason: Flag = { ...reason, required: true };
 const ofNode = { args: [nodeArgument], flags: [], outputs: tableAndJson };
 const change = (verb: "cancel" | "lock" | "unlock") => ({
   ...ofNode,
@@ -36,10 +34,9 @@ export const fenceCommands: readonly CommandSpec[] = [
     ],
     args: [{ ...nodeArgument, optional: true }],
     flags: [
-      because,
+      requiredReason,
       {
         name: "held",
-        replacesArgument: true,
         kind: "text",
         placeholder: "POOL",
         about: "instead of NODE: all whose fences this pool's guard holds back",
@@ -77,7 +74,7 @@ export const fenceCommands: readonly CommandSpec[] = [
     path: ["fence", "history"],
     summary: "Show every step of a node's fences, locks and power",
     examples: [{ line: "aether fence history db7", about: "" }],
-    flags: [{ name: "limit", aliases: ["last"], kind: "integer", placeholder: "N", about: "the newest N entries (100)" }],
+    flags: [{ name: "limit", kind: "integer", placeholder: "N", about: "the newest N entries (100)" }],
     load: () => import("./history.ts"),
   },
   {
@@ -91,7 +88,7 @@ export const fenceCommands: readonly CommandSpec[] = [
       { line: "aether fence confirm shop-12 --wiped --reason scrapped", about: "also frees singletons with stay = true" },
     ],
     flags: [
-      { ...because, about: "how you know, for the record" },
+      { ...requiredReason, about: "how you know, for the record" },
       {
         name: "wiped",
         kind: "switch",
@@ -106,13 +103,13 @@ export const fenceCommands: readonly CommandSpec[] = [
     summary: "Stop a fence; the node's singletons keep waiting",
     about: "An order that has gone out is not taken back.",
     examples: [{ line: "aether fence cancel db7 --reason 'it is rebooting'", about: "" }],
-    flags: [because],
+    flags: [requiredReason],
   },
   {
     ...change("lock"),
     summary: "Forbid the cluster to fence a node or change its power",
     examples: [{ line: "aether fence lock db7 --reason 'firmware update'", about: "" }],
-    flags: [because],
+    flags: [requiredReason],
   },
   {
     ...change("unlock"),

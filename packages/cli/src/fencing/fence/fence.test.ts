@@ -84,17 +84,17 @@ class Site extends Market {
 
 describe("the command line", () => {
   it.each([
-    ["fence confrim a1 --because x --yes", "did you mean: aether fence confirm"],
+    ["fence confrim a1 --reason x --yes", "did you mean: aether fence confirm"],
     ["fence lst", "did you mean: aether fence list"],
-    ["fence a1 cancel --because x --yes", "see: aether fence start --help"],
-    ["fence --because x lock a1", "see: aether fence start --help"],
+    ["fence a1 cancel --reason x --yes", "see: aether fence --help"],
+    ["fence --reason x lock a1", "see: aether fence --help"],
   ])("%s fences nobody", (line, hint) => {
     expect(() => typed(line)).toThrow(expect.objectContaining({ hint }));
   });
 
   it("can name a node that is called like a verb", () => {
-    expect(typed("fence --because x lock")).toMatchObject({ command: { path: ["fence", "start"] }, args: { node: "lock" } });
-    expect(typed("fence lock lock --because x")).toMatchObject({ command: { path: ["fence", "lock"] }, args: { node: "lock" } });
+    expect(typed("fence start lock --reason x")).toMatchObject({ command: { path: ["fence", "start"] }, args: { node: "lock" } });
+    expect(typed("fence lock lock --reason x")).toMatchObject({ command: { path: ["fence", "lock"] }, args: { node: "lock" } });
   });
 });
 
@@ -148,7 +148,7 @@ describe("a fence", () => {
       site.step("ReviewFences", { names: ["a2"] });
       return "default";
     };
-    await fenceHeld(site.api, "default", typed("fence --held default --because fire --detach"), { ...site.shell, ask });
+    await fenceHeld(site.api, "default", typed("fence start --held default --reason fire --detach"), { ...site.shell, ask });
     expect(site.open.map(({ node, cause, hold }) => [node, cause, hold])).toEqual([
       ["a1", "operator", null],
       ["a3", "operator", null],
@@ -196,7 +196,7 @@ it("a member that has left no longer counts as speaking", () => {
 });
 
 describe("a statement", () => {
-  const call = typed("fence confirm a1 --because unplugged");
+  const call = typed("fence confirm a1 --reason unplugged");
 
   it("waits until the node is lost", async () => {
     const site = await Site.start();

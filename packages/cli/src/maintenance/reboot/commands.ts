@@ -1,8 +1,6 @@
-/** `aether node reboot`, as data. `aether operation` has replaced the other three, which stay for their released output. */
+/** `aether node reboot`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, detach, duration, reason, tableAndJson, yes } from "../../base/terminal/flags.ts";
-
-const id = { name: "id", about: "the reboot; default: the one that is under way, or the newest", optional: true } as const;
+import { detach, duration, reason, tableAndJson, yes } from "../../base/terminal/flags.ts";
 
 export const rebootCommands: readonly CommandSpec[] = [
   {
@@ -31,37 +29,5 @@ export const rebootCommands: readonly CommandSpec[] = [
     ],
     outputs: tableAndJson,
     load: () => import("./request.ts"),
-  },
-  {
-    path: ["reboot", "list"],
-    hidden: true,
-    summary: "Show the reboots of the last week",
-    examples: [{ line: "aether reboot list", about: "" }],
-    args: [],
-    flags: [],
-    outputs: tableAndJson,
-    findingsOf: ["reboot"],
-    load: () => import("./list.ts"),
-  },
-  {
-    path: ["reboot", "show"],
-    hidden: true,
-    summary: "Show where each node of a reboot is",
-    examples: [{ line: "aether reboot show --watch", about: "follow the current one to its end" }],
-    args: [id],
-    flags: [{ name: "watch", short: "w", kind: "switch", about: "follow it to its end" }],
-    outputs: allOutputs,
-    load: () => import("./show.ts"),
-  },
-  {
-    path: ["reboot", "cancel"],
-    hidden: true,
-    summary: "Reboot no further node",
-    about: "Nodes that still drain go back on duty. Those that have their order finish.",
-    examples: [{ line: "aether reboot cancel", about: "" }],
-    args: [id],
-    flags: [detach],
-    outputs: tableAndJson,
-    load: () => import("./cancel.ts"),
   },
 ];

@@ -110,7 +110,7 @@ export const machineCommands: readonly CommandSpec[] = [
       "worker-1 --watch",
       "follow an installation",
     ]),
-    flags: [{ ...number("limit", "only the newest N entries (200)"), aliases: ["last"] }, watch("print new steps until Ctrl-C")],
+    flags: [number("limit", "only the newest N entries (200)"), watch("print new steps until Ctrl-C")],
     load: () => import("./history.ts"),
   },
   {
@@ -212,7 +212,7 @@ export const machineCommands: readonly CommandSpec[] = [
     args: [machine, { name: "action", about: machinePowerActions.join(", "), completion: machinePowerActions }],
     flags: [
       bootFrom,
-      { ...reason, aliases: ["because"], about: "for confirm-off: how you know" },
+      { ...reason, about: "for confirm-off: how you know" },
       toggle("wiped", "for confirm-off: also state that its disk is wiped or destroyed"),
       yes,
       detach,

@@ -1,6 +1,6 @@
 /** `aether health` and `aether alert …`, as data. */
 import { measureNames, ruleMeasureNames } from "@aether/core/internal/monitoring/telemetry/measures";
-import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
+import { withSecondPath, type CommandSpec, type Flag, type Group } from "../../base/terminal/command.ts";
 import { allOutputs, duration, reason, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
@@ -10,6 +10,7 @@ export const alertGroups: readonly Group[] = [
   { path: ["alert", "receiver"], summary: "Where alerts are sent" },
   { path: ["alert", "silence"], summary: "Times in which nobody is told of some alerts" },
   { path: ["alert", "threshold"], summary: "Warning and critical levels of CPU, memory and disk" },
+  { path: ["thresholds"], summary: "Set the levels at which CPU, memory and disk raise alerts" },
 ];
 
 const severity = (name: string, about: string): Flag => ({ ...text(name, "LEVEL", about), completion: ["warning", "critical"] });
@@ -42,7 +43,7 @@ const receivers = (verb: "list" | "set" | "remove" | "pause" | "resume" | "test"
   run: (await import("./receivers.ts"))[verb],
 });
 
-const note: Flag = { ...reason, aliases: ["because"], about: "a note for the others" };
+const note: Flag = { ...reason, about: "a note for the others" };
 
 const ofReceiver = (verb: "remove" | "pause" | "resume", summary: string): CommandSpec => ({
   path: ["alert", "receiver", verb],
@@ -53,6 +54,19 @@ const ofReceiver = (verb: "remove" | "pause" | "resume", summary: string): Comma
   outputs: tableAndJson,
   load: receivers(verb),
 });
+
+const list: CommandSpec = {
+    path: ["alert", "list"],
+    summary: "Show the alerts that fire",
+    examples: [
+      { line: "aether alert list", about: "the critical ones first" },
+      { line: "aether alert list -o wide", about: "with the command that helps" },
+    ],
+    args: [],
+    flags: [stale],
+    outputs: allOutputs,
+    load: alerts("list"),
+  };
 
 export const alertCommands: readonly CommandSpec[] = [
   {
@@ -70,18 +84,8 @@ export const alertCommands: readonly CommandSpec[] = [
     outputs: tableAndJson,
     load: () => import("./health.ts"),
   },
-  {
-    path: ["alert", "list"],
-    summary: "Show the alerts that fire",
-    examples: [
-      { line: "aether alert list", about: "the critical ones first" },
-      { line: "aether alert list -o wide", about: "with the command that helps" },
-    ],
-    args: [],
-    flags: [stale],
-    outputs: allOutputs,
-    load: alerts("list"),
-  },
+  list,
+  withSecondPath(["alerts"], list),
   {
     path: ["alert", "show"],
     summary: "Show one alert, what helps, and when it fired before",
@@ -251,8 +255,8 @@ export const alertCommands: readonly CommandSpec[] = [
       text("secret", "REF", "webhook: signs each request"),
       text("token", "REF", "webhook, matrix: a bearer token; pagerduty: the integration key"),
       text("room", "ID", "matrix: the room, !abc:example.org"),
-      { ...text("from-address", "ADDRESS", "email: the sender"), aliases: ["from"] },
-      { ...text("to-address", "ADDRESSES", "email: the recipients, with commas"), aliases: ["to"] },
+      text("from-address", "ADDRESS", "email: the sender"),
+      text("to-address", "ADDRESSES", "email: the recipients, with commas"),
       text("user", "NAME", "email: the login"),
       text("password", "REF", "email: its password"),
       { ...text("ca", "FILE", "the authority of the server's certificate, if the system does not know it"), completion: "file" },

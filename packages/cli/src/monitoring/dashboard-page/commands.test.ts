@@ -15,16 +15,14 @@ function faultOf(template: string): string | null {
     .replaceAll("?3", "")
     .split(/ [<>|&]/);
   try {
-    const parsed = parseCommandLine(line.split(" "), commands, groups);
-    if (parsed.kind !== "run") return null;
-    const path = parsed.call.command.path.join(" ");
-    return line.startsWith(path) ? null : `an old spelling of ${path}`;
+    parseCommandLine(line.split(" "), commands, groups);
+    return null;
   } catch (error) {
     return /"3": .* is expected/.test(errorText(error)) ? null : errorText(error);
   }
 }
 
-it("every command of the page is in the grammar, in today's spelling", () => {
+it("every command of the page is in the grammar", () => {
   const uses = globSync(join(import.meta.dirname, "../../../../node/page/**/*.ts*")).flatMap((file) =>
     [...readFileSync(file, "utf8").matchAll(/\baether`([a-z][^`]*)`/g)].map(([, template = ""]) => ({ file, template })),
   );

@@ -10,7 +10,6 @@ import { allItems, listRoute } from "../../base/context/list-items.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
-import { endsInFormerName } from "../../base/terminal/old-spellings.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -33,14 +32,6 @@ export const withBackups =
 export function checkedVolume(id: string): string {
   if (anyVolumeIdPattern.test(id)) return id;
   throw usage(`${JSON.stringify(id.slice(0, 60))} is no id of a volume, such as db.0.data`, "see: aether volume list");
-}
-
-/** `volume snapshot list` was released as the snapshot of a volume named "list". Without such a volume, the line lacks its argument. */
-export async function refuseVerbAsVolume({ api, call }: Session, id: string): Promise<void> {
-  const typed = [...call.command.path.slice(0, -1), id];
-  if (!endsInFormerName(typed) || (await readVolume(api, id)) !== undefined) return;
-  const command = ["aether", ...typed].join(" ");
-  throw usage(`${command} needs VOLUME`, `see: ${command} --help`);
 }
 
 export function checkedSnapshot(name: string): string {

@@ -6,7 +6,6 @@ export const volumeArgument = { name: "volume", about: "an id of `aether volume 
 const following = [detach, timeout("how long to follow the job (default 24h); it goes on afterwards")];
 const from: Flag = {
   ...text("from-volume", "VOLUME", "the backups of this volume instead"),
-  aliases: ["from"],
   completion: "volume",
   // A repository holds ids, also of volumes that this cluster never had. So only a full name is looked up.
   names: [{ kinds: ["volume"], within: /^.+\/.+$/g }],

@@ -1,11 +1,10 @@
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { checkedVolume, refuseVerbAsVolume, runJob, withBackups } from "./backup-api.ts";
+import { checkedVolume, runJob, withBackups } from "./backup-api.ts";
 import { consistencyText } from "./backup-text.ts";
 
 /** `aether volume backup create ID`. */
 export const run = withBackups(async (session) => {
   const id = checkedVolume(session.call.arg("volume"));
-  await refuseVerbAsVolume(session, id);
   await runJob(session, id, { kind: "backup" }, ({ outcome: { backup } }) => {
     const { bytes = 0, addedBytes = 0, consistency = "none" } = backup ?? {};
     return `backup ${backup?.id} of ${id}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;

@@ -1,10 +1,9 @@
-import { checkedSnapshot, checkedVolume, refuseVerbAsVolume, runJob, withBackups } from "./backup-api.ts";
+import { checkedSnapshot, checkedVolume, runJob, withBackups } from "./backup-api.ts";
 import { consistencyText } from "./backup-text.ts";
 
 /** `aether volume snapshot create ID`. */
 export const run = withBackups(async (session) => {
   const id = checkedVolume(session.call.arg("volume"));
-  await refuseVerbAsVolume(session, id);
   const name = session.call.text("name");
   await runJob(
     session,

@@ -69,6 +69,7 @@ describe("completion in bash", () => {
     expect(tab("aether context use ")).toEqual(["prod", "staging"]);
     expect(tab("aether cluster status --context p")).toEqual(["prod"]);
     expect(tab(`aether run ${home}/con`)).toEqual([join(home, "config.toml")]);
+    expect(tab("aether deploy prom")).toEqual(["promote"]);
   });
 
   it("does the same in zsh, where it is installed", () => {

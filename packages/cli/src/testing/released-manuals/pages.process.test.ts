@@ -11,6 +11,7 @@ import { eventually } from "../../journey/testing/eventually.ts";
 import { canRunGuestbook } from "../../journey/testing/guestbook.ts";
 import { Bindings, readPage } from "../page.ts";
 import { PageShell } from "../page-shell.ts";
+import { respelled } from "../released/removed-spellings.ts";
 import { unpackManual } from "./manual.ts";
 
 /** Every other tutorial, runbook and guide of the archive is typed. */
@@ -25,7 +26,9 @@ const upgradeSteps = [
   { command: /^aether node drain (?!.*--yes)\w+/, flag: "--yes" },
 ];
 const upgraded = (line: string): string =>
-  upgradeSteps.reduce((text, { command, flag }) => text.replace(command, `$& ${flag}`), line);
+  upgradeSteps
+    .reduce((text, { command, flag }) => text.replace(command, `$& ${flag}`), line)
+    .replaceAll(/(?<=\baether )[^;&|\n]+/g, respelled);
 
 const succeeds = (line: string): boolean => spawnSync("sh", ["-c", line]).status === 0;
 const hasPrograms: Readonly<Record<string, boolean>> = {

@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { commands, groups } from "../../commands.ts";
 import { globalFlags, type Invocation } from "../../base/terminal/command.ts";
-import { findSpelled, parseCommandLine } from "../../base/terminal/parse.ts";
+import { findByPath, parseCommandLine } from "../../base/terminal/parse.ts";
 import { folderOf, previousFixture } from "../release-fixtures.ts";
 import { summariseApi, type ApiSummary } from "./api-summary.ts";
+import { respelled } from "./removed-spellings.ts";
 
 const released = (file: string): string => readFileSync(join(folderOf(previousFixture), file), "utf8");
 
@@ -21,13 +22,13 @@ function parse(words: readonly string[]): Invocation {
   return parsed.call;
 }
 
-it("every command line that the last release took names the same command, with the same values", () => {
-  for (const line of released("command-lines.txt").replaceAll(removedFlags, "").trim().split("\n")) {
+it("every command line that the last release took names the same command with the same values, as it is or as the changelog respells it", () => {
+  for (const line of released("command-lines.txt").replaceAll(removedFlags, "").trim().split("\n").map(respelled)) {
     // command-lines.mjs writes the path, "x" for each argument, and then flags with their values.
     const [head = "", ...flags] = line.split(/ (?=-)/);
     const path = head.split(" ").filter((word) => word !== "x");
     const call = parse(line.split(" "));
-    expect(call.command, line).toBe(findSpelled(path, commands));
+    expect(call.command, line).toBe(findByPath(path, commands));
     expect(Object.values(call.args), line).toEqual(head.split(" ").slice(path.length));
     for (const [written = "", value] of flags.map((flag) => flag.split(" "))) {
       const name = [...call.command.flags, ...globalFlags].find(({ short }) => `-${short}` === written)?.name ?? written.slice(2);

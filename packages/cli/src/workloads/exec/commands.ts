@@ -32,7 +32,6 @@ export const accessCommands: readonly CommandSpec[] = [
       { name: "follow", short: "f", kind: "switch", about: "print new lines until the workload ends, or Ctrl-C" },
       {
         name: "limit",
-        aliases: ["lines"],
         short: "n",
         kind: "integer",
         placeholder: "N",

@@ -14,7 +14,7 @@ export const rebalanceCommand: CommandSpec = {
   ],
   args: [],
   flags: [
-    { name: "dry-run", aliases: ["plan"], kind: "switch", about: "show the moves and change nothing" },
+    { name: "dry-run", kind: "switch", about: "show the moves and change nothing" },
     { name: "pool", kind: "text", placeholder: "POOL", about: "only within this pool" },
     { name: "min-gain", kind: "integer", placeholder: "N", about: "the least gain of a move, 1 to 1000 (default 50)" },
     { name: "spread", kind: "switch", about: "also part the instances of services without the key spread" },

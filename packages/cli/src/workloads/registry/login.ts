@@ -8,9 +8,6 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readTextIfThere } from "../../base/terminal/text-file.ts";
 import { canonicalHost, dockerHub, type ImageReference } from "./reference.ts";
 
-// Released programs import it from here.
-export type { Login };
-
 interface AuthFile {
   readonly auths?: Readonly<Record<string, { readonly auth?: unknown } | null>>;
   readonly credHelpers?: Readonly<Record<string, unknown>>;

@@ -161,7 +161,7 @@ export const workloadCommands: readonly CommandSpec[] = [
   {
     ...verb("history", "Show a workload's changes, auctions, crashes and shells"),
     flags: [
-      { name: "limit", aliases: ["last"], kind: "integer", placeholder: "N", about: "how many of the newest entries (100)" },
+      { name: "limit", kind: "integer", placeholder: "N", about: "how many of the newest entries (100)" },
     ],
     load: () => import("./history.ts"),
   },

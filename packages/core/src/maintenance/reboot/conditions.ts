@@ -13,7 +13,7 @@ export const rebootFailed: Condition<RebootRow> = {
     stopped?.as === "failed" && [...world.all(reboots)].every(({ row }) => row.requested.index <= requested.index)
       ? {
           summary: `a rolling reboot has stopped: ${stopped.why}`,
-          next: { when: "to see how far it came", command: "aether reboot show" },
+          next: { when: "to see how far it came", command: "aether operation show" },
           needsPerson: true,
         }
       : null,

@@ -49,7 +49,7 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
   ].join("|"),
   app: [
     "import data|ingress maintenance o(?:n|ff)|app deployment show|app (?:backup|snapshot) [a-z]+|app (?!deployment|access|backup|snapshot)[a-z]+",
-    "deploy (?:status|promote|rollback|resume|pause|complete)",
+    "deploy (?:status|promote|rollback|complete)|rollback|scale",
   ].join("|"),
   volume: "site replicate|volume (?:job cancel|(?:backup|snapshot) [a-z]+|(?!create|list|job|backup|snapshot)[a-z]+)",
 };

@@ -76,6 +76,3 @@ function parseReply(status: number, bytes: Buffer): PeerReply {
     return { ok: false, why: `the answer (status ${status}) is not JSON` };
   }
 }
-
-/** @deprecated Use `parseAddress`, which tells what is no address. */
-export const splitAddress = (address: string): HostPort => parseAddress(address) ?? { host: address, port: Number.NaN };
