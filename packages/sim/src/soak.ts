@@ -57,8 +57,7 @@ function parse() {
   const text = { type: "string" } as const;
   const flag = { type: "boolean", default: false } as const;
   const options = { minutes: text, runs: text, from: text, cores: text, record: text, "keep-going": flag, page: flag };
-  const { values } = parseArgs({ options: { ...options, ...runFlagOptions, lives: text } });
-  if (values.lives !== undefined) values.runs ??= values.lives; // The flag was called --lives up to 0.2.0.
+  const { values } = parseArgs({ options: { ...options, ...runFlagOptions } });
   const whole = (name: "runs" | "from" | "cores", least: number, most: number, otherwise: number): number => {
     const value = Number(values[name] ?? otherwise);
     if (value === otherwise || (Number.isSafeInteger(value) && value >= least && value <= most)) return value;

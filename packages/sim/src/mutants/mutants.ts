@@ -62,7 +62,6 @@ function parse(): Options {
     only: text,
     seeds: text,
     profiles: text,
-    moods: text,
     cores: text,
     short: flag,
     record: flag,
@@ -83,7 +82,7 @@ function parse(): Options {
   const mutants = all
     .filter(({ name }) => only.includes(name))
     .map((mutant): Mutant => (values.short && mutant.profile !== undefined ? { ...mutant, profile: "short" } : mutant));
-  const profiles = (values.profiles ?? values.moods)?.split(","); // The flag was called --moods up to 0.2.0.
+  const profiles = values.profiles?.split(",");
   const seeds = upTo(last).filter((seed) => profiles === undefined || profiles.includes(drawPlan({ seed }).profile));
   if (seeds.length === 0) throw new Error(`no run up to seed ${last} dwells on ${profiles?.join(",")}`);
   const seedsIfExcused = values.seeds === undefined ? seeds.slice(0, 100) : seeds;

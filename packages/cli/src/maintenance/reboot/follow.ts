@@ -3,7 +3,7 @@ import type { RebootAnswer, RebootSummary } from "@aether/core/internal/maintena
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -11,29 +11,16 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { watchToEnd } from "../operation/follow.ts";
 import { withConnection } from "../../base/context/connection.ts";
 
-export type RebootNode = RebootAnswer["nodes"][number];
+type RebootNode = RebootAnswer["nodes"][number];
 
 export async function withReboots(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
   await withConnection(call, shell, ({ api }) => use(api));
   return exit.done;
 }
 
-export const readReboot = (api: Api, id: string): Promise<RebootAnswer> => clientOf(api).reboots.get(id);
-export const readReboots = (api: Api): Promise<{ readonly reboots: readonly RebootSummary[] }> => clientOf(api).reboots.list();
+const readReboot = (api: Api, id: string): Promise<RebootAnswer> => clientOf(api).reboots.get(id);
 
-export async function chosenReboot(api: Api, call: Invocation): Promise<string> {
-  const given = call.args["id"];
-  if (given !== undefined) return given.toLowerCase();
-  const { reboots } = await readReboots(api);
-  const open = reboots.filter(({ endedAt }) => endedAt === null);
-  if (open.length > 1) throw usage(`${open.length} reboots are under way`, `name one: ${open.map(({ id }) => id).join(", ")}`);
-  const chosen = open[0] ?? reboots.at(-1);
-  if (chosen === undefined)
-    throw new Failure(exit.notFound, "there was no reboot within a week", "see: aether node reboot --help");
-  return chosen.id;
-}
-
-export function nodeText({ name, state, until, undrains, waitsFor, protects, why }: RebootNode): string {
+function nodeText({ name, state, until, undrains, waitsFor, protects, why }: RebootNode): string {
   if (protects !== undefined) return `waits: ${printable(protects)}`;
   const limit = until === null ? "" : `, until ${momentText(until)}`;
   const texts = {
@@ -50,15 +37,14 @@ export function nodeText({ name, state, until, undrains, waitsFor, protects, why
   return texts[state];
 }
 
-export const summaryText = ({ id, state, done, total, why }: RebootSummary): string =>
+const summaryText = ({ id, state, done, total, why }: RebootSummary): string =>
   `reboot ${id} ${state === "failed" ? "has" : "is"} ${state}: ${done} of ${counted(total, "node")} rebooted` +
   (why === "" ? "" : `; ${printable(why)}`);
 
-/** `wanted`: the end that counts as success. */
-export async function followReboot(api: Api, id: string, call: Invocation, shell: Shell, wanted = "done"): Promise<void> {
+export async function followReboot(api: Api, id: string, call: Invocation, shell: Shell): Promise<void> {
   const reboot = await watchToEnd(shell, "the reboot", id, () => readReboot(api, id), changeLines(shell));
   const failed = reboot.nodes.filter(({ state }) => state === "failed");
-  const isWell = (reboot.state === wanted || reboot.state === "done") && failed.length === 0;
+  const isWell = reboot.state === "done" && failed.length === 0;
   if (isWell || call.output === "json") printResult(call, shell, reboot, summaryText(reboot));
   if (isWell) return;
   const drained = failed.find(({ oldBoot, undrains }) => oldBoot !== null && undrains)?.name;

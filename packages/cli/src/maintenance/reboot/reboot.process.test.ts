@@ -1,6 +1,5 @@
 /** Rolling reboots and the inventory on a real cluster. No agent here can reboot anything. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { RebootAnswer } from "@aether/core/internal/maintenance/reboot/routes";
 import type { NodesAnswer } from "../../base/context/api.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";
@@ -50,11 +49,11 @@ describe("aether node reboot", { timeout: 120_000 }, () => {
     await expect.poll(() => a.orders, patiently).toEqual(["system"]);
     await operator.killMember("n1");
     await says("cluster start");
-    expect(await says("reboot show")).toMatch(/^a +rebooting .*waits for a new boot id[^]*^b +queued/m);
+    expect(await says("operation show")).toMatch(/^a .* rebooting .*waits for a new boot id[^]*^b .* queued /m);
     a.boot();
     await expect.poll(() => b.orders, patiently).toEqual(["system"]);
     b.boot();
-    expect(await json<RebootAnswer>("reboot show --watch")).toMatchObject({ state: "done", done: 2 });
+    expect(await json("operation show --watch")).toMatchObject({ state: "completed", counts: { done: 2 } });
     expect([a.orders, b.orders, await duties()]).toEqual([["system"], ["system"], ["on-duty", "on-duty", "on-duty"]]);
   });
 

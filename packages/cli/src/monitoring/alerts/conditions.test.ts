@@ -258,7 +258,7 @@ const stories: readonly (readonly [
   ["machine-held:m-000001 warning", "aether machine reinstall m-000001", [sample("MachineAdopted")], sample("MachineFailed")],
   [
     "reboot-failed:5f0c1e7a warning",
-    "aether operation show",
+    "aether operation show 5f0c1e7a",
     [sample("RebootRequested"), sample("RebootStopped")],
     sample("RebootRequested", { id: "00000002" }),
   ],

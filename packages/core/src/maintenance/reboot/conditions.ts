@@ -9,11 +9,11 @@ export const rebootFailed: Condition<RebootRow> = {
   severity: "warning",
   forMs: 0,
   recheckMs: 10_000,
-  check: ({ stopped, requested }, _id, world) =>
+  check: ({ stopped, requested }, id, world) =>
     stopped?.as === "failed" && [...world.all(reboots)].every(({ row }) => row.requested.index <= requested.index)
       ? {
           summary: `a rolling reboot has stopped: ${stopped.why}`,
-          next: { when: "to see how far it came", command: "aether operation show" },
+          next: { when: "to see how far it came", command: `aether operation show ${id}` },
           needsPerson: true,
         }
       : null,
