@@ -36,7 +36,9 @@ describe("the grammar", () => {
   });
 
   it("lets only the guide's deploy take both a verb and an argument", () => {
-    expect(names(shown.filter(({ path, args }) => args.length > 0 && names(groups).includes(path.join(" "))))).toEqual(["deploy"]);
+    expect(names(shown.filter(({ path, args }) => args.length > 0 && names(groups).includes(path.join(" "))))).toEqual([
+      "deploy",
+    ]);
   });
 
   it("has one verb for one thing", () => {

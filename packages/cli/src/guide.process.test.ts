@@ -46,8 +46,6 @@ it.skipIf(!canRun)(
     // The leader has made n6 and n7.
     await expect.poll(entrances, { timeout: 240_000, interval: 1_000 }).toEqual(["n1", "n2", "n4", "n5", "n6", "n7"]);
     expect(await typed("aether node check --only packages --only containers")).toContain("6 nodes: 12 passed");
-    expect(await typed("aether cluster apply cluster.toml")).toContainEqual(
-      expect.stringContaining("has all but the size"),
-    );
+    expect(await typed("aether cluster apply cluster.toml")).toContainEqual(expect.stringContaining("has all but the size"));
   },
 );

@@ -63,9 +63,7 @@ export function renderReferencePages(commands: readonly CommandSpec[], groups: r
 /** The index. */
 export function renderReference(commands: readonly CommandSpec[], groups: readonly Group[]): string {
   const parts = listHeadings(commands, groups).map(([title, words]) => {
-    const rows = words.map((word) =>
-      row([`[${word}](${word}.md)`, findByPath([word], [...groups, ...commands])?.summary ?? ""]),
-    );
+    const rows = words.map((word) => row([`[${word}](${word}.md)`, findByPath([word], [...groups, ...commands])?.summary ?? ""]));
     return `## ${title}\n\n${row(["command", "for"])}|---|---|\n${rows.join("")}`;
   });
   return [intro, ...parts, `## Flags of every command\n\n${flagTable(globalFlags)}`, conventions].join("\n");

@@ -199,7 +199,9 @@ function operations(): void {
     await journey.deploy();
     const dump = join(journey.operator.folder, "guestbook.sql");
     const fetch = async (): Promise<string> =>
-      (await journey.operator.run("workload", "cp", "nightly:dumps/guestbook.sql", dump)).code === 0 ? readFileSync(dump, "utf8") : "";
+      (await journey.operator.run("workload", "cp", "nightly:dumps/guestbook.sql", dump)).code === 0
+        ? readFileSync(dump, "utf8")
+        : "";
     await expect.poll(fetch, { ...patiently, interval: 2_000 }).toContain(written.digest);
     journey.editBlueprint("nightly", () => ({ schedule: "30 2 * * *" }));
     await journey.deploy();

@@ -6,7 +6,19 @@ import { exit, Failure } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 
 /** The standard output of other commands may be users' own text, such as logs and secrets, and passes unchanged. */
-const groupsWithHintsInOutput = new Set(["app", "deploy", "rollback", "scale", "run", "workload", "volume", "service", "ingress", "git", "node"]);
+const groupsWithHintsInOutput = new Set([
+  "app",
+  "deploy",
+  "rollback",
+  "scale",
+  "run",
+  "workload",
+  "volume",
+  "service",
+  "ingress",
+  "git",
+  "node",
+]);
 
 export async function runWithNames(run: Run, call: Invocation, shell: Shell): Promise<number> {
   const output = new HintedOutput(call, shell);

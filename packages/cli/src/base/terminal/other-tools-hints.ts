@@ -108,7 +108,12 @@ const kinds: readonly (readonly [RegExp, string])[] = [
 type WordsBelow = (path: readonly string[]) => readonly string[];
 
 /** `word` is the one that `path` does not have, a command or a flag, and `next` the one after it. */
-export function habitHint(path: readonly string[], word: string, next = "", wordsBelow: WordsBelow = () => []): string | undefined {
+export function habitHint(
+  path: readonly string[],
+  word: string,
+  next = "",
+  wordsBelow: WordsBelow = () => [],
+): string | undefined {
   const typed = [...path, word.split("=", 1)[0]].join(" ");
   if (path.length > 0) return habits.get(typed) ?? verbHint(path, word, wordsBelow);
   // `get nodes` and `delete secret`, or `job stop` and `nodes ls`.

@@ -78,8 +78,10 @@ export function parseCommandLine(words: readonly string[], commands: readonly Co
   }
 }
 
-export const findByPath = <Named extends CommandSpec | Group>(path: readonly string[], all: readonly Named[]): Named | undefined =>
-  all.find((named) => samePath(named.path, path));
+export const findByPath = <Named extends CommandSpec | Group>(
+  path: readonly string[],
+  all: readonly Named[],
+): Named | undefined => all.find((named) => samePath(named.path, path));
 
 /** The words that may follow a path, in the order of the table. Hidden commands are left out. */
 export function nextWords(
@@ -174,7 +176,10 @@ function missingCommand(line: SplitLine, table: CommandTable): Failure {
 }
 
 /** For `aether status` it is `cluster status`, for `aether tls list` `ingress tls list`, and for `aether volume cancel` `volume job cancel`. */
-function findLongerPath({ path, stopWord = "", wordAfterStop = "" }: SplitLine, { commands, groups }: CommandTable): Path | undefined {
+function findLongerPath(
+  { path, stopWord = "", wordAfterStop = "" }: SplitLine,
+  { commands, groups }: CommandTable,
+): Path | undefined {
   const below = [...commands.filter(({ hidden }) => hidden !== true), ...groups]
     .map((named) => named.path)
     .filter((known) => startsWith(known, path));
@@ -239,9 +244,7 @@ const looksLikeFlag = (word: string): boolean => word.startsWith("-") && word !=
 /** Finds a flag by its name or its letter. A long name is never abbreviated, and letters cannot be combined as in `-it`. */
 function findFlag(word: string, flags: readonly Flag[]): Flag | undefined {
   const name = withoutValue(word);
-  const named = flags.find(
-    (flag) => name === `--${flag.name}` || (flag.short !== undefined && name === `-${flag.short}`),
-  );
+  const named = flags.find((flag) => name === `--${flag.name}` || (flag.short !== undefined && name === `-${flag.short}`));
   if (named !== undefined) return named;
   // A value may follow the letter directly, as in `-ojson`.
   return flags.find((flag) => flag.kind !== "switch" && flag.short !== undefined && word.startsWith(`-${flag.short}`));

@@ -159,7 +159,9 @@ describe("the depot", { timeout: 300_000 }, () => {
     expect(versions("a", "b", "late", "by-class")).toBe("2 2 2 1");
     expect(
       await says(
-        "cluster history operation-target/" + (await json<{ operation: string }>("rollout status masts")).operation + "/a -o json",
+        "cluster history operation-target/" +
+          (await json<{ operation: string }>("rollout status masts")).operation +
+          "/a -o json",
       ),
     ).toContain('"fetchBytes":10');
     await expect.poll(() => says("bundle list"), patiently).toMatch(/1\.2 +2 .* 3 .*\n.*1\.1 +1 .* 1 /);

@@ -65,20 +65,20 @@ const readCommands: readonly CommandSpec[] = [
 ];
 
 const create: CommandSpec = {
-    path: ["backup", "create"],
-    summary: "Back up now, and wait until enough members hold the commit",
-    examples: [
-      { line: "aether backup create", about: "before a large change, for instance" },
-      { line: "aether backup create --detach", about: "only ask for it" },
-    ],
-    args: [],
-    flags: [
-      { name: "detach", kind: "switch", about: "return as soon as it is asked for; do not follow it" },
-      timeout("how long to follow (5m)"),
-    ],
-    outputs: tableAndJson,
-    load: () => import("./create.ts"),
-  };
+  path: ["backup", "create"],
+  summary: "Back up now, and wait until enough members hold the commit",
+  examples: [
+    { line: "aether backup create", about: "before a large change, for instance" },
+    { line: "aether backup create --detach", about: "only ask for it" },
+  ],
+  args: [],
+  flags: [
+    { name: "detach", kind: "switch", about: "return as soon as it is asked for; do not follow it" },
+    timeout("how long to follow (5m)"),
+  ],
+  outputs: tableAndJson,
+  load: () => import("./create.ts"),
+};
 
 const actionCommands: readonly CommandSpec[] = [
   create,

@@ -283,8 +283,7 @@ describe("cloud orphans", () => {
   it("shows instances that no journal claims, with age and cost, and deletes them when the cluster's name is given", async () => {
     const there = await open();
     await bootstrapInVain(there);
-    const orphans = () =>
-      there.json<{ readonly orphans: readonly Orphan[] }>("cloud", "orphans", there.operator.file);
+    const orphans = () => there.json<{ readonly orphans: readonly Orphan[] }>("cloud", "orphans", there.operator.file);
     expect((await orphans()).orphans).toEqual([]);
     rmSync(there.operator.home, { recursive: true });
     const found = (await orphans()).orphans;
@@ -314,11 +313,7 @@ describe("cloud orphans", () => {
 describe("cloud check", () => {
   it("finds all well, or says of each thing what to do", async () => {
     const there = await open();
-    const { checks } = await there.json<{ readonly checks: readonly Checked[] }>(
-      "cloud",
-      "check",
-      there.operator.file,
-    );
+    const { checks } = await there.json<{ readonly checks: readonly Checked[] }>("cloud", "check", there.operator.file);
     expect(checks.filter(({ ok }) => !ok)).toEqual([]);
     expect(checks.map(({ check }) => check)).toContain("the user data fits");
     const bad = there.operator.file.replace("cluster.toml", "bad.toml");

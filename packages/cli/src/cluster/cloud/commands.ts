@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { confirmVolume, file } from "../../base/terminal/flags.ts";
+import { confirmVolume } from "../../base/terminal/flags.ts";
 
 export const cloudCommands: readonly CommandSpec[] = [
   {

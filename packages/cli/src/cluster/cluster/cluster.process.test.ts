@@ -163,7 +163,9 @@ describe("a cluster in an operator's hands", () => {
     const proof = await operator.run("cluster", "audit", "verify");
     expect(proof).toMatchObject({ code: exit.done, stdout: expect.stringContaining("are unbroken") });
     const json = await operator.json<{ verified: boolean; others: readonly { agrees: boolean }[] }>(
-      "cluster", "audit", "verify",
+      "cluster",
+      "audit",
+      "verify",
       "--member",
       "n2",
     );

@@ -101,10 +101,12 @@ describe("events of a member that keeps little", patient, () => {
     expect(stderr).toMatch(/hint: go on after the gap: aether events --from-index \d+ --follow\n/);
   });
 
-  it.each(["cluster history node/n1", "cluster history setting/small", "events --for node/n1 --from-index 1", "events --since 1h"])(
-    "%s says what is no longer held",
-    async (line) => {
-      expect((await operator.run(...line.split(" "))).stderr).toMatch(/entries before index \d+ are no longer held/);
-    },
-  );
+  it.each([
+    "cluster history node/n1",
+    "cluster history setting/small",
+    "events --for node/n1 --from-index 1",
+    "events --since 1h",
+  ])("%s says what is no longer held", async (line) => {
+    expect((await operator.run(...line.split(" "))).stderr).toMatch(/entries before index \d+ are no longer held/);
+  });
 });

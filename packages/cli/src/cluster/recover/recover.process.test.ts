@@ -215,11 +215,21 @@ describe("a cluster of which one disk is left", () => {
 
   it("has one log from its first entry on, whose proof holds over what was written before and after", async () => {
     const proof = await operator.json<{ verified: boolean; from: number; to: number; signedUpTo: number | null }>(
-      "cluster", "audit", "verify",
+      "cluster",
+      "audit",
+      "verify",
     );
     expect(proof).toMatchObject({ verified: true, from: 1 });
     expect(proof.to).toBeGreaterThan(outcome.upTo);
-    const { stdout } = await operator.run("events", "--from-index", String(outcome.upTo + 1), "--for", "cluster/worst", "-o", "json");
+    const { stdout } = await operator.run(
+      "events",
+      "--from-index",
+      String(outcome.upTo + 1),
+      "--for",
+      "cluster/worst",
+      "-o",
+      "json",
+    );
     const [entry] = stdout
       .split("\n")
       .filter(Boolean)
@@ -297,7 +307,9 @@ describe("a cluster of which one disk is left", () => {
     await killAll(operator, ["n2"]);
     expectExit(await operator.run("setting", "set", "after", "1"), exit.done);
     expectExit(await operator.run("cluster", "start"), exit.done);
-    const proofs = ["n2", "n4", "n5"].map((name) => operator.json<{ verified: boolean }>("cluster", "audit", "verify", "--member", name));
+    const proofs = ["n2", "n4", "n5"].map((name) =>
+      operator.json<{ verified: boolean }>("cluster", "audit", "verify", "--member", name),
+    );
     expect(await Promise.all(proofs)).toMatchObject([{ verified: true }, { verified: true }, { verified: true }]);
     const values = new Map((await settings()).settings.map(({ key }) => [key, true]));
     for (const [key, index] of acknowledged) if (index <= outcome.upTo) expect(values.has(key)).toBe(true);

@@ -58,57 +58,57 @@ const order = (name: string, summary: string, about: string): CommandSpec => ({
 });
 
 const status: CommandSpec = {
-    ...verb("status", "Show a deployment, with both releases side by side"),
-    examples: [
-      { line: "aether app status", about: "those under way, or the newest" },
-      { line: "aether app status shop --watch", about: "until it has ended" },
-    ],
-    flags: [watch],
-    load: () => import("./status.ts"),
-  };
+  ...verb("status", "Show a deployment, with both releases side by side"),
+  examples: [
+    { line: "aether app status", about: "those under way, or the newest" },
+    { line: "aether app status shop --watch", about: "until it has ended" },
+  ],
+  flags: [watch],
+  load: () => import("./status.ts"),
+};
 
 const promote = verb("promote", "End a deployment's current step or wait, and go to the next", [
-    { name: "full", kind: "switch", about: "go straight to 100%" },
-    { name: "force", kind: "switch", about: "although the candidate was found to be worse" },
-    wait,
-  ]);
+  { name: "full", kind: "switch", about: "go straight to 100%" },
+  { name: "force", kind: "switch", about: "although the candidate was found to be worse" },
+  wait,
+]);
 
 const complete = verb("complete", "End a deployment's hold at 100%, and stop the old instances");
 
 const rollback: CommandSpec = {
-    path: ["app", "rollback"],
-    summary: "Take back a deployment, or return to the release before",
-    about:
-      "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
-    examples: [
-      { line: "aether app rollback shop", about: "" },
-      { line: "aether app rollback web --to 7", about: "a release from aether app history" },
-    ],
-    args: [{ ...target, about: "an application or a service" }],
-    flags: [
-      { name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" },
-      confirmVolume,
-      ...following,
-    ],
-    outputs: tableAndJson,
-    load: () => import("./rollback.ts"),
-  };
+  path: ["app", "rollback"],
+  summary: "Take back a deployment, or return to the release before",
+  about:
+    "A deployment under way is rolled back. After a completed one, the earlier\nrelease starts at full size, and gets all traffic at once.",
+  examples: [
+    { line: "aether app rollback shop", about: "" },
+    { line: "aether app rollback web --to 7", about: "a release from aether app history" },
+  ],
+  args: [{ ...target, about: "an application or a service" }],
+  flags: [
+    { name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" },
+    confirmVolume,
+    ...following,
+  ],
+  outputs: tableAndJson,
+  load: () => import("./rollback.ts"),
+};
 
 const scale: CommandSpec = {
-    path: ["app", "scale"],
-    summary: "Set the number of a service's instances",
-    about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
-    examples: [{ line: "aether app scale my-service --instances 5", about: "" }],
-    args: [{ name: "service", about: "its name", completion: "app", names: nameOrCoordinates }],
-    flags: [
-      { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
-      confirmVolume,
-      reason,
-      ...following,
-    ],
-    outputs: tableAndJson,
-    load: () => import("./scale.ts"),
-  };
+  path: ["app", "scale"],
+  summary: "Set the number of a service's instances",
+  about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
+  examples: [{ line: "aether app scale my-service --instances 5", about: "" }],
+  args: [{ name: "service", about: "its name", completion: "app", names: nameOrCoordinates }],
+  flags: [
+    { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
+    confirmVolume,
+    reason,
+    ...following,
+  ],
+  outputs: tableAndJson,
+  load: () => import("./scale.ts"),
+};
 
 export const deployCommands: readonly CommandSpec[] = [
   {

@@ -142,7 +142,11 @@ describe("aether cluster rotate-secret", { timeout: 200_000 }, () => {
     await aether("cluster", "start");
     await aether("cluster", "scale", "--nodes", "4");
     await expect.poll(() => ["n1", "n2", "n3", "a1", "old"].flatMap(trusted), patiently).toEqual(Array(5).fill(next.pin));
-    expect(await operator.json("cluster", "audit", "verify")).toMatchObject({ verified: true, from: 1, signedUpTo: expect.any(Number) });
+    expect(await operator.json("cluster", "audit", "verify")).toMatchObject({
+      verified: true,
+      from: 1,
+      signedUpTo: expect.any(Number),
+    });
     writeFileSync(
       at("reader.toml"),
       `name = "reader"\ntype = "job"\ncommand = ["sh", "-c", "echo $WORD > ${at("seen")}"]\nenvironment = { WORD = "\${secrets:word}" }\n`,

@@ -49,7 +49,7 @@ describe("aether node reboot", { timeout: 120_000 }, () => {
     await expect.poll(() => a.orders, patiently).toEqual(["system"]);
     await operator.killMember("n1");
     await says("cluster start");
-    expect(await says("operation show")).toMatch(/^a .* rebooting .*waits for a new boot id[^]*^b .* queued /m);
+    expect(await says("operation show")).toMatch(/^a .* reboot .*it (?:has not rebooted|is not back)[^]*^b .* queued /m);
     a.boot();
     await expect.poll(() => b.orders, patiently).toEqual(["system"]);
     b.boot();

@@ -56,17 +56,17 @@ const ofReceiver = (verb: "remove" | "pause" | "resume", summary: string): Comma
 });
 
 const list: CommandSpec = {
-    path: ["alert", "list"],
-    summary: "Show the alerts that fire",
-    examples: [
-      { line: "aether alert list", about: "the critical ones first" },
-      { line: "aether alert list -o wide", about: "with the command that helps" },
-    ],
-    args: [],
-    flags: [stale],
-    outputs: allOutputs,
-    load: alerts("list"),
-  };
+  path: ["alert", "list"],
+  summary: "Show the alerts that fire",
+  examples: [
+    { line: "aether alert list", about: "the critical ones first" },
+    { line: "aether alert list -o wide", about: "with the command that helps" },
+  ],
+  args: [],
+  flags: [stale],
+  outputs: allOutputs,
+  load: alerts("list"),
+};
 
 export const alertCommands: readonly CommandSpec[] = [
   {

@@ -212,7 +212,10 @@ print(json.dumps([{p.attributes[-1].value.string_value: p.as_double for p in all
     [200, '{"partialSuccess":{"rejectedDataPoints":"3"}}', "it has rejected 3 data points"],
   ])("that answers %d %s is reported", async (status, text, told) => {
     answer = { status, text };
-    expect(await operator.run("cluster", "otlp", "check")).toMatchObject({ code: exit.failed, stderr: expect.stringContaining(told) });
+    expect(await operator.run("cluster", "otlp", "check")).toMatchObject({
+      code: exit.failed,
+      stderr: expect.stringContaining(told),
+    });
   });
 
   it("keeps its secret until it is forgotten", async () => {

@@ -9,7 +9,6 @@ import type { Context } from "../../base/context/contexts.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { readVolume } from "../../base/placement/volumes.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";

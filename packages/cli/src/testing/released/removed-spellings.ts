@@ -31,7 +31,8 @@ function respellCommand(line: string): string {
     .filter(({ before }) => `${line} `.startsWith(`${pathOf(before)} `))
     .toSorted((a, b) => pathOf(b.before).length - pathOf(a.before).length);
   // `alerts` alone is no `alerts …`.
-  if (found === undefined || (found.before.endsWith("…") && !/^ [a-z]/.test(line.slice(pathOf(found.before).length)))) return line;
+  if (found === undefined || (found.before.endsWith("…") && !/^ [a-z]/.test(line.slice(pathOf(found.before).length))))
+    return line;
   const rest = line.slice(pathOf(found.before).length);
   // `fence start a1` is not `fence NODE`.
   const nextWord = rest.trim().split(" ", 1)[0] ?? "";

@@ -160,9 +160,7 @@ export const workloadCommands: readonly CommandSpec[] = [
   { ...verb("recover", "Bring a removed workload back, stopped"), flags: [] },
   {
     ...verb("history", "Show a workload's changes, auctions, crashes and shells"),
-    flags: [
-      { name: "limit", kind: "integer", placeholder: "N", about: "how many of the newest entries (100)" },
-    ],
+    flags: [{ name: "limit", kind: "integer", placeholder: "N", about: "how many of the newest entries (100)" }],
     load: () => import("./history.ts"),
   },
   {

@@ -3,7 +3,7 @@
  * life (peer statuses, joining): bounded in time and size, and a failure is a value.
  */
 import { request } from "node:https";
-import { parseAddress, type HostPort } from "@aether/core/internal/kernel/address";
+import { parseAddress } from "@aether/core/internal/kernel/address";
 import { tlsAgent, type ClientTlsOptions } from "../../base/pki/tls.ts";
 
 export type PeerReply =

@@ -28,7 +28,8 @@ export class ScalingSite {
     const [http = 0, https = 0] = await freePorts(2);
     this.#port = http;
     await this.aether(
-      "ingress", "open",
+      "ingress",
+      "open",
       "n1",
       "--address",
       "127.0.0.1",

@@ -65,7 +65,8 @@ export const dataActs: Readonly<Record<string, Readonly<Record<string, Move>>>> 
       worksWhile: ["drained"],
       expect: (application, { period }) =>
         (application.snapshot = { period, content: expected.cutDuring(application.data.uploads, period) }),
-      run: ({ aether, before, model }) => aether(`volume snapshot create ${volumeOf(before, "uploads")} --name step${model.period}`),
+      run: ({ aether, before, model }) =>
+        aether(`volume snapshot create ${volumeOf(before, "uploads")} --name step${model.period}`),
     },
     forget: {
       when: (application) => isDeployed(application) && application.snapshot !== null,
