@@ -25,9 +25,9 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["rollout resume", meant("aether operation resume")],
   ["rollout cancel", meant("aether operation cancel")],
   ["app cancel, app abort", meant("aether deploy rollback")],
-  ["alert threshold set", meant("aether thresholds set")],
+  ["alert threshold set", meant("aether thresholds set METRIC VALUE")],
   ["thresholds list", meant("aether alert threshold list")],
-  ["thresholds remove, thresholds unset", meant("aether alert threshold remove")],
+  ["thresholds remove, thresholds unset", meant("aether alert threshold remove METRIC")],
   ["rollout undo, revert, job revert", meant("aether app rollback NAME")],
   [
     "workload rollback, workload snapshot rollback, workload snapshot revert",

@@ -158,7 +158,7 @@ describe("a command line", () => {
     ["deploy history shop", "app history"],
     ["deploy stauts shop", "deploy status"],
     ["app cancel shop", "deploy rollback"],
-    ["alert threshold set cpu_warning 0.8", "thresholds set"],
+    ["alert threshold set cpu_warning 0.8", "thresholds set METRIC VALUE"],
     ["thresholds list", "alert threshold list"],
     ["entrance open a1", "ingress open"],
     ["tls list", "ingress tls list"],

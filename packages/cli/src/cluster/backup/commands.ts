@@ -1,5 +1,5 @@
 /** `aether backup …`, as data. */
-import type { Argument, CommandSpec, Flag } from "../../base/terminal/command.ts";
+import { withSecondPath, type Argument, type CommandSpec, type Flag } from "../../base/terminal/command.ts";
 import { confirmVolume, file, timeout, texts, detach } from "../../base/terminal/flags.ts";
 
 const tableAndJson = ["table", "json"] as const;

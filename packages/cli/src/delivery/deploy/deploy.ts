@@ -147,9 +147,9 @@ const blueprintPath = (call: Invocation): string => call.args["file"] ?? bluepri
 function verbHint(path: string): string | undefined {
   if (/[./]/.test(path)) return undefined;
   const ownVerb = suggest(path, ["status", "promote", "rollback", "complete"]);
-  if (ownVerb !== undefined) return `did you mean: aether deploy ${ownVerb}`;
-  const verb = suggest(path, ["pause", "resume", "list", "show", "history"]);
-  return verb === undefined ? undefined : `did you mean: aether app ${verb}`;
+  const verb = ownVerb ?? suggest(path, ["pause", "resume", "list", "show", "history"]);
+  const group = ownVerb === undefined ? "app" : "deploy";
+  return verb === undefined ? undefined : `did you mean: ${["aether", group, verb].join(" ")}`;
 }
 
 export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint | ComposeBlueprint> {
