@@ -19,7 +19,7 @@ const inCommand = (file: string): string => join("packages/cli/src", file);
 /** Every command pays for these, so none may need Effect. launch.process.test.ts holds their size. */
 const commonModules: readonly string[] = [
   "main.ts",
-  ...["with-feature", "list-items", "poll", "stale-reads"].map((name) => `base/context/${name}.ts`),
+  ...["list-items", "poll", "stale-reads"].map((name) => `base/context/${name}.ts`),
   ...["confirm", "counted", "interrupt", "progress", "result", "screen", "shell", "span", "table", "wait"].map(
     (name) => `base/terminal/${name}.ts`,
   ),

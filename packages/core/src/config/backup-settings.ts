@@ -34,8 +34,6 @@ export const backupDefaults: BackupSettings = {
 export const backupRanges = { intervalMs: [1_000, 2_592_000_000], debounceMs: [100, 3_600_000], keep: [1, 10_000_000] } as const;
 
 const units = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-/** What {@link durationText} writes, and every release reads. */
-export const durationGrammar = /^([1-9]\d{0,8})(ms|s|m|h|d)$/;
 
 /** "90s" in milliseconds. Throws on what is no duration. */
 export function parseDuration(text: string): number {

@@ -9,7 +9,7 @@ import { knownSecrets, planFor, readClusterFile, type ClusterPlan } from "../pro
 import { clientOf, once, type ClusterAnswer, type MemberAnswer } from "../../base/context/api.ts";
 import { connectContext, resolveContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts, type Context } from "../../base/context/contexts.ts";
-import { refuseWithoutSpare } from "../../base/members/restart-members.ts";
+import { refuseWithoutSpare } from "../../base/members/spare-member.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes, stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { readStakes } from "../../base/placement/stakes.ts";

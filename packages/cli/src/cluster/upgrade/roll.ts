@@ -10,7 +10,7 @@ import { viewCluster, type MemberView } from "../../base/members/members.ts";
 import { runningId } from "../cluster/versions.ts";
 import { clientOf, type Api, type MemberAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { askMember, othersHold } from "../../base/members/restart-members.ts";
+import { askMember, othersHold } from "../../base/members/spare-member.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";

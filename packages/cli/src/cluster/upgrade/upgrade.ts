@@ -23,7 +23,7 @@ import { clientOf } from "../../base/context/api.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
 import { readUpgrade, releaseName, renderUpgrade, runningId, upgradeStatus } from "../cluster/versions.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
-import { refuseWithoutSpare } from "../../base/members/restart-members.ts";
+import { refuseWithoutSpare } from "../../base/members/spare-member.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";

@@ -3,7 +3,6 @@ import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf } from "../../base/context/api.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -11,12 +10,13 @@ import { humanDuration } from "../../base/terminal/table.ts";
 import { readTarget, selectPlacements, splitTarget } from "../exec/instances.ts";
 import { followMigration, startMigration } from "./follow.ts";
 import { confirmLeftBehind, listStayingSnapshots } from "./left-behind.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 export const run: Run = async (call, shell) => {
   const { name, given } = splitTarget(call.arg("workload"));
   const limits = parseLimits(call);
   const startedAt = Date.now();
-  await withFeature("live migrations", call, shell, async ({ api }) => {
+  await withConnection(call, shell, async ({ api }) => {
     const workload = await readTarget(api, name, shell);
     const instance = chooseInstance(workload, given);
     const staying = await listStayingSnapshots(workload.volumes, instance.name, (id) => clientOf(api).volumeBackups.get(id));

@@ -2,7 +2,6 @@
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 import type { InstanceUsageShown } from "@aether/core/internal/scheduling/workload/usage";
 import { poll } from "../../base/context/poll.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { paintState } from "../../base/placement/text.ts";
 import { coresText, readUsage, sizeText, usageColumns } from "../../base/placement/usage.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -11,6 +10,7 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import { clearScreen, rowsOnScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { withConnection } from "../../base/context/connection.ts";
 
 const everyMs = 2_000;
 
@@ -29,7 +29,7 @@ export const run: Run = (call, shell) => {
   const order = (a: InstanceUsageShown, b: InstanceUsageShown): number =>
     (keyOf(b) ?? -1) - (keyOf(a) ?? -1) || a.name.localeCompare(b.name, "en", { numeric: true });
   const only = { workload: call.args["workload"], node: call.text("node") };
-  return withFeature("figures of instances", call, shell, async ({ api }) => {
+  return withConnection(call, shell, async ({ api }) => {
     for await (const { now } of poll(shell, () => readUsage(api, only), everyMs)) {
       shell.out(render(now.toSorted(order), call, shell));
       if (!call.switched("watch")) break;

@@ -1,8 +1,7 @@
 /** A connection for a command about workloads. It explains misspelt names. */
 import { nearest } from "@aether/core/internal/kernel/nearest";
-import type { Connection } from "../../base/context/connection.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
-import { withFeature } from "../../base/context/with-feature.ts";
 import { orNull, workloadsRoute } from "../../base/placement/read.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
@@ -16,7 +15,7 @@ export function withWorkloads<A>(
 ): Promise<A> {
   if (name !== undefined && !/^\w[\w.-]{0,127}$/.test(name))
     throw usage(`${JSON.stringify(name.slice(0, 60))} is no name of a workload`, "see: aether workload list");
-  return withFeature("workloads", call, shell, (connection) =>
+  return withConnection(call, shell, (connection) =>
     use(connection).catch(async (error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found" || name === undefined) throw error;
       // The name is a service's and not misspelt. The cluster's refusal already lists its releases.
