@@ -59,7 +59,7 @@ export class BenchNode {
   /** Adds to the view. */
   put(things: Things): void {
     this.#things = { ...this.#things, ...things };
-    const view = { ...emptyView, level: 7, epoch: { generation: 1, index: ++this.#index }, things: this.#things };
+    const view = { ...emptyView, level: 9, epoch: { generation: 1, index: ++this.#index }, things: this.#things };
     this.work.obey({ view, carries: true, settled: true, leaseUntil: Number.MAX_SAFE_INTEGER });
   }
 

@@ -17,9 +17,6 @@ export function firstLost(world: World): Horizon["lost"] {
   return first && { node: first.id, index: first.row.contactIndex };
 }
 
-/** Whether every node that can have an instance in a route holds its ports back. Until then a proxy ends with its lease. */
-export const arePortsHeld = (world: World): boolean => world.countBy(agents, "has", "frozen-routes") === 0;
-
 /**
  * The lost node that may still send another host's traffic to this node's IP address, if any. That host's port holds have ended with it, and
  * nobody knows which ports they were. So the node gets no new work until the lost one is back or gone.

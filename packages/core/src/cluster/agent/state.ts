@@ -155,12 +155,9 @@ function logSinkKeys(row: AgentRow): readonly string[] {
 const restoredDuty = { "on-duty": "on-duty", drained: "draining", gone: "shutting-down" } as const;
 const contactAfter = { AgentSuspected: "suspected", AgentLost: "lost", AgentReturned: "reachable" } as const;
 
-/** The feature level that the node's agent has last reported; 0 if it never has. */
-export const agentLevelOf = (world: World, node: string): number => world.get(agents, node)?.row.report?.state.level ?? 0;
-
 /** Whether the node's agent knows the feature. False for an agent that has never reported. */
 export const agentSupports = (world: World, node: string, feature: AgentFeature): boolean =>
-  levelSupports(agentLevelOf(world, node), feature);
+  levelSupports(world.get(agents, node)?.row.report?.state.level, feature);
 
 /** Whether the agent has reported a level below the feature's. False for an agent that has never reported. */
 export function isKnownToLack(row: AgentRow | undefined, feature: AgentFeature): boolean {

@@ -1,6 +1,5 @@
 /** The noun `entrance`. */
 import * as Schema from "effect/Schema";
-import { arePortsHeld } from "../../cluster/agent/port-reuse-horizon.ts";
 import { agents, isGone } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Controller } from "../../kernel/controller.ts";
@@ -74,14 +73,13 @@ export const entrance = defineNoun({
   view: {
     key: entrancesInView,
     to: "self",
-    render: ({ settings: { loadBalancers: _leaders, ...settings }, ipv6, closing, opened }, _level, world): EntranceView => ({
+    render: ({ settings: { loadBalancers: _leaders, ...settings }, ipv6, closing, opened }): EntranceView => ({
       ...settings,
       ...(ipv6 && { ipv6 }),
       closing,
       opened,
-      ...(arePortsHeld(world) && { lasting: true }),
+      lasting: true,
     }),
-    follows: agents.name,
     receipt: ReportEntrance.type,
   },
 });

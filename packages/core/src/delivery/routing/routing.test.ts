@@ -4,7 +4,6 @@ import { certificateController } from "../certificate/decide.ts";
 import { certificateGrant } from "../certificate/grant.ts";
 import { certificates, type CertificateRow } from "../certificate/state.ts";
 import { renewalAt } from "../certificate/renewal.ts";
-import { entrance as entranceNoun } from "../ingress/entrance.ts";
 import { defaultSettings } from "../ingress/settings.ts";
 import { entrances } from "../ingress/state.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
@@ -105,14 +104,6 @@ describe("an old instance", () => {
 });
 
 describe("stale routes", () => {
-  it("are served only once no agent is left that holds no ports back", () => {
-    const lasts = () => "lasting" in Object(entranceNoun.view?.render(bench.world.get(entrances, "e1")?.row, 8, bench.world));
-    hello("inner", "boot", 5);
-    expect(lasts()).toBe(false);
-    hello("inner", "boot");
-    expect(lasts()).toBe(true);
-  });
-
   it("hold ports for any lost node, until it returns or an operator says that it is gone", () => {
     for (const node of ["inner", "e1", "e2"]) for (const to of ["suspected", "lost"]) contact(node, to);
     const seen = [firstLost(bench.world)?.node];

@@ -4,12 +4,7 @@ import { exchange } from "../delivery/ingress/control-socket.ts";
 import type { ProxyTable } from "../delivery/ingress/ports.ts";
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentFolder } from "../folder.ts";
-
-/** The files by which a relay says that it is of 0.8.0 or later. An agent of 0.8.0 looks for both. */
-export const relayMarks = ["binds-source", "heeds-reports"];
-
-/** What a built-in proxy of 0.8.0 or later answers to the order `level`. That of 0.5.0 does not know the order. */
-export const proxyLevel = 8;
+import { proxyLevel, relayMarks } from "./helper-marks.ts";
 
 /** The agent starts a new relay when it opens its lasting addresses. */
 export async function endOldRelay({ path }: AgentFolder): Promise<void> {

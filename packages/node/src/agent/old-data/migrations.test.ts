@@ -13,7 +13,7 @@ import { pidFile } from "../workloads/runtime/container/podman.ts";
 import { makeRunFolder } from "../workloads/runtime/launcher.ts";
 import type { Task } from "../workloads/runtime/runtime.ts";
 import { newRecord } from "../workloads/tasks/record.ts";
-import { relayMarks } from "./helpers.ts";
+import { relayMarks } from "./helper-marks.ts";
 import { migrateFolder } from "./migrations.ts";
 
 const hex = "a".repeat(64);

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { BlockList, createServer, isIPv6 } from "node:net";
 import { isLoopback } from "@aether/core/internal/kernel/address";
-import { relayMarks } from "../../../old-data/helpers.ts";
+import { relayMarks } from "../../../old-data/helper-marks.ts";
 import { serveControlSocket } from "../../ingress/control-socket.ts";
 import { listenFault } from "../../ingress/free-port.ts";
 import { controlSocket, tableFile, trafficSocket, type Forward, type RelayTable } from "../table.ts";

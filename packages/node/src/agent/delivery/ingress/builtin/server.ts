@@ -13,7 +13,7 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import { defaultLimits, limitsOf, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
 import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
-import { proxyLevel } from "../../../old-data/helpers.ts";
+import { proxyLevel } from "../../../old-data/helper-marks.ts";
 import { reasonOf } from "../../../workloads/tasks/record.ts";
 import { ipv6Faults, ipv6Socket, listenFault } from "../free-port.ts";
 import { limitAnswers } from "../own-paths.ts";

@@ -129,7 +129,7 @@ export class PlayedSite extends MigrationBench {
   /** Its agent reports its address. */
   announce(name: NodeName): void {
     const drbd = { address: this.hosts[name].address, version: this.#version };
-    this.#send(name, "ReportAgent", name, { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, drbd });
+    this.#send(name, "ReportAgent", name, { version: "0.9.0", level: 9, running: 0, strays: [], refused: [], obeys: null, drbd });
   }
 
   /** The steps of an upgrade after its snapshot. */
