@@ -33,7 +33,7 @@ max_loss = "1h"
 `;
 
 const operator = new Operator("storage", '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n');
-const say = (text: string) => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
+const inform = (text: string) => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
 
 async function aether(...words: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await operator.run(...words);
@@ -59,7 +59,7 @@ async function nextCopy(): Promise<void> {
     const { asOf, bytes, lossMs, fault } = (await volume())?.replication ?? {};
     faults.add(fault ?? "");
     assert.ok((asOf ?? 0) > since, fault ?? "none yet");
-    say(`copied ${Math.round((bytes ?? 0) / 2 ** 20)} MiB; the loss is ${Math.round((lossMs ?? 0) / 1_000)} s`);
+    inform(`copied ${Math.round((bytes ?? 0) / 2 ** 20)} MiB; the loss is ${Math.round((lossMs ?? 0) / 1_000)} s`);
   });
   assert.doesNotMatch([...faults].join(), /pause/);
 }
@@ -76,7 +76,7 @@ async function trial(): Promise<void> {
 
   const { leader } = await operator.json<{ leader: string }>("cluster", "status");
   await operator.killMember(leader);
-  say(`killed the leader ${leader}`);
+  inform(`killed the leader ${leader}`);
   await until("a leader", volume);
   const copied = Number(await until("PostgreSQL", () => sql("select count(*) from pgbench_history")));
   await nextCopy();
@@ -89,19 +89,19 @@ async function trial(): Promise<void> {
   assert.ok(copied > 0 && Number(await sql("select count(*) from pgbench_history")) >= copied);
   await sql("create table after_promotion as select 42");
   const promoted = (await volume())?.node;
-  say(`${promoted} is promoted: the balances agree, and it has the ${copied} transactions from before the copy`);
+  inform(`${promoted} is promoted: the balances agree, and it has the ${copied} transactions from before the copy`);
 
   for (const name of ["n1", "n2", "n3"]) if (name !== leader) await operator.killMember(name);
   await aether("cluster", "recover", "--from-member", leader, "--yes");
   await aether("cluster", "start");
   assert.equal(await until("the recovery", () => sql("select * from after_promotion")), "42");
   assert.equal((await volume())?.node, promoted);
-  say(`recovered from ${leader}: the volume is still on ${promoted}, with what was written there`);
+  inform(`recovered from ${leader}: the volume is still on ${promoted}, with what was written there`);
 }
 
 try {
   await trial();
-  say("passed");
+  inform("passed");
 } catch (error) {
   for (const line of ["cluster status", "workload show db", "volume show db.0.data", "logs db --tail 20"]) {
     const { stdout, stderr } = await operator.run(...line.split(" "));

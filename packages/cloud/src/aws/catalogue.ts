@@ -108,8 +108,8 @@ export function makeCatalogue(client: ApiClient): Catalogue {
       if (found === undefined) return null;
       return {
         id,
-        architecture: found.textOf("architecture"),
-        deprecatedAt: found.textOf("deprecationTime"),
+        architecture: found.childText("architecture"),
+        deprecatedAt: found.childText("deprecationTime"),
         rootDisk: parseRootDisk(found),
       };
     },
@@ -136,24 +136,30 @@ export function makeCatalogue(client: ApiClient): Catalogue {
 
 const parseInstanceType = (item: XmlNode): InstanceType => ({
   name: neededText(item, "instanceType"),
-  cpus: Number(item.child("vCpuInfo")?.textOf("defaultVCpus")),
-  memoryMb: Number(item.child("memoryInfo")?.textOf("sizeInMiB")),
+  cpus: Number(item.child("vCpuInfo")?.childText("defaultVCpus")),
+  memoryMb: Number(item.child("memoryInfo")?.childText("sizeInMiB")),
   architectures: parseArchitectures(item),
 });
 
 function parseRootDisk(image: XmlNode): RootDisk | undefined {
-  if (image.textOf("rootDeviceType") === "instance-store") return undefined;
+  if (image.childText("rootDeviceType") === "instance-store") return undefined;
   const device = neededText(image, "rootDeviceName");
-  const mapping = image.items("blockDeviceMapping").find((item) => item.textOf("deviceName") === device);
-  return { device, sizeGiB: Number(mapping?.child("ebs")?.textOf("volumeSize") ?? 0) };
+  const mapping = image.items("blockDeviceMapping").find((item) => item.childText("deviceName") === device);
+  return { device, sizeGiB: Number(mapping?.child("ebs")?.childText("volumeSize") ?? 0) };
 }
 
 export function parseSubnet(item: XmlNode): Subnet {
-  const id = item.textOf("subnetId");
-  const zone = item.textOf("availabilityZone");
+  const id = item.childText("subnetId");
+  const zone = item.childText("availabilityZone");
   const vpc = neededText(item, "vpcId");
   if (id === "" || zone === "") throw protocol("DescribeSubnets", "a subnet without id or zone");
-  return { id, zone, vpc, prefix: item.textOf("cidrBlock"), freeAddresses: Number(item.child("availableIpAddressCount")?.text) };
+  return {
+    id,
+    zone,
+    vpc,
+    prefix: item.childText("cidrBlock"),
+    freeAddresses: Number(item.child("availableIpAddressCount")?.text),
+  };
 }
 
 /** The fields that can name a route's target. Only one of them is set. */
@@ -161,11 +167,11 @@ const targets = ["gatewayId", "natGatewayId", "transitGatewayId", "instanceId", 
 
 function parseRouteTable(item: XmlNode): RouteTable {
   const associations = item.items("associationSet");
-  const route = item.items("routeSet").find((one) => one.textOf("destinationCidrBlock") === "0.0.0.0/0");
+  const route = item.items("routeSet").find((one) => one.childText("destinationCidrBlock") === "0.0.0.0/0");
   return {
-    subnets: associations.map((one) => one.textOf("subnetId")).filter((id) => id !== ""),
-    isMain: associations.some((one) => one.textOf("main") === "true"),
-    wayOut: targets.map((name) => route?.textOf(name) ?? "").find((id) => id !== "") ?? "",
+    subnets: associations.map((one) => one.childText("subnetId")).filter((id) => id !== ""),
+    isMain: associations.some((one) => one.childText("main") === "true"),
+    wayOut: targets.map((name) => route?.childText(name) ?? "").find((id) => id !== "") ?? "",
   };
 }
 
@@ -173,10 +179,10 @@ const parseSecurityGroup = (item: XmlNode): SecurityGroup => ({
   id: neededText(item, "groupId"),
   vpc: neededText(item, "vpcId"),
   rules: item.items("ipPermissions").map((rule) => ({
-    protocol: rule.textOf("ipProtocol"),
-    from: Number(rule.textOf("fromPort")),
-    to: Number(rule.textOf("toPort")),
+    protocol: rule.childText("ipProtocol"),
+    from: Number(rule.childText("fromPort")),
+    to: Number(rule.childText("toPort")),
     isForAddresses: ["ipRanges", "ipv6Ranges", "prefixListIds"].some((name) => rule.items(name).length > 0),
-    sourceGroups: rule.items("groups").map((group) => group.textOf("groupId")),
+    sourceGroups: rule.items("groups").map((group) => group.childText("groupId")),
   })),
 });

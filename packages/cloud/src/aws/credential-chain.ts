@@ -62,7 +62,7 @@ async function find(parts: ChainParts, signal: AbortSignal): Promise<Fetched<Aws
   if (tokenFile) {
     if (!role)
       throw fault({ _tag: "Auth", kind: "unauthenticated", op, message: "AWS_WEB_IDENTITY_TOKEN_FILE without AWS_ROLE_ARN" });
-    return follow(parts, { kind: "web", wish: { role, session, externalId: null, seconds: null }, tokenFile }, signal);
+    return follow(parts, { kind: "web", roleRequest: { role, session, externalId: null, seconds: null }, tokenFile }, signal);
   }
   return follow(parts, { kind: isContainer(env) ? "container" : "instance" }, signal);
 }
@@ -74,10 +74,10 @@ async function follow(parts: ChainParts, plan: Plan, signal: AbortSignal): Promi
       return { value: plan.credentials, expiresAt: Number.POSITIVE_INFINITY };
     case "role": {
       const { value } = await follow(parts, plan.source, signal);
-      return parts.stsWith(fixedCredentials(value)).assumeRole(plan.wish, signal);
+      return parts.stsWith(fixedCredentials(value)).assumeRole(plan.roleRequest, signal);
     }
     case "web":
-      return parts.stsWith(null).assumeRoleWithToken(plan.wish, redact(await tokenIn(plan.tokenFile)), signal);
+      return parts.stsWith(null).assumeRoleWithToken(plan.roleRequest, redact(await tokenIn(plan.tokenFile)), signal);
     case "container":
       return containerCredentials(parts.metadata, signal);
     case "instance":

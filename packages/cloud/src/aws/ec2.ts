@@ -226,29 +226,29 @@ async function allInstances(
       found.some((instance) => instance.state !== "terminated" && Object.keys(instance.labels).length === 0)
     )
       throw protocol("DescribeInstances", "an instance that was found by its tags has none");
-    token = answer.textOf("nextToken");
+    token = answer.childText("nextToken");
     if (token === "") return found;
     if (pages >= pagesMax) throw protocol("DescribeInstances", `more than ${pagesMax} pages`);
   }
 }
 
 function parseInstance(item: XmlNode): Ec2Instance {
-  const id = item.textOf("instanceId");
-  const state = item.child("instanceState")?.textOf("name") ?? "";
-  const attachedAt = item.items("networkInterfaceSet")[0]?.child("attachment")?.textOf("attachTime") ?? "";
-  const createdAt = Date.parse(attachedAt === "" ? item.textOf("launchTime") : attachedAt);
+  const id = item.childText("instanceId");
+  const state = item.child("instanceState")?.childText("name") ?? "";
+  const attachedAt = item.items("networkInterfaceSet")[0]?.child("attachment")?.childText("attachTime") ?? "";
+  const createdAt = Date.parse(attachedAt === "" ? item.childText("launchTime") : attachedAt);
   if (!/^i-[0-9a-f]+$/.test(id) || state === "" || Number.isNaN(createdAt)) {
     throw protocol("read instance", "an instance without id, state or launch time");
   }
   return {
     id,
     state,
-    reason: item.child("stateReason")?.textOf("code") ?? "",
-    isSpot: item.textOf("instanceLifecycle") === "spot",
-    size: item.textOf("instanceType"),
-    zone: item.child("placement")?.textOf("availabilityZone") ?? "",
-    privateIp: item.textOf("privateIpAddress"),
-    publicIp: item.textOf("ipAddress"),
+    reason: item.child("stateReason")?.childText("code") ?? "",
+    isSpot: item.childText("instanceLifecycle") === "spot",
+    size: item.childText("instanceType"),
+    zone: item.child("placement")?.childText("availabilityZone") ?? "",
+    privateIp: item.childText("privateIpAddress"),
+    publicIp: item.childText("ipAddress"),
     createdAt,
     labels: parseTags(item),
   };

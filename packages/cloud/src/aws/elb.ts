@@ -48,17 +48,17 @@ export function makeElb(client: ApiClient): Elb {
       const answer = await call("DescribeTargetGroups", nameOrArn, memberParams(param, [nameOrArn]), signal);
       const [only] = neededList(answer, "TargetGroups");
       if (only === undefined) return null;
-      const arn = only.textOf("TargetGroupArn");
-      const name = only.textOf("TargetGroupName");
+      const arn = only.childText("TargetGroupArn");
+      const name = only.childText("TargetGroupName");
       if (!arn.startsWith("arn:")) throw protocol("DescribeTargetGroups", "a target group without an ARN");
       const balancers = only.members("LoadBalancerArns").map(({ text }) => text);
-      return { arn, name, kind: only.textOf("TargetType"), balancers };
+      return { arn, name, kind: only.childText("TargetType"), balancers };
     },
     targets: async (arn, signal) => {
       const answer = await call("DescribeTargetHealth", arn, [["TargetGroupArn", arn]], signal);
       return neededList(answer, "TargetHealthDescriptions").map((item) => {
-        const id = item.child("Target")?.textOf("Id") ?? "";
-        const state = item.child("TargetHealth")?.textOf("State") ?? "";
+        const id = item.child("Target")?.childText("Id") ?? "";
+        const state = item.child("TargetHealth")?.childText("State") ?? "";
         if (id === "") throw protocol("DescribeTargetHealth", "a target without an id");
         return { id, state };
       });
@@ -67,8 +67,8 @@ export function makeElb(client: ApiClient): Elb {
     deregister: (arn, ids, signal) => change("DeregisterTargets", arn, ids, signal),
     drainSeconds: async (arn, signal) => {
       const answer = await call("DescribeTargetGroupAttributes", arn, [["TargetGroupArn", arn]], signal);
-      const found = answer.members("Attributes").find((item) => item.textOf("Key") === delayKey);
-      const seconds = Number(found?.textOf("Value"));
+      const found = answer.members("Attributes").find((item) => item.childText("Key") === delayKey);
+      const seconds = Number(found?.childText("Value"));
       if (Number.isSafeInteger(seconds)) return seconds;
       throw protocol("DescribeTargetGroupAttributes", `the target group has no ${delayKey}`);
     },

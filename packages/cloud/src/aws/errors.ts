@@ -98,8 +98,8 @@ function parseRefusal(response: HttpResponse): Refusal {
   if (root !== null) {
     // EC2: Response/Errors/Error and RequestID. Query: ErrorResponse/Error and RequestId.
     const error = root.child("Errors")?.child("Error") ?? root.child("Error");
-    const requestId = root.textOf("RequestID") || root.textOf("RequestId") || headerRequestId;
-    return { code: error?.textOf("Code") ?? "", message: error?.textOf("Message") ?? null, requestId };
+    const requestId = root.childText("RequestID") || root.childText("RequestId") || headerRequestId;
+    return { code: error?.childText("Code") ?? "", message: error?.childText("Message") ?? null, requestId };
   }
   const json = parseJson(response);
   const body = typeof json === "object" && json !== null ? (json as Readonly<Record<string, unknown>>) : {};

@@ -53,13 +53,13 @@ async function findHttpsListeners(call: Call, elb: Elb, lb: string, signal: Abor
   const listeners: XmlNode[] = [];
   for (const balancer of group?.balancers ?? [])
     listeners.push(...(await readAll(call, "DescribeListeners", [["LoadBalancerArn", balancer]], "Listeners", signal)));
-  return listeners.filter((one) => one.textOf("Protocol") === "HTTPS").map((one) => one.textOf("ListenerArn"));
+  return listeners.filter((one) => one.childText("Protocol") === "HTTPS").map((one) => one.childText("ListenerArn"));
 }
 
 /** A default certificate that is in the list too appears twice. */
 async function findUse(call: Call, listener: string, ref: string, signal: AbortSignal): Promise<"default" | "listed" | "none"> {
   const all = await readAll(call, "DescribeListenerCertificates", [["ListenerArn", listener]], "Certificates", signal);
-  const found = all.filter((one) => one.textOf("CertificateArn") === ref);
+  const found = all.filter((one) => one.childText("CertificateArn") === ref);
   if (found.length === 0) return "none";
-  return found.some((one) => one.textOf("IsDefault") === "true") ? "default" : "listed";
+  return found.some((one) => one.childText("IsDefault") === "true") ? "default" : "listed";
 }

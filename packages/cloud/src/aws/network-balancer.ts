@@ -61,7 +61,7 @@ export async function listBalancers(
     for (const { labels, fields } of await findParts(parts, kind, undefined, signal)) {
       if (!isOwnedBy(labels, selector)) continue;
       const name = shortResourceName(labels);
-      const address = fields.textOf("DNSName");
+      const address = fields.childText("DNSName");
       resources.set(name, { kind: "load-balancer", name, ref: name, labels, ...(address !== "" && { address }) });
     }
   }

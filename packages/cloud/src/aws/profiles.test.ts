@@ -18,9 +18,9 @@ function shownPlan(plan: Plan | null): string {
     case "keys":
       return plan.credentials.accessKeyId;
     case "role":
-      return `${plan.wish.role} by ${shownPlan(plan.source)}`;
+      return `${plan.roleRequest.role} by ${shownPlan(plan.source)}`;
     case "web":
-      return `${plan.wish.role} by the token in ${plan.tokenFile}`;
+      return `${plan.roleRequest.role} by the token in ${plan.tokenFile}`;
     case "instance":
     case "container":
       return plan.kind;
@@ -74,7 +74,7 @@ describe("a profile", () => {
   it("says how its role is assumed", () => {
     const text = `[a]\n${role}source_profile = a\n${keys("a")}external_id = e\nrole_session_name = me\nduration_seconds = 900\n`;
     expect(plan(text, "a")).toMatchObject({
-      wish: { role: "arn:aws:iam::1:role/x", externalId: "e", session: "me", seconds: 900 },
+      roleRequest: { role: "arn:aws:iam::1:role/x", externalId: "e", session: "me", seconds: 900 },
     });
   });
 

@@ -9,13 +9,13 @@ import { parseIni, type Section } from "./ini.ts";
 import type { RoleRequest } from "./sts.ts";
 
 /**
- * How a profile gets its credentials: from its own keys, by assuming the role in `wish` with other credentials (`source`) or with a web
+ * How a profile gets its credentials: from its own keys, by assuming the role in `roleRequest` with other credentials (`source`) or with a web
  * identity token, or from the metadata service of an EC2 instance or an ECS container.
  */
 export type Plan =
   | { readonly kind: "keys"; readonly credentials: AwsCredentials }
-  | { readonly kind: "role"; readonly wish: RoleRequest; readonly source: Plan }
-  | { readonly kind: "web"; readonly wish: RoleRequest; readonly tokenFile: string }
+  | { readonly kind: "role"; readonly roleRequest: RoleRequest; readonly source: Plan }
+  | { readonly kind: "web"; readonly roleRequest: RoleRequest; readonly tokenFile: string }
   | { readonly kind: "instance" | "container" };
 
 export interface Profiles {
@@ -124,19 +124,19 @@ function planOfRole(
     seconds: Number.isSafeInteger(seconds) && seconds > 0 ? seconds : null,
   };
   const { web_identity_token_file: tokenFile, source_profile: sourceProfile, credential_source: sourceKind } = section;
-  if (tokenFile !== undefined) return { kind: "web", wish: request, tokenFile };
+  if (tokenFile !== undefined) return { kind: "web", roleRequest: request, tokenFile };
   if (sourceProfile !== undefined) {
     if (chain.includes(name)) throw refuse(`the profiles ${[...chain, name].join(" -> ")} lead in a circle`);
     const source = planOfProfile(sections, sourceProfile, [...chain, name]);
     if (source === null)
       throw refuse(`profile ${sourceProfile}, from which profile ${name} has its role, says nothing of credentials`);
-    return { kind: "role", wish: request, source };
+    return { kind: "role", roleRequest: request, source };
   }
   switch (sourceKind) {
     case "Ec2InstanceMetadata":
-      return { kind: "role", wish: request, source: { kind: "instance" } };
+      return { kind: "role", roleRequest: request, source: { kind: "instance" } };
     case "EcsContainer":
-      return { kind: "role", wish: request, source: { kind: "container" } };
+      return { kind: "role", roleRequest: request, source: { kind: "container" } };
     default:
       throw refuse(`profile ${name} has a role and neither source_profile nor a known credential_source`);
   }

@@ -152,7 +152,7 @@ function rulesFor(ports: readonly OpenPort[]): readonly Rule[] {
 
 function parseRules(permission: XmlNode): readonly Rule[] {
   const protocol = neededText(permission, "ipProtocol");
-  const portOf = (field: string): string => (protocol === allProtocols ? "" : permission.textOf(field));
+  const portOf = (field: string): string => (protocol === allProtocols ? "" : permission.childText(field));
   const traffic = { protocol, fromPort: portOf("fromPort"), toPort: portOf("toPort") };
   return Object.values(sourceKinds).flatMap((kind) =>
     permission.items(kind.list).map((item) => ({ ...traffic, kind, source: neededText(item, kind.field) })),

@@ -40,8 +40,8 @@ export function makeSts(client: ApiClient): Sts {
         theirTime = Number.isNaN(at) ? null : at;
       };
       const answer = await call("GetCallerIdentity", "", [], signal, { observe });
-      const account = answer.textOf("Account");
-      const arn = answer.textOf("Arn");
+      const account = answer.childText("Account");
+      const arn = answer.childText("Arn");
       if (account === "") throw protocol("GetCallerIdentity", "the answer names no account");
       return { account, arn, theirTime };
     },
@@ -65,10 +65,10 @@ const roleParams = ({ role, session, seconds }: RoleRequest): Params => [
 
 function parseSession(op: string, answer: XmlNode): Fetched<AwsCredentials> {
   const given = answer.child("Credentials");
-  const id = given?.textOf("AccessKeyId");
-  const secret = given?.textOf("SecretAccessKey");
-  const token = given?.textOf("SessionToken");
-  const expiresAt = Date.parse(given?.textOf("Expiration") ?? "");
+  const id = given?.childText("AccessKeyId");
+  const secret = given?.childText("SecretAccessKey");
+  const token = given?.childText("SessionToken");
+  const expiresAt = Date.parse(given?.childText("Expiration") ?? "");
   if (!id || !secret || !token || Number.isNaN(expiresAt)) throw protocol(op, "the answer holds no credentials");
   return { value: { accessKeyId: id, secretAccessKey: redact(secret), sessionToken: redact(token) }, expiresAt };
 }

@@ -103,7 +103,7 @@ export const parseTags = (owner: XmlNode): Labels =>
 /** Other people's tags may have no value. */
 function parseTag(tag: XmlNode, keyField: string, valueField: string): readonly [string, string] {
   const key = neededText(tag, keyField);
-  return [key, key.startsWith("aether-") ? neededText(tag, valueField) : tag.textOf(valueField)];
+  return [key, key.startsWith("aether-") ? neededText(tag, valueField) : tag.childText(valueField)];
 }
 
 const pagesMax = 200;
@@ -122,7 +122,7 @@ export async function readAll(
     const answer = await call(action, params[0]?.[1] ?? "", marker === "" ? params : [...params, ["Marker", marker]], signal);
     found.push(...neededList(answer, list));
     // Load balancing has the first name for it, and IAM the second.
-    marker = answer.textOf("NextMarker") || answer.textOf("Marker");
+    marker = answer.childText("NextMarker") || answer.childText("Marker");
     if (marker === "") return found;
   }
   throw protocol(action, `more than ${pagesMax} pages`);

@@ -8,7 +8,7 @@ describe("XML answers", () => {
     const list = (inner: string) =>
       parse(`<r><aSet>${inner}</aSet></r>`)
         ?.items("aSet")
-        .map((item) => item.textOf("id"));
+        .map((item) => item.childText("id"));
     expect(list("")).toEqual([]);
     expect(list("<item><id>1</id></item>")).toEqual(["1"]);
     expect(list("<item><id>1</id></item>\n <item><id>2</id></item>")).toEqual(["1", "2"]);
@@ -17,7 +17,7 @@ describe("XML answers", () => {
 
   it("keep texts as they are: no number, no truth, no trimming is guessed", () => {
     const root = parse("<r><a>007</a><b>true</b><c> &lt;x&gt; &amp; &#252; </c><d><![CDATA[<e/>]]></d></r>");
-    expect(["a", "b", "c", "d", "none"].map((name) => root?.textOf(name))).toEqual(["007", "true", " <x> & ü ", "<e/>", ""]);
+    expect(["a", "b", "c", "d", "none"].map((name) => root?.childText(name))).toEqual(["007", "true", " <x> & ü ", "<e/>", ""]);
   });
 
   it.each([

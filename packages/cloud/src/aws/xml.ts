@@ -12,7 +12,7 @@ export interface XmlNode {
   /** The first child element of that name. */
   readonly child: (name: string) => XmlNode | null;
   /** Text of the first child of that name, "" when there is none. */
-  readonly textOf: (name: string) => string;
+  readonly childText: (name: string) => string;
   /** EC2 gives lists as `<nameSet><item/><item/></nameSet>`; empty when there is no such child. */
   readonly items: (name: string) => readonly XmlNode[];
   /** Query services give lists as `<Name><member/><member/></Name>`. */
@@ -54,7 +54,7 @@ function toXmlNode(element: XmlElement): XmlNode {
     name: element.name,
     text: element.text,
     child,
-    textOf: (name) => children.find((one) => one.name === name)?.text ?? "",
+    childText: (name) => children.find((one) => one.name === name)?.text ?? "",
     items: (name) => list(name, "item"),
     members: (name) => list(name, "member"),
   };

@@ -25,7 +25,7 @@ async function lived(plan: FaultPlan = () => undefined, options: Parameters<type
     settings,
     clock: world.clock,
     signal: AbortSignal.timeout(60_000),
-    say: (line: string) => void lines.push(line),
+    inform: (line: string) => void lines.push(line),
   };
   const holds = await smoke(parts).catch((failure: unknown) => String(failure));
   return { holds, text: lines.join("\n"), fake: world.fake };
@@ -62,7 +62,7 @@ describe("a smoke", () => {
     const lines: string[] = [];
     const provider = place.client(() => undefined, { cluster: smokeCluster.name });
     const signal = AbortSignal.timeout(60_000);
-    const holds = await smoke({ provider, settings, clock: place.clock, signal, say: (line) => void lines.push(line) });
+    const holds = await smoke({ provider, settings, clock: place.clock, signal, inform: (line) => void lines.push(line) });
     expect({ holds, last: lines.at(-1) }, lines.join("\n")).toEqual({ holds: true, last: "sweep after: 0 deleted" });
   });
 

@@ -25,7 +25,7 @@ export interface SmokeParts {
   readonly settings: CloudSettings;
   readonly clock: Clock;
   /** A line for the person who looks on. */
-  readonly say: (line: string) => void;
+  readonly inform: (line: string) => void;
   /** Aborted: no further step, then the sweep. */
   readonly signal: AbortSignal;
 }
@@ -44,28 +44,28 @@ export function smokeSpec(settings: CloudSettings): InstanceSpec {
 
 /** True when every step held. Rejects only when the sweep fails: then there may be an instance left, and the message says so. */
 export async function smoke(parts: SmokeParts): Promise<boolean> {
-  const { say, signal } = parts;
+  const { inform, signal } = parts;
   let hasPassed = false;
   try {
     await sweep(parts, "before");
     for (const [name, step] of steps(parts)) {
       signal.throwIfAborted();
-      say(`ok    ${name}: ${await step()}`);
+      inform(`ok    ${name}: ${await step()}`);
     }
     hasPassed = true;
   } catch (failure) {
-    say(`${signal.aborted ? "ended " : "FAILED"} ${failureText(failure)}`);
+    inform(`${signal.aborted ? "ended " : "FAILED"} ${failureText(failure)}`);
   } finally {
     await sweep(parts, "after");
   }
   return hasPassed;
 }
 
-async function sweep({ provider, clock, say }: SmokeParts, when: "before" | "after"): Promise<void> {
+async function sweep({ provider, clock, inform }: SmokeParts, when: "before" | "after"): Promise<void> {
   const options = { cluster: smokeCluster.name, expected: 1, consistencyMs };
   try {
     // The abort signal is not passed on: the sweep must also run after an interrupt.
-    say(`sweep ${when}: ${await runPromise(sweepInstances(provider, options, clock))} deleted`);
+    inform(`sweep ${when}: ${await runPromise(sweepInstances(provider, options, clock))} deleted`);
   } catch (failure) {
     const left = `an instance labelled aether-cluster=${smokeCluster.name} may be left and cost money`;
     throw new Error(`the sweep ${when} failed: ${failureText(failure)}; ${left}`, { cause: failure });

@@ -48,7 +48,7 @@ async function main(args: readonly string[], env: NodeJS.ProcessEnv): Promise<nu
       settings,
       clock: seams.clock,
       signal,
-      say: (line) => process.stdout.write(`${line}\n`),
+      inform: (line) => process.stdout.write(`${line}\n`),
     });
     if (isInterrupted) return 130;
     return holds ? 0 : 1;

@@ -91,7 +91,7 @@ export const clusterModule = defineModule({
       gateway,
       registry,
       leader: s.leader,
-      refusalOf: (actor) => d.revocations.refusalOfActor(actor),
+      checkAccess: (actor) => d.revocations.refusalOfActor(actor),
       onDenied: (what, caller) => s.onRefused(what, `${caller.role}:${caller.name}`, ""),
       onFailed: (command, error) => s.log.error("command-failed", { command, why: asError(error).stack ?? "" }),
     };

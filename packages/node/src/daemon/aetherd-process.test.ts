@@ -61,8 +61,8 @@ describe("a daemon's lifecycle, without its HTTP server", () => {
   };
   const bootstrap = { cluster, members: [{ name: "n1", member: 1, address: "127.0.0.1:1" }] };
   const until = async (d: Aetherd, phase: string): Promise<void> => {
-    for (let n = 0; n < 500 && d.phase.p !== phase; n++) await new Promise((resume) => setTimeout(resume, 10));
-    expect(d.phase.p).toBe(phase);
+    for (let n = 0; n < 500 && d.phase.kind !== phase; n++) await new Promise((resume) => setTimeout(resume, 10));
+    expect(d.phase.kind).toBe(phase);
   };
 
   beforeEach(() => {
@@ -87,7 +87,7 @@ describe("a daemon's lifecycle, without its HTTP server", () => {
     await d.end(exitCodes.done, "the test is over");
     await d.end(exitCodes.removed, "too late");
     expect(await d.ended).toEqual({ code: 0, why: "the test is over" });
-    expect(d.phase.p).toBe("ended");
+    expect(d.phase.kind).toBe("ended");
 
     const again = await make();
     await again.live();
@@ -175,7 +175,7 @@ describe("a daemon's lifecycle, without its HTTP server", () => {
     await d.bootstrap(bootstrap);
     await running;
     await until(d, "running");
-    if (d.phase.p !== "running") throw new Error("it does not run");
+    if (d.phase.kind !== "running") throw new Error("it does not run");
     const { member } = d.phase.services;
     const close = member.storage.close.bind(member.storage);
     const disk = Promise.withResolvers<void>();

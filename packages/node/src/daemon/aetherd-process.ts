@@ -141,7 +141,7 @@ export class Aetherd {
     this.#lifecycle.wake();
     const inOrder = await Promise.race([this.#close(code), sleep(this.#endingMs, false, { ref: false })]);
     if (!inOrder) this.log.warn("ending", { why: `not in order within ${this.#endingMs} ms: what hangs is left as it is` });
-    this.#lifecycle.phase = { p: "ended", why };
+    this.#lifecycle.phase = { kind: "ended", why };
     this.http.close();
     this.#finish({ code, why });
   }
@@ -150,7 +150,7 @@ export class Aetherd {
   async #close(code: ExitCode): Promise<true> {
     const phase = this.#lifecycle.phase;
     const handsOverLeadership = code === exitCodes.done || code === exitCodes.restart;
-    if (phase.p === "running") await phase.services.stop(handsOverLeadership);
+    if (phase.kind === "running") await phase.services.stop(handsOverLeadership);
     await this.watermarks.save();
     return true;
   }
@@ -178,7 +178,7 @@ export class Aetherd {
       if (!this.#lifecycle.isEnding) await this.#formatter.retire("lost-belowFloor", started.refused);
       return this.#lifecycle.isEnding;
     }
-    this.#lifecycle.phase = { p: "running", services: startServices(this, started) };
+    this.#lifecycle.phase = { kind: "running", services: startServices(this, started) };
     this.log.info("running", { member, applied: started.store.applied, last: verdict.boot.last.index });
     return true;
   }
@@ -193,7 +193,7 @@ export class Aetherd {
   heardAddress(store: EventStore, member: number, address: string | undefined): void {
     if (member === 0 || address === undefined || !this.book.heard(store.world, member, address)) return;
     this.log.info("peer-moved", { peer: member, to: address });
-    if (this.#lifecycle.phase.p === "running") this.#lifecycle.phase.services.member.driver.refreshPeers();
+    if (this.#lifecycle.phase.kind === "running") this.#lifecycle.phase.services.member.driver.refreshPeers();
   }
 
   /** What the others say of themselves: where they are, and what their clocks show. */

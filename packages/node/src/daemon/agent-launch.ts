@@ -88,7 +88,7 @@ async function supervise(
     trial.contact ?? { heardAt: clock.now(), hasReported: false, needsLease: true },
   );
   const ask = keepLateAnswers(() => askAgent(dataDir, { t: "status" }), askMs);
-  const monitor = { look: async () => rules.evaluate(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
+  const monitor = { poll: async () => rules.evaluate(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
   const commandLine = await programs.commandLineOf(trial.id);
   return superviseTrial({ ...parts, role: "agent", folder: programs.folder, commandLine, evaluator: monitor }, selection, trial);
 }

@@ -48,18 +48,19 @@ export class Formatter {
   ): Promise<Rejection | { readonly member: number; readonly created: boolean }> {
     return this.#exclusive(async () => {
       const { cluster, node, dataDir, advertise, seeds } = this.#parts.configuration;
-      for (let waited = 0; this.#lifecycle.phase.p === "opening" && waited < openingMs; waited += pollMs) await sleep(pollMs);
+      for (let waited = 0; this.#lifecycle.phase.kind === "opening" && waited < openingMs; waited += pollMs) await sleep(pollMs);
       const phase = this.#lifecycle.phase;
       const facts = { clusterId: cluster.id, clusterName: cluster.name, node: node.name, member: node.member };
-      const hadMember = phase.p === "waiting" && (this.#lossVerdict !== "wiped" || (await retiredFolders(dataDir)).length > 0);
-      const refusal = validateBootstrap(request, { ...facts, hadMember, isIssued: isIssued && phase.p === "waiting" });
+      const hadMember = phase.kind === "waiting" && (this.#lossVerdict !== "wiped" || (await retiredFolders(dataDir)).length > 0);
+      const refusal = validateBootstrap(request, { ...facts, hadMember, isIssued: isIssued && phase.kind === "waiting" });
       if (refusal !== null) return refusal;
       // The folder is formatted already: a repeated bootstrap succeeds, and changes nothing.
-      if (phase.p === "running" || phase.p === "vouching") {
-        const { member, store } = phase.p === "running" ? phase.services.member : phase;
+      if (phase.kind === "running" || phase.kind === "vouching") {
+        const { member, store } = phase.kind === "running" ? phase.services.member : phase;
         return (await this.#refuseOtherFirstVoters(request, store)) ?? { member, created: false };
       }
-      if (phase.p !== "waiting") return reject("not_ready", `this node is ${phase.p}: ${phase.why}`, "try again in a moment");
+      if (phase.kind !== "waiting")
+        return reject("not_ready", `this node is ${phase.kind}: ${phase.why}`, "try again in a moment");
       // Also the seeds: the caller chooses the members, and may leave out every witness.
       const others = [...new Set([...request.members, ...seeds].map((m) => m.address))].filter(
         (address) => address !== advertise,
@@ -104,7 +105,7 @@ export class Formatter {
 
   #formatted(members: readonly PeerAddress[]): void {
     this.#parts.book.seat(members);
-    this.#lifecycle.phase = { p: "opening", why: "the data folder was formatted just now" };
+    this.#lifecycle.phase = { kind: "opening", why: "the data folder was formatted just now" };
     this.#lifecycle.wake();
   }
 
@@ -120,21 +121,21 @@ export class Formatter {
   /** Asks to join once a second, until that or a bootstrap has formatted the folder, or the daemon ends. */
   async waitForFolder(): Promise<void> {
     let lastLogged = "";
-    this.#lifecycle.phase = { p: "waiting", why: "the data folder is not formatted" };
-    while (this.#lifecycle.phase.p === "waiting" && !this.#lifecycle.isEnding) {
+    this.#lifecycle.phase = { kind: "waiting", why: "the data folder is not formatted" };
+    while (this.#lifecycle.phase.kind === "waiting" && !this.#lifecycle.isEnding) {
       const why = await this.#exclusive(() => this.#tryToJoin());
       if (why === null) return;
       if (why !== lastLogged) this.#parts.log.info("waiting", { why });
       lastLogged = why;
-      if (this.#lifecycle.phase.p !== "waiting") return;
-      this.#lifecycle.phase = { p: "waiting", why };
+      if (this.#lifecycle.phase.kind !== "waiting") return;
+      this.#lifecycle.phase = { kind: "waiting", why };
       await this.#lifecycle.pause(joinRetryMs);
     }
   }
 
   /** Null when there is nothing more to wait for: the folder is formatted, or the daemon is ending. Otherwise what is waited for. */
   async #tryToJoin(): Promise<string | null> {
-    if (this.#lifecycle.phase.p !== "waiting" || this.#lifecycle.isEnding) return null;
+    if (this.#lifecycle.phase.kind !== "waiting" || this.#lifecycle.isEnding) return null;
     const { cluster, node, advertise, seeds, dataDir } = this.#parts.configuration;
     const ask = { http: this.#parts.http, clusterId: cluster.id, name: node.name, advertise, seeds, verdict: this.#lossVerdict };
     const restart = (why: string): void => void this.#parts.end(exitCodes.restart, why);

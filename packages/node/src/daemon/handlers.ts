@@ -16,7 +16,7 @@ export function daemonHandlers(): Handler<Aetherd>[] {
   const all = [...provide(statusHandlers, statusParts), ...provide(memberHandlers, memberParts)];
   for (const module of daemonModules)
     module.handlers?.((handlers, pick) => {
-      all.push(...provide(handlers, (d: Aetherd) => (d.phase.p === "running" ? pick(d.phase.services) : notRunning(d))));
+      all.push(...provide(handlers, (d: Aetherd) => (d.phase.kind === "running" ? pick(d.phase.services) : notRunning(d))));
     });
   return all;
 }
@@ -24,15 +24,15 @@ export function daemonHandlers(): Handler<Aetherd>[] {
 const statusParts = (d: Aetherd): StatusParts => ({
   member: () => memberAnswer(d),
   peerStatus: () => ownStatus(d),
-  metrics: () => (d.phase.p === "running" ? d.phase.services.metrics.all() : memberMetrics(d)),
-  serviceMetrics: async (selection) => (d.phase.p === "running" ? d.phase.services.metrics.ofServices(selection) : []),
+  metrics: () => (d.phase.kind === "running" ? d.phase.services.metrics.all() : memberMetrics(d)),
+  serviceMetrics: async (selection) => (d.phase.kind === "running" ? d.phase.services.metrics.ofServices(selection) : []),
   logTail: d.logTail,
 });
 
 const memberParts = (d: Aetherd): MemberParts => ({
   settings: d.settings,
   bootstrap: (request, isIssued) => d.bootstrap(request, isIssued),
-  applied: () => (d.phase.p === "running" ? d.phase.services.member.store.applied : 0),
-  running: d.phase.p === "running" ? upgradeParts(d.phase.services, restartStatusMs) : undefined,
+  applied: () => (d.phase.kind === "running" ? d.phase.services.member.store.applied : 0),
+  running: d.phase.kind === "running" ? upgradeParts(d.phase.services, restartStatusMs) : undefined,
   end: (code, why) => d.end(code, why),
 });

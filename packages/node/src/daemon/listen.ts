@@ -25,8 +25,8 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
     handlers: provide(refusingThePast(orStale(daemonHandlers())), () => d),
     applied: (call) => {
       const { phase } = d;
-      if (phase.p === "running") return phase.services.member.store.applied;
-      const isServed = phase.p === "vouching" && phase.stale !== undefined && (call === undefined || isServedStale(call));
+      if (phase.kind === "running") return phase.services.member.store.applied;
+      const isServed = phase.kind === "vouching" && phase.stale !== undefined && (call === undefined || isServedStale(call));
       return isServed ? phase.store.applied : notRunning(d);
     },
     tenantRequests: new TenantRequests(
@@ -42,14 +42,14 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
     host: d.configuration.listen.host,
     port: d.configuration.listen.port,
     tls: d.tls,
-    refusalOf: (who, address) =>
-      d.revocations.refusalOf(who) ?? (isPersonRole(who.role) ? d.revocations.refusalOfAddress(address) : null),
+    checkAccess: (who, address) =>
+      d.revocations.checkAccess(who) ?? (isPersonRole(who.role) ? d.revocations.refusalOfAddress(address) : null),
     rightsOf: (who) => d.revocations.rightsOf(who),
     clusterId: d.configuration.cluster.id,
     connections: ownConnections((facts) => d.log.warn("connections-full", { ...facts, next: fullHint })),
     onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
     onRequest: (req, res, call) => {
-      if (d.phase.p === "running") d.phase.services.rotation.onRequest(req, res);
+      if (d.phase.kind === "running") d.phase.services.rotation.onRequest(req, res);
       router.onRequest(req, res, call);
     },
     onUpgrade: router.onUpgrade,
@@ -72,6 +72,6 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
 const fullHint = "idle clients make room for new ones; if all are needed, raise the limit of open files (LimitNOFILE, ulimit -n)";
 
 function requestRateOf({ phase }: Aetherd, tenant: string): number {
-  const world = phase.p === "running" ? phase.services.member.store.world : undefined;
+  const world = phase.kind === "running" ? phase.services.member.store.world : undefined;
   return world?.get(tenants, tenant)?.row.quota.requestsPerSecond ?? defaultRequestsPerSecond;
 }

@@ -127,7 +127,7 @@ async function checkRejoin(d: Aetherd, lifecycle: Lifecycle, store: EventStore, 
   // A folder that has applied nothing yet has no membership, so the members for which it was formatted are asked.
   const known = voters.length > 0 ? voters : d.book.seated;
   const question = { member, voters: known, applied: store.applied, last, term: hard.term };
-  const facts = { p: "vouching", member, store, last: last.index, term: hard.term } as const;
+  const facts = { kind: "vouching", member, store, last: last.index, term: hard.term } as const;
   const node = d.configuration.node.name;
   const aloneAt = performance.now() + aloneMs;
   const observation = new PeerObserver(node, store);
@@ -157,7 +157,7 @@ async function checkRejoin(d: Aetherd, lifecycle: Lifecycle, store: EventStore, 
     },
   });
   // Requests stop reaching the stale services first. These must then free the port for agents, which the running member opens again.
-  if (lifecycle.phase.p === "vouching") lifecycle.phase = { ...lifecycle.phase, stale: undefined };
+  if (lifecycle.phase.kind === "vouching") lifecycle.phase = { ...lifecycle.phase, stale: undefined };
   await alone?.stale?.stop();
   return refusal;
 }

@@ -20,12 +20,12 @@ export interface LeaderSeen {
 /** The parts of a phase that peer statuses are made of. */
 function phaseStatus(d: Aetherd) {
   const { phase } = d;
-  if (phase.p === "running") {
+  if (phase.kind === "running") {
     const { member, store, driver } = phase.services.member;
     const status = driver.status();
     return { member, store, status, term: status.hard.term, last: status.last.index };
   }
-  if (phase.p === "vouching") return { ...phase, status: null };
+  if (phase.kind === "vouching") return { ...phase, status: null };
   return { member: 0, store: null, status: null, term: 0, last: 0 };
 }
 
@@ -45,7 +45,7 @@ export function ownStatus(d: Aetherd): PeerStatus {
   const watermarks = watermarksNow(d.watermarks, status);
   const self = { clusterId: cluster.id, node: node.name, build: version, member, address, clock: Date.now() };
   const composed = composeStatus({ ...self, ...d.releases.notes(), store, term, last, leader, floors: watermarks });
-  if (d.phase.p !== "running") return composed;
+  if (d.phase.kind !== "running") return composed;
   const { services } = d.phase;
   return { ...composed, faults: ownFaults(d, services), refusedLogins: services.secrets.loginTurns.refusedLogins };
 }
@@ -62,7 +62,7 @@ const aheadOf = (ms: number): number => (ms > aheadLeastMs ? ms : 0);
 const heardLatelyMs = 5_000;
 
 function unreachedBy(d: Aetherd, store: EventStore | null) {
-  if (d.phase.p !== "running" || store === null) return [];
+  if (d.phase.kind !== "running" || store === null) return [];
   return d.phase.services.member.transport.stats().flatMap(({ id, address, heardAgoMs, fault }) => {
     const isHeard = fault !== "" && heardAgoMs !== null && heardAgoMs < heardLatelyMs;
     return isHeard ? [{ node: d.book.nameOf(store.world, id) ?? `member ${id}`, member: id, address, why: fault }] : [];
@@ -70,7 +70,7 @@ function unreachedBy(d: Aetherd, store: EventStore | null) {
 }
 
 function describeAgents({ phase }: Aetherd) {
-  if (phase.p !== "running") return {};
+  if (phase.kind !== "running") return {};
   const { member, agents } = phase.services;
   return { agents: { cluster: summariseAgents(member.store.world), sessions: agents.hub.sessions, fault: agents.fault } };
 }
@@ -83,7 +83,7 @@ export function memberAnswer(d: Aetherd) {
     node: node.name,
     member,
     cluster,
-    role: status === null ? d.phase.p : status.role.state,
+    role: status === null ? d.phase.kind : status.role.state,
     leader: store === null ? null : findLeader(d, store),
     term,
     commit: status?.hard.commit ?? 0,
@@ -106,7 +106,7 @@ export function memberAnswer(d: Aetherd) {
     certificate: { until: d.tls.until, fault: d.tls.fault },
     unreached: unreachedBy(d, store),
     ...describeAgents(d),
-    ...(d.phase.p === "running" && { history: describeHistory(d.phase.services.member, d.settings.settings.history.keep) }),
+    ...(d.phase.kind === "running" && { history: describeHistory(d.phase.services.member, d.settings.settings.history.keep) }),
     index: store?.applied ?? 0,
   };
 }

@@ -12,13 +12,13 @@ it("a peer that is away for a day costs one line, and its return another", () =>
     ),
     () => now,
   );
-  tell({ e: "up", peer: 2, channel: "append" });
-  tell({ e: "up", peer: 2, channel: "control" });
-  for (let i = 0; i < 1000; i++) tell({ e: "down", peer: 2, channel: "control", why: "ECONNREFUSED" });
-  tell({ e: "up", peer: 2, channel: "control" });
-  for (let i = 0; i < 1000; i++) tell({ e: "refused", peer: 9, channel: "control", name: "n9", why: "removed" });
+  tell({ kind: "up", peer: 2, channel: "append" });
+  tell({ kind: "up", peer: 2, channel: "control" });
+  for (let i = 0; i < 1000; i++) tell({ kind: "down", peer: 2, channel: "control", why: "ECONNREFUSED" });
+  tell({ kind: "up", peer: 2, channel: "control" });
+  for (let i = 0; i < 1000; i++) tell({ kind: "refused", peer: 9, channel: "control", name: "n9", why: "removed" });
   now = 61_000;
-  tell({ e: "refused", peer: 9, channel: "control", name: "n9", why: "removed" });
+  tell({ kind: "refused", peer: 9, channel: "control", name: "n9", why: "removed" });
   expect(lines).toEqual([
     "info peer-up peer=2",
     "info peer-down peer=2 why=ECONNREFUSED",

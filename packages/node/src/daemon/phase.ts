@@ -6,10 +6,10 @@ import type { StaleServices } from "./stale-services.ts";
 
 export type Phase =
   /** No member yet, or none any more. `why` is for people. */
-  | { readonly p: "opening" | "waiting" | "ended"; readonly why: string }
+  | { readonly kind: "opening" | "waiting" | "ended"; readonly why: string }
   /** The disk is open and the rejoin check runs. The member takes no part in Raft yet, and only its `stale` services answer. */
   | {
-      readonly p: "vouching";
+      readonly kind: "vouching";
       readonly why: string;
       readonly member: NodeId;
       readonly store: EventStore;
@@ -17,11 +17,11 @@ export type Phase =
       readonly term: number;
       readonly stale?: StaleServices | undefined;
     }
-  | { readonly p: "running"; readonly services: Services };
+  | { readonly kind: "running"; readonly services: Services };
 
 /** The phase, shared by the steps that move a daemon from one to the next. */
 export class Lifecycle {
-  phase: Phase = { p: "opening", why: "the data folder is being opened" };
+  phase: Phase = { kind: "opening", why: "the data folder is being opened" };
   isEnding = false;
   #wake: () => void = () => undefined;
 

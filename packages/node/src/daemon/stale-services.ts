@@ -75,7 +75,7 @@ export function isServedStale({ route, url }: Call): boolean {
 export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>[] {
   const stale: readonly Handler<StaleServices>[] = [
     ...provide(declaredHandlers(allRoutes), ({ reads }: StaleServices) => reads),
-    ...provide(verdictHandlers, ({ reads, observer }: StaleServices) => ({ store: reads.store, sight: observer })),
+    ...provide(verdictHandlers, ({ reads, observer }: StaleServices) => ({ store: reads.store, observer: observer })),
     ...provide(accessHandlers(), ({ access }: StaleServices) => access),
     ...provide(repositoryHandlers(), ({ repository }: StaleServices) => ({ backups: { home: repository, writes: false } })),
     ...provide([machineLoginHandler], ({ machineLogin }: StaleServices) => machineLogin),
@@ -87,7 +87,9 @@ export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>
     const other = byRoute.get(handler.route);
     if (other === undefined) return handler;
     const serve = (d: Aetherd, request: never): unknown =>
-      d.phase.p === "vouching" && d.phase.stale !== undefined ? other.serve(d.phase.stale, request) : handler.serve(d, request);
+      d.phase.kind === "vouching" && d.phase.stale !== undefined
+        ? other.serve(d.phase.stale, request)
+        : handler.serve(d, request);
     return { ...handler, serve };
   });
 }

@@ -25,7 +25,7 @@ export async function endWhenSuperseded(daemon: Aetherd): Promise<void> {
 }
 
 async function findsSuccessor({ phase, configuration, dialAt, tls }: Aetherd): Promise<boolean> {
-  if (phase.p !== "running") return false;
+  if (phase.kind !== "running") return false;
   const { cluster, node } = configuration;
   const peers = joinedMembers(phase.services.store.world).filter(({ name }) => name !== node.name);
   const silent = peers.filter(({ contact }) => contact === "suspected" || contact === "lost");

@@ -22,14 +22,14 @@ async function run(settings: Settings): Promise<void> {
   const screen = openConsole(box.root);
   const report = (text: string): void => {
     const name = `machine ${cluster.machine}`;
-    screen.say(cluster.machine === null || text.startsWith(`${name} `) ? text : `${name}: ${text}`);
+    screen.inform(cluster.machine === null || text.startsWith(`${name} `) ? text : `${name}: ${text}`);
   };
   const { serial, uuid, macs } = machineIdentity(box.root);
-  screen.say(`installer on serial ${serial ?? "none"}, UUID ${uuid ?? "none"}, MAC ${macs.join(" ") || "none"}`);
+  screen.inform(`installer on serial ${serial ?? "none"}, UUID ${uuid ?? "none"}, MAC ${macs.join(" ") || "none"}`);
   const neighbours = new Neighbours(box, settings.lldpSeconds);
-  const newNics = createNicActivator(box, settings.network, (line) => screen.say(line));
+  const newNics = createNicActivator(box, settings.network, (line) => screen.inform(line));
   const keepNetwork = async (): Promise<void> => neighbours.listen(await newNics());
-  const unread = (error: unknown) => (screen.say(`the boot medium cannot be read: ${faultText(error)}`), unknownOrigin);
+  const unread = (error: unknown) => (screen.inform(`the boot medium cannot be read: ${faultText(error)}`), unknownOrigin);
   const [origin] = await Promise.all([readOrigin(box).catch(unread), keepNetwork()]);
   const { addresses, token } = withAccess(settings, origin.access);
   const cluster: Cluster = new Cluster({
@@ -58,7 +58,7 @@ async function run(settings: Settings): Promise<void> {
   await followOrders({
     box,
     cluster,
-    say: report,
+    inform: report,
     origin,
     addresses,
     reported: [],

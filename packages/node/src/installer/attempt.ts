@@ -9,11 +9,11 @@ import type { Progress } from "./disk/write.ts";
 import { faultText, InstallFault } from "./fault.ts";
 import type { Origin } from "./origin.ts";
 
-/** Everything that the installer needs to carry out an order. `box` is this machine, and `say` writes a line to its console. */
+/** Everything that the installer needs to carry out an order. `box` is this machine, and `inform` writes a line to its console. */
 export interface Bench {
   readonly box: Host;
   readonly cluster: Pick<Cluster, "call" | "download">;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
   readonly origin: Origin;
   /** The disks as this boot has reported them. The first attempt compares the real disks with them, and empties the list. */
   readonly reported: Disk[];
@@ -28,10 +28,10 @@ const errorChars = 480;
 
 /** Runs steps, and repeats the report of a long one. If the cluster has withdrawn the plan, the step ends at its next progress call. */
 export const createStepRunner =
-  ({ cluster, say }: Bench, plan: string): Step =>
+  ({ cluster, inform }: Bench, plan: string): Step =>
   async (step, doing, work) => {
     await cluster.call("step", { plan, step });
-    say(doing);
+    inform(doing);
     let shownAt = performance.now();
     let isReporting = false;
     let withdrawn: Error | undefined;
@@ -48,7 +48,7 @@ export const createStepRunner =
         if (withdrawn !== undefined) throw withdrawn;
         if (performance.now() - shownAt < progressMs) return;
         shownAt = performance.now();
-        say(`${doing}: ${Math.floor((100 * bytes) / total)} % of ${bytesText(total)}`);
+        inform(`${doing}: ${Math.floor((100 * bytes) / total)} % of ${bytesText(total)}`);
       });
     } catch (error) {
       const failure = { plan, step, error: factText(faultText(error), errorChars), final: error instanceof InstallFault };

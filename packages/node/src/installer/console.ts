@@ -7,7 +7,7 @@ import { factAt } from "../host/hardware/sysfs.ts";
 
 export interface Console {
   /** One line. It is not repeated. */
-  say(text: string): void;
+  inform(text: string): void;
   /** Keeps a shell on every console, or ends them. */
   shells(areOpen: boolean): void;
 }
@@ -36,7 +36,7 @@ export function openConsole(root: string): Console {
     shells.set(device, shell.on("exit", again).on("error", again));
   };
   return {
-    say(text) {
+    inform(text) {
       if (text === last) return;
       last = text;
       process.stdout.write(consoleLine(text));

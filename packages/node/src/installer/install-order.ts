@@ -40,7 +40,7 @@ type InstallOrder = Order & { readonly order: "install" };
 
 export async function install(bench: Bench, order: InstallOrder): Promise<void> {
   const { plan, assignment, secrets } = order;
-  const { box, cluster, say } = bench;
+  const { box, cluster, inform } = bench;
   const disks = await findDisks(box.root);
   const resolved = resolveRootDisk(
     plan.diskPolicy,
@@ -88,13 +88,13 @@ export async function install(bench: Bench, order: InstallOrder): Promise<void> 
         ...identity,
         ...(secrets.userData !== undefined && { userData: Buffer.from(secrets.userData, "base64") }),
       });
-      say(`the SSH host key is ${identity.hostKey.fingerprint}`);
+      inform(`the SSH host key is ${identity.hostKey.fingerprint}`);
     });
     await step("boot-loader", "installing the boot loader", async () => {
-      await prefer(box, "system", disk, await driver.makeBootable()).catch((error: unknown) => say(noEntry(error)));
+      await prefer(box, "system", disk, await driver.makeBootable()).catch((error: unknown) => inform(noEntry(error)));
     });
     await cluster.call("receipt", { plan: plan.digest, disk: plan.root, system: digest });
-    say("installed");
+    inform("installed");
   } finally {
     void file.close().catch(() => undefined);
   }
@@ -157,7 +157,12 @@ async function check(
 }
 
 /** Afterwards the disk starts the installer's copy, and nothing else. The ESP from which this installer runs is kept if it can be. */
-async function partition({ box, origin, say }: Bench, plan: InstallPlan, driver: SystemDriver, root: PinnedWipe): Promise<void> {
+async function partition(
+  { box, origin, inform }: Bench,
+  plan: InstallPlan,
+  driver: SystemDriver,
+  root: PinnedWipe,
+): Promise<void> {
   await confirmDisk(box, root);
   const { disk, wipe } = root;
   const { esp, espLabel, partitions } = driver;
@@ -180,8 +185,8 @@ async function partition({ box, origin, say }: Bench, plan: InstallPlan, driver:
     if (!existsSync(join(folder, espFiles.installer))) await replaceFile(folder, espFiles.installer, image);
     if (access !== null) await replaceFile(folder, espFiles.settings, access);
   });
-  if (hasRoom) await prefer(box, "installer", disk, esp).catch((error: unknown) => say(noEntry(error)));
-  else say(`${image === null ? "no boot medium is found" : "the ESP is too small"}: the disk gets no copy of the installer`);
+  if (hasRoom) await prefer(box, "installer", disk, esp).catch((error: unknown) => inform(noEntry(error)));
+  else inform(`${image === null ? "no boot medium is found" : "the ESP is too small"}: the disk gets no copy of the installer`);
 }
 
 /** FAT32 needs 65,525 clusters, which a small partition with large sectors has only at one sector each. */
@@ -189,7 +194,7 @@ const clusterOption = ({ sectorBytes }: FoundDisk): readonly string[] => (sector
 
 /** Disables the boot loaders of Aether's older systems on other disks. Systems that Aether did not install are left alone. */
 async function disableOlderSystems(
-  { box, say }: Bench,
+  { box, inform }: Bench,
   { diskPolicy }: InstallPlan,
   disks: readonly FoundDisk[],
   root: FoundDisk,
@@ -203,11 +208,11 @@ async function disableOlderSystems(
     );
     const isBarred = facts.bootMedium || facts.readOnly || mayBeProtected;
     const older = `the older system on ${facts.name}`;
-    if (isBarred) say(`${older} is protected, and stays bootable`);
+    if (isBarred) inform(`${older} is protected, and stays bootable`);
     else
       await disableLoaders(box, disk).then(
-        () => say(`${older} no longer boots`),
-        (error: unknown) => say(`${older} may still boot: ${faultText(error)}`),
+        () => inform(`${older} no longer boots`),
+        (error: unknown) => inform(`${older} may still boot: ${faultText(error)}`),
       );
   }
 }

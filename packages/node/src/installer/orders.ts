@@ -24,7 +24,7 @@ const failurePauseMsMax = 60_000;
 
 /** Returns when the machine should reboot. */
 export async function followOrders(ports: OrderPorts): Promise<void> {
-  const { cluster, say, now } = ports;
+  const { cluster, inform, now } = ports;
   let after: string | undefined;
   let failures = 0;
   let heardAt = now();
@@ -44,18 +44,18 @@ export async function followOrders(ports: OrderPorts): Promise<void> {
       heardAt = now();
       failures = 0;
     } catch (error) {
-      say(`error: ${faultText(error)}`);
+      inform(`error: ${faultText(error)}`);
       await ports.sleep(pauseMs(3 + failures++, failurePauseMsMax));
     }
   }
-  say(`the cluster has given no order for ${silenceMsMax / 60_000} minutes; rebooting`);
+  inform(`the cluster has given no order for ${silenceMsMax / 60_000} minutes; rebooting`);
 }
 
 async function carryOut(ports: OrderPorts, order: Order): Promise<"ask" | "wait" | "reboot"> {
-  const { say } = ports;
+  const { inform } = ports;
   switch (order.order) {
     case "wait":
-      say(`waiting: ${order.reason}${order.next && `; next: ${order.next}`}`);
+      inform(`waiting: ${order.reason}${order.next && `; next: ${order.next}`}`);
       return "wait";
     case "inspect": {
       const facts = await ports.inspect();
@@ -73,25 +73,25 @@ async function carryOut(ports: OrderPorts, order: Order): Promise<"ask" | "wait"
       await wipeMachine(ports, order);
       return "ask";
     case "rescue":
-      say("rescue: this console is a root shell, and no disk is mounted or changed");
+      inform("rescue: this console is a root shell, and no disk is mounted or changed");
       ports.shells(true);
       return "wait";
     case "boot-disk":
       return bootDisk(ports, order.reason);
     default:
-      say("waiting: the cluster gives an order that this image does not know; boot a newer image");
+      inform("waiting: the cluster gives an order that this image does not know; boot a newer image");
       return "wait";
   }
 }
 
-async function bootDisk({ box, say, sleep }: OrderPorts, reason: string): Promise<"wait" | "reboot"> {
+async function bootDisk({ box, inform, sleep }: OrderPorts, reason: string): Promise<"wait" | "reboot"> {
   try {
     const disk = await bootDiskNext(box);
-    if (disk === null) say(`waiting: ${reason}, but no disk holds a system to start`);
-    else say(`${reason}; rebooting from ${disk.facts.name}. The medium may be removed`);
+    if (disk === null) inform(`waiting: ${reason}, but no disk holds a system to start`);
+    else inform(`${reason}; rebooting from ${disk.facts.name}. The medium may be removed`);
     return disk === null ? "wait" : "reboot";
   } catch (error) {
-    say(`${reason}, but the firmware takes no boot entry (${faultText(error)}). Remove the medium; rebooting in 30 s`);
+    inform(`${reason}, but the firmware takes no boot entry (${faultText(error)}). Remove the medium; rebooting in 30 s`);
     await sleep(30_000);
     return "reboot";
   }

@@ -31,7 +31,7 @@ async function run(host: FakeRoot, suite: Partial<TestSuite>, onEcho = (): void 
     if (name === "test-results") results = request.results;
   };
   const order = { order: "test", digest: "", suite: { memory: null, disks: null, links: null, ...suite } } as const;
-  await testHardware({ box: host, cluster: { call } as unknown as Bench["cluster"], say: () => undefined }, order);
+  await testHardware({ box: host, cluster: { call } as unknown as Bench["cluster"], inform: () => undefined }, order);
   return results.map(({ passed, text }) => `${passed ? "ok" : "FAILED"} ${text}`);
 }
 

@@ -15,7 +15,7 @@ import { startPart, type ReportProgress } from "./hardware-tests/progress.ts";
 /** Full frames in both directions, so that a bad cable shows in the NIC's counters. A call's body may have 16 KiB. */
 const echo = { calls: 64, randomBytes: 9_000 };
 
-type TestBench = Pick<Bench, "cluster" | "say"> & { readonly box: Pick<Bench["box"], "root"> };
+type TestBench = Pick<Bench, "cluster" | "inform"> & { readonly box: Pick<Bench["box"], "root"> };
 
 /** Rejects only if the cluster is away or no longer wants the tests. Any other error fails the tests, so that an operator hears of it. */
 export async function testHardware(bench: TestBench, { suite, digest }: Order & { readonly order: "test" }): Promise<void> {
@@ -54,8 +54,8 @@ async function runSuite(
   return results;
 }
 
-async function sendResults({ cluster, say }: TestBench, digest: string, results: readonly TestResult[]): Promise<void> {
-  for (const { passed, text } of results) say(`${passed ? "passed" : "FAILED"}: ${text}`);
+async function sendResults({ cluster, inform }: TestBench, digest: string, results: readonly TestResult[]): Promise<void> {
+  for (const { passed, text } of results) inform(`${passed ? "passed" : "FAILED"}: ${text}`);
   const shortened = results.map((result) => ({ ...result, text: factText(result.text, testLimits.textChars) }));
   await cluster.call("test-results", { suite: digest, results: shortened });
 }

@@ -32,7 +32,7 @@ export async function wipeMachine(bench: Bench, { plan, secrets }: Order & { rea
     for (const each of wipes.toReversed()) await wipeDisk(bench, each, progress);
   });
   await cluster.call("receipt", { plan: plan.digest, disk: first, system: null });
-  bench.say("the disks are wiped");
+  bench.inform("the disks are wiped");
 }
 
 /** If this installer was started from its copy on a disk, makes the firmware prefer that copy, so that it runs again after a power cut. */
@@ -43,10 +43,10 @@ export async function returnAfterPowerCut({ box, origin }: Bench, disks: readonl
   }
 }
 
-export async function wipeDisk({ box, say }: Bench, target: PinnedWipe, progress: Progress): Promise<void> {
+export async function wipeDisk({ box, inform }: Bench, target: PinnedWipe, progress: Progress): Promise<void> {
   const { disk, wipe } = target;
   await confirmDisk(box, target);
-  say(`${wipe === "erase" ? "erasing" : "clearing the metadata of"} ${diskText(disk.facts)}`);
+  inform(`${wipe === "erase" ? "erasing" : "clearing the metadata of"} ${diskText(disk.facts)}`);
   const esp = aetherEsp(disk);
   // The ESP, with the installer's copy, and the partition tables are cleared last.
   const last = [...(esp === undefined ? [] : [esp]), ...tableExtents(disk)];

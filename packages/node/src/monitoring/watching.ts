@@ -66,7 +66,7 @@ export function startWatching(
   );
   const liveParts: LiveParts = {
     ...shared,
-    sight: () => observer.now(),
+    observe: () => observer.now(),
     onError: (error) => d.log.warn("overview-failed", { why: String(error) }),
   };
   const overview = new LiveOverview(liveParts);
@@ -88,7 +88,7 @@ export function startWatching(
     files: pageFiles,
     logins,
     admitsAddress: (address) => d.revocations.refusalOfAddress(address) === null,
-    refusalOf: (person) => d.revocations.refusalOf(person),
+    checkAccess: (person) => d.revocations.checkAccess(person),
     onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
     onRequest: (...request) => d.router?.onRequest(...request),
     onUpgrade: (...request) => d.router?.onUpgrade(...request),

@@ -31,7 +31,7 @@ export function collect(r: RaftState): Ready {
   const append = nextBatch(r);
   const { send, reads, readsFailed, snapshotTo, dropped } = r.out;
   const role = roleChanged(r) ? { state: r.state, term: r.term, leader: r.leader } : null;
-  if (role !== null) r.toldRole = role;
+  if (role !== null) r.reportedRole = role;
   r.out = { ...emptyOutbox(), appendsDue: r.out.appendsDue };
   return { send, append, apply, reads, readsFailed, role, snapshotTo, dropped };
 }
@@ -60,7 +60,7 @@ function nextBatch(r: RaftState): AppendBatch | null {
   const hard = writes ? hardOf(r) : null;
   const token = ++r.token;
   if (hard !== null) {
-    r.toldHard = hard;
+    r.reportedHard = hard;
     r.commitsInFlight.push({ token, commit: hard.commit });
   }
   return { token, term: r.term, hard, slice, snap, last, sync: writes, thenSend: out.thenSend };
@@ -71,10 +71,10 @@ function hardOf(r: RaftState): HardState {
 }
 
 function mustPersistHard(r: RaftState): boolean {
-  return r.term !== r.toldHard.term || r.vote !== r.toldHard.vote || r.log.heldConfig > r.toldHard.commit;
+  return r.term !== r.reportedHard.term || r.vote !== r.reportedHard.vote || r.log.heldConfig > r.reportedHard.commit;
 }
 
 function roleChanged(r: RaftState): boolean {
-  const { toldRole } = r;
-  return toldRole.state !== r.state || toldRole.term !== r.term || toldRole.leader !== r.leader;
+  const { reportedRole } = r;
+  return reportedRole.state !== r.state || reportedRole.term !== r.term || reportedRole.leader !== r.leader;
 }

@@ -120,8 +120,8 @@ export class RaftState {
   readonly commitsInFlight: { token: number; commit: Index }[] = [];
   out: Outbox = emptyOutbox();
   /** What the last Ready told, so that the next one tells only news. */
-  toldHard: HardState;
-  toldRole: NonNullable<Ready["role"]>;
+  reportedHard: HardState;
+  reportedRole: NonNullable<Ready["role"]>;
 
   constructor(options: CoreOptions, boot: Boot, view: LogView) {
     // The commit index rides other writes, so the state machine may have got further than what was written of it.
@@ -139,8 +139,8 @@ export class RaftState {
     this.tracker = new Tracker(options.limits);
     this.tracker.switchTo(boot.membership, boot.last.index);
     this.configFloor = boot.applied;
-    this.toldHard = boot.hard;
-    this.toldRole = { state: "follower", term: this.term, leader: 0 };
+    this.reportedHard = boot.hard;
+    this.reportedRole = { state: "follower", term: this.term, leader: 0 };
   }
 
   /**

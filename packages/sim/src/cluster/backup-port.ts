@@ -64,7 +64,7 @@ export function backupPort(parts: StartParts, { store, gateway }: Running, log: 
   node.backups = { home, controller };
   return {
     current: {
-      passes: { write: (wakeIn, world) => controller.look(wakeIn, world), push: (wakeIn, world) => pusher.look(wakeIn, world) },
+      passes: { write: (wakeIn, world) => controller.poll(wakeIn, world), push: (wakeIn, world) => pusher.poll(wakeIn, world) },
     },
   };
 }

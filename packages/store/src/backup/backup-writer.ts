@@ -78,8 +78,8 @@ export class BackupWriter {
   }
 
   /** Whether what is wanted may have changed since the last call. */
-  takeNews(): boolean {
-    return this.gathered.takeNews();
+  takeChanged(): boolean {
+    return this.gathered.takeChanged();
   }
 
   /**
@@ -179,7 +179,7 @@ export class BackupWriter {
   private builder(head: Head, moment: LogPosition, all: boolean, pace: Pace): CommitBuilder {
     const { registry, cluster, dir, timing, store } = this.options;
     checkFollows(head, moment, cluster, listFormerClusterIds(store.world), dir);
-    const tell = (thing: Thing, file: string | null): void => this.gathered.remember(thing, file);
+    const onFile = (thing: Thing, file: string | null): void => this.gathered.remember(thing, file);
     return new CommitBuilder({
       repository: this.repository,
       registry,
@@ -188,7 +188,7 @@ export class BackupWriter {
       moment,
       all,
       steps: new Steps(pace, undefined, timing, stepMs),
-      tell,
+      onFile,
     });
   }
 

@@ -54,7 +54,7 @@ export interface CommitParts {
   readonly all: boolean;
   readonly steps: Steps;
   /** Called with the id of each thing's file of desired state, or null if it has none. */
-  readonly tell: (thing: Thing, file: Oid | null) => void;
+  readonly onFile: (thing: Thing, file: Oid | null) => void;
 }
 
 export interface CommitMade {
@@ -105,7 +105,7 @@ export class CommitBuilder {
       const [seen, sees] = await this.put(`${observedFolder}/${place}`, observed?.text);
       if (before === now && seen !== sees) this.noteSeen(`${name}/${id}`);
     }
-    this.parts.tell(`${name}/${id}`, now);
+    this.parts.onFile(`${name}/${id}`, now);
     await this.breathe();
   }
 
@@ -117,7 +117,7 @@ export class CommitBuilder {
       if (noun?.backup === undefined) continue;
       const file = stored === undefined ? null : wantedFile(noun, stored);
       const now = file === null ? null : hashObject(blobOf(file.text));
-      this.parts.tell(`${name}/${id}`, now);
+      this.parts.onFile(`${name}/${id}`, now);
       other ||= (await this.parts.head.folders.file(pathOf(noun.backup.folder, id))) !== now;
       await this.breathe();
     }

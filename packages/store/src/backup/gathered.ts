@@ -75,7 +75,7 @@ export class Gathered {
   }
 
   /** Whether the desired state may have changed since the last call. Unlike {@link dirty}, it reports a change once, backed up or not. */
-  takeNews(): boolean {
+  takeChanged(): boolean {
     const since = this.reportedIndex;
     this.reportedIndex = this.store.applied;
     for (const [thing, index] of this.unseen) {

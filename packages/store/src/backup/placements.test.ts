@@ -62,7 +62,7 @@ it("the runs of a scheduled job are no news for the debounce, and each change of
   ];
   const news = [declared("* * * * *"), ...run, declared("0 * * * *")].map((event) => {
     apply(event);
-    return b.writer.takeNews();
+    return b.writer.takeChanged();
   });
   expect([news, b.writer.dirty]).toEqual([[true, false, false, false, true], true]);
 });

@@ -109,7 +109,7 @@ export class Decider {
 
   /** Tells every caller whose outcome is known by now. */
   settle(): void {
-    this.flight.tell();
+    this.flight.notify();
     this.observations.settle();
   }
 

@@ -103,8 +103,15 @@ export class MemberEventStore implements EventStore {
     this.turns = new Turns(timing);
     this.reader = new LogReader({ registry, log, state, disk, turns: this.turns });
     const applied = (): Index => this.state.applied.index;
-    const indexesAbout: WatchParts["tells"] = (thing, from, limit) => this.indexesAbout(thing, from, limit);
-    this.watches = new Watches({ registry, reader: this.reader, applied, first: () => log.first(), tells: indexesAbout, timing });
+    const indexesAbout: WatchParts["indexesAbout"] = (thing, from, limit) => this.indexesAbout(thing, from, limit);
+    this.watches = new Watches({
+      registry,
+      reader: this.reader,
+      applied,
+      first: () => log.first(),
+      indexesAbout: indexesAbout,
+      timing,
+    });
     const rows = (): number => this.state.rows.size;
     const retention = options.retention && { rules: options.retention, store: this };
     this.horizon = new Horizon({ options, log, disk, snapshots: parts.snapshots, applied, rows, retention });

@@ -140,7 +140,7 @@ export class InFlight {
   }
 
   /** Runs the callbacks of all that was settled since. They may submit again. */
-  tell(): void {
+  notify(): void {
     while (this.outbox.length > 0) {
       const told = this.outbox;
       this.outbox = [];

@@ -29,7 +29,7 @@ export interface WatchParts {
   readonly applied: () => Index;
   readonly first: () => Index;
   /** Indexes of the entries about a thing from `from` on, at most `limit`. Null if the history does not reach back that far. */
-  readonly tells: (thing: string, from: Index, limit: number) => Promise<readonly Index[] | null>;
+  readonly indexesAbout: (thing: string, from: Index, limit: number) => Promise<readonly Index[] | null>;
   readonly timing: StoreTiming;
 }
 
@@ -163,7 +163,7 @@ export class Watches {
     this.move(watcher, "looking");
     const limit = (unclear.at(-1) as RecordedEntry).index - first.index + 1;
     const poll = async (): Promise<void> => {
-      const told = await this.parts.tells(thing, first.index, limit);
+      const told = await this.parts.indexesAbout(thing, first.index, limit);
       if (watcher.state !== "looking") return;
       this.move(watcher, "behind");
       // Without history, deliver every entry that may expand: one too many does no harm.

@@ -8,10 +8,10 @@ export interface Plan {
   /** The newest snapshot that the group installs. */
   readonly snap: SnapMeta | null;
   /** True when nothing of the stored log survives the snapshot: it starts again after `snap.id`. */
-  readonly anew: boolean;
+  readonly startsOver: boolean;
   /** Stored entries above this index go. */
   readonly keep: EntryId;
-  /** The entries to write after `keep`, which is the snapshot's entry if `anew`. */
+  /** The entries to write after `keep`, which is the snapshot's entry if `startsOver`. */
   readonly entries: readonly Entry[];
   /** Something besides the commit index changed, or a synced write was asked for. */
   readonly write: boolean;
@@ -50,7 +50,7 @@ export function planAppend(log: LogView, hard: HardState, batches: readonly Appe
   const last = sketch.last();
   invariant(now.commit <= last.index, `commit ${now.commit} is at most the last entry ${last.index}`);
   invariant(now.term >= last.term, `term ${now.term} is at least the last entry's term ${last.term}`);
-  return { hard: now, snap, anew: sketch.startsOver, keep: sketch.keep, entries: sketch.entries, write };
+  return { hard: now, snap, startsOver: sketch.startsOver, keep: sketch.keep, entries: sketch.entries, write };
 }
 
 function checkHard(before: HardState, after: HardState): void {
@@ -60,7 +60,7 @@ function checkHard(before: HardState, after: HardState): void {
   invariant(kept, `A2 the vote for ${before.vote} in term ${before.term} stands`);
 }
 
-/** A model of the log as the batches so far leave it: the stored log up to `keep` (nothing of it when `anew`), then `entries`. */
+/** A model of the log as the batches so far leave it: the stored log up to `keep` (nothing of it when `startsOver`), then `entries`. */
 class Sketch {
   readonly #log: LogView;
   /** The last entry that is compacted away, or covered by a snapshot of this group. */

@@ -168,7 +168,7 @@ export class DurableLog implements LogStorage {
       );
     }
     ops.push(this.#hardOp(plan.hard, last, chain));
-    if (cuts) await this.#lowerGuard(plan.anew ? floor : base);
+    if (cuts) await this.#lowerGuard(plan.startsOver ? floor : base);
     if (failpoints.at !== null) await failpoints.at("beforeAppendSync");
     await this.#write(ops);
     if (failpoints.at !== null) await failpoints.at(cuts ? "afterTruncate" : "afterAppendSync");
@@ -184,7 +184,7 @@ export class DurableLog implements LogStorage {
   #remove(plan: Plan): Op[] {
     const blocks = this.#blocks;
     // All of them at once: compaction keeps the number of blocks small, and a stale one above the snapshot must not survive it.
-    if (plan.anew) return deletions(blocks.startAfter((plan.snap as SnapMeta).id));
+    if (plan.startsOver) return deletions(blocks.startAfter((plan.snap as SnapMeta).id));
     const { deleted, cut } = blocks.cutAfter(plan.keep.index);
     const ops = deletions(deleted);
     if (cut !== null) ops.push({ type: "put", key: blockKey(cut.head.first), value: cut.value });

@@ -20,7 +20,7 @@ export const run: Run = async (call, shell) => {
   const arch = parseProcessor(call.text("arch") ?? process.arch);
   if (arch === undefined) throw usage("there are bundles for amd64 and arm64", "write --arch amd64 or --arch arm64");
   const progress = follow(shell);
-  const fetching = { env: shell.env, report: (text: string) => progress.say(text) };
+  const fetching = { env: shell.env, report: (text: string) => progress.inform(text) };
   const parts = await gatherBundleParts(arch, fetching).finally(() => progress.end());
   const made = await makeBundle(file, compressionLevelDefault, parts);
   const url = `https://HOST/${basename(file)}#sha256=${made.sha256}`;

@@ -12,7 +12,7 @@ export interface DrainOptions {
   readonly deadlineMs?: number | undefined;
   readonly detached: boolean;
   readonly withinMs: number;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
   /** Tells of the instances that leave. */
   readonly evacuation?: Evacuation;
   /** If set, `withinMs` does not run out while an instance starts, stops or runs to its end, or while the drain has a deadline. */
@@ -25,14 +25,14 @@ export async function drain(api: Api, name: string, options: DrainOptions): Prom
   if (!options.detached) await options.evacuation?.begin();
   await askDuty(api, name, "drain", { reason, deadlineMs });
   if (options.detached) return "draining";
-  const wait = { api, name, what: `${name} is drained`, withinMs: options.withinMs, say: options.say };
+  const wait = { api, name, what: `${name} is drained`, withinMs: options.withinMs, inform: options.inform };
   return followNode(wait, async (node) => {
     if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether cluster history node/${name}`);
     if (node.duty === "draining") refuseSilentAgent(node);
     if (node.duty === "decommissioned" || node.duty === "draining") {
       const copies = node.agent?.drainWaits === undefined ? "" : `, and ${printable(node.agent.drainWaits)}`;
       const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : copies;
-      const left = await options.evacuation?.look();
+      const left = await options.evacuation?.poll();
       if (left !== undefined) {
         const advanced = left.advanced || ((left.busy || node.agent?.deadline !== undefined) && options.patient === true);
         return { waiting: `${name} is draining${why}: ${left.text}`, advanced };

@@ -33,13 +33,13 @@ export interface DutyWait {
   readonly name: string;
   readonly what: string;
   readonly withinMs: number;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
 }
 
 /** Polls the row until `evaluate` says that it is ready. A change of leader meanwhile is waited out. */
 export function followNode<A>(w: DutyWait, evaluate: (node: NodeAnswer | null) => Probed<A> | Promise<Probed<A>>): Promise<A> {
   const hint = `it goes on without you: aether node show ${w.name}`;
-  return waitFor({ what: w.what, withinMs: w.withinMs, everyMs: 100, say: w.say, hint }, async () => {
+  return waitFor({ what: w.what, withinMs: w.withinMs, everyMs: 100, inform: w.inform, hint }, async () => {
     try {
       return await evaluate(await findNode(w.api, w.name));
     } catch (error) {

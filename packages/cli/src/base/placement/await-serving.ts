@@ -47,7 +47,7 @@ export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): 
   let hasWaited = false;
   const report = (text: string): void => {
     hasWaited = true;
-    progress.say(text);
+    progress.inform(text);
   };
   try {
     const down = await poll(api, awaiting, report).finally(() => progress.end());

@@ -59,7 +59,7 @@ it("a drain says that it waits for the availability of a service whose other ins
   const lines: string[] = [];
   const evacuation = new Evacuation(api, "n1", (line) => lines.push(line));
   await evacuation.begin();
-  await evacuation.look();
+  await evacuation.poll();
   expect(lines).toEqual([`db.0 waits: ${why}`]);
   expect(await planDrain(clusterWith({ ...database, volumes: volumesWith("n1") }), ["n1"])).toMatchObject([{ action: "stop" }]);
 });

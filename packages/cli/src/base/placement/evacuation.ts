@@ -37,7 +37,7 @@ export class Evacuation {
   }
 
   /** Tells what has changed. Undefined once no instance is on the node or on its way. */
-  async look(): Promise<{ readonly text: string; readonly advanced: boolean; readonly busy: boolean } | undefined> {
+  async poll(): Promise<{ readonly text: string; readonly advanced: boolean; readonly busy: boolean } | undefined> {
     const before = this.#open.size;
     if (before === 0) return undefined;
     const carried = await readCarried(this.#api, this.#node);

@@ -23,7 +23,7 @@ export interface OpenOptions {
   readonly access: Access;
   /** Where a copy of one on the network is made; what is there is removed first. */
   readonly copyTo: string;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
 }
 
 /** Opens the repository without writing to it. The commit is looked up, but not verified yet. */
@@ -35,7 +35,7 @@ export async function openPlace({ repository: url, commit }: BackupPlace, o: Ope
       "a bare one is expected: backup.git of a member's data folder, or a clone --bare",
     );
   }
-  o.say(url);
+  o.inform(url);
   const repository = await openLocal(url).catch((error: unknown) => {
     throw error instanceof Refused ? usage(error.message, "git clone --bare makes a copy that can be read") : error;
   });
@@ -60,8 +60,8 @@ const codes: Readonly<Record<"refused" | "unreachable" | "missing" | "here", Exi
 
 async function openRemote(url: string, commit: string, o: OpenOptions): Promise<OpenedPlace> {
   await rm(o.copyTo, { recursive: true, force: true });
-  o.say(`copying ${url}`);
-  const opened = await reading(() => clone({ url, ...o.access }, o.copyTo, { commit, onProgress: copyProgress(url, o.say) }));
+  o.inform(`copying ${url}`);
+  const opened = await reading(() => clone({ url, ...o.access }, o.copyTo, { commit, onProgress: copyProgress(url, o.inform) }));
   if (opened.ok) return { reader: new BackupReader(opened.repository, registry), commit: opened.commit };
   throw new Failure(codes[opened.kind], `${url}: ${opened.why}`, chooseHint(opened.kind, opened.cause));
 }

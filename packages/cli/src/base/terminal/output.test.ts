@@ -60,7 +60,7 @@ describe("progress of steps", () => {
     const progress = stepProgress(["look", "leap"], out);
     progress.begin(0);
     expect(out.written.join("")).toBe("[1/2] look … ");
-    progress.say("around");
+    progress.inform("around");
     progress.done("nothing there");
     progress.begin(1);
     progress.failed("too far");
@@ -71,7 +71,7 @@ describe("progress of steps", () => {
     const out = sink(true);
     const progress = stepProgress(["look", "leap"], out);
     progress.begin(0);
-    progress.say("x".repeat(200));
+    progress.inform("x".repeat(200));
     const frames = out.written;
     expect(frames).toHaveLength(2);
     expect(frames[1]).toContain("\u001B[2A");
@@ -87,11 +87,11 @@ it("a wait says what it waits for after two seconds, and a shorter one says noth
   const out = sink(false);
   const progress = stepProgress(["start"], out);
   progress.begin(0);
-  progress.say("waiting for n1");
+  progress.inform("waiting for n1");
   vi.advanceTimersByTime(1_500);
-  progress.say("waiting for n2");
+  progress.inform("waiting for n2");
   vi.advanceTimersByTime(1_500);
-  progress.say("waiting for n3");
+  progress.inform("waiting for n3");
   progress.done("all answer");
   await noteIfSlow(out, "quick work", Promise.resolve());
   void noteIfSlow(out, "slow work", new Promise(() => undefined));
@@ -103,7 +103,7 @@ describe("following one thing", () => {
   it("says each new state once", () => {
     const out = sink(false);
     const progress = follow(out);
-    for (const text of ["draining", "draining", "drained"]) progress.say(text);
+    for (const text of ["draining", "draining", "drained"]) progress.inform(text);
     progress.end();
     expect(out.written.join("")).toBe("draining\ndrained\n");
   });
@@ -111,8 +111,8 @@ describe("following one thing", () => {
   it("stays in one line of a terminal, and leaves that line empty", () => {
     const out = sink(true);
     const progress = follow(out);
-    progress.say("draining");
-    progress.say("x".repeat(100));
+    progress.inform("draining");
+    progress.inform("x".repeat(100));
     progress.end();
     expect(out.written).toEqual(["\r\u001B[2Kdraining", `\r\u001B[2K${"x".repeat(59)}`, "\r\u001B[2K"]);
   });

@@ -10,7 +10,7 @@ export interface StepProgress {
   /** Begins step `at` (from 0). The caller ends the step before it first, with `done` or `failed`. */
   begin(at: number): void;
   /** What the running step is at. A log gets it only if the step lasts. */
-  say(detail: string): void;
+  inform(detail: string): void;
   done(detail: string): void;
   failed(detail: string): void;
 }
@@ -46,7 +46,7 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
       Object.assign(running, { state: "running", detail: "", startedMs: out.now() });
       view.began(running);
     },
-    say: (detail) => {
+    inform: (detail) => {
       if (running === undefined || running.detail === detail) return;
       running.detail = detail;
       view.updated(running);
@@ -123,23 +123,23 @@ function cut(line: string, step: Drawn, columns: number): string {
 
 /** For commands that follow one thing to its end: each new state once, in place on a terminal. */
 export interface Follow {
-  say(text: string): void;
+  inform(text: string): void;
   /** Clears the line in place: what came of it goes to stdout. */
   end(): void;
 }
 
-/** On a terminal in one line, cut to its width: a line that wraps could not be taken back. A line of `tell` stays. */
+/** On a terminal in one line, cut to its width: a line that wraps could not be taken back. A line of `printLine` stays. */
 export function follow(
   shell: Pick<Shell, "err" | "errIsTerminal" | "columns">,
-): Follow & { readonly tell: (line: string) => void } {
+): Follow & { readonly printLine: (line: string) => void } {
   let last = "";
   return {
-    say: (text) => {
+    inform: (text) => {
       if (text === last) return;
       last = text;
       shell.err(shell.errIsTerminal ? `\r\u001B[2K${text.slice(0, shell.columns - 1)}` : `${text}\n`);
     },
-    tell: (line) => shell.err(shell.errIsTerminal ? `\r\u001B[2K${line}\n${last.slice(0, shell.columns - 1)}` : `${line}\n`),
+    printLine: (line) => shell.err(shell.errIsTerminal ? `\r\u001B[2K${line}\n${last.slice(0, shell.columns - 1)}` : `${line}\n`),
     end: () => {
       if (shell.errIsTerminal && last !== "") shell.err("\r\u001B[2K");
     },

@@ -13,7 +13,7 @@ export interface Waiting {
   readonly hint?: string;
   /** Replaces the usual failure when time is over. It gets what was seen last. */
   readonly timedOut?: (seen: string) => Failure;
-  readonly say?: (text: string) => void;
+  readonly inform?: (text: string) => void;
 }
 
 /** Probes until it is ready. When time is over: exit code 5, saying what was waited for and what was seen last. */
@@ -22,7 +22,7 @@ export async function waitFor<A>(w: Waiting, probe: () => Promise<Probed<A>>): P
   for (;;) {
     const seen = await probe();
     if ("ready" in seen) return seen.ready;
-    w.say?.(seen.waiting);
+    w.inform?.(seen.waiting);
     if (seen.advanced === true) until = performance.now() + w.withinMs;
     else if (performance.now() >= until) {
       if (w.timedOut !== undefined) throw w.timedOut(seen.waiting);

@@ -32,7 +32,7 @@ interface RunOptions {
   readonly what?: string;
   readonly hint?: string;
   /** Gets the newest line that the program has written to stderr. */
-  readonly say?: (line: string) => void;
+  readonly inform?: (line: string) => void;
 }
 
 const runMsMax = 3_600_000;
@@ -41,13 +41,13 @@ const errorCharactersMax = 4_000;
 /** Resolves with its output. A failure shows its last lines. */
 export async function runProgram(
   [program = "", ...words]: readonly string[],
-  { cwd, env = toolEnvironment(), what, hint, say }: RunOptions = {},
+  { cwd, env = toolEnvironment(), what, hint, inform }: RunOptions = {},
 ): Promise<string> {
   let errors = "";
   const lastLines = (count: number): readonly string[] => errors.trim().split("\n").slice(-count).map(printable);
   const onStderr = (text: string): void => {
     errors = (errors + text).slice(-errorCharactersMax);
-    say?.(lastLines(1).join(""));
+    inform?.(lastLines(1).join(""));
   };
   const options = { cwd, env, timeout: runMsMax, maxBuffer: Infinity, onStderr };
   const { error, stdout } = await runToEnd(program, words, options, (stdin) => stdin.destroy());

@@ -38,7 +38,7 @@ export const run: Run = async (call, shell) => {
   const logins = ownLogins(shell.env);
   const waiting = {
     withinMs: Math.ceil(call.duration("timeout") ?? 600_000),
-    report: (text: string) => progress.say(printable(text)),
+    report: (text: string) => progress.inform(printable(text)),
   };
   const bootstrap = async (connection: Connection): Promise<void> => {
     const request: PushRequest = {
@@ -114,10 +114,10 @@ async function invite({ api, context }: Connection, call: Invocation, role: stri
 }
 
 function showEvent(event: LauncherEvent, progress: ReturnType<typeof follow>): void {
-  if (event.type === "staging") progress.say("verifying the blobs");
-  if (event.type === "step") progress.tell(printable(`${event.kind}: ${event.text}`));
-  if (event.type === "undone") progress.tell(printable(`${event.kind}: undone`));
-  if (event.type === "note") progress.tell(printable(event.text));
+  if (event.type === "staging") progress.inform("verifying the blobs");
+  if (event.type === "step") progress.printLine(printable(`${event.kind}: ${event.text}`));
+  if (event.type === "undone") progress.printLine(printable(`${event.kind}: undone`));
+  if (event.type === "note") progress.printLine(printable(event.text));
 }
 
 /** Success is what the node's own agent reports. */

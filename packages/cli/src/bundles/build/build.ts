@@ -28,7 +28,7 @@ export const run: Run = async (call, shell) => {
   const cache = bundleCache(shell.env);
   const progress = follow(shell);
   const bundles = await untilInterrupted(shell, async () => {
-    progress.say("packing the launcher");
+    progress.inform("packing the launcher");
     return buildRoles(roles, {
       to: resolve(homePath(call.text("to") ?? ".")),
       cache,
@@ -36,8 +36,8 @@ export const run: Run = async (call, shell) => {
       launcher: await packLauncher(cache),
       sign,
       env: shell.env,
-      report: (text) => progress.say(text),
-      warn: progress.tell,
+      report: (text) => progress.inform(text),
+      warn: progress.printLine,
     });
   });
   progress.end();

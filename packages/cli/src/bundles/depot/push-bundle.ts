@@ -63,7 +63,7 @@ async function uploadBlobs(connection: Depot, shell: Terminal, source: BundleSou
     done += Math.max(0, bytes - (sent.get(digest) ?? 0));
     sent.set(digest, Math.max(bytes, sent.get(digest) ?? 0));
     const percent = Math.floor((100 * done) / total / step) * step;
-    if (total > quietBytes) progress.say(`pushing ${bundleText(source.index)} (${bytesText(total)}): ${percent} %`);
+    if (total > quietBytes) progress.inform(`pushing ${bundleText(source.index)} (${bytesText(total)}): ${percent} %`);
   };
   async function* read(blob: BlobRef, offset: number): AsyncIterable<Uint8Array> {
     if (blob.digest === source.id) yield source.indexBytes.subarray(offset);
@@ -74,7 +74,7 @@ async function uploadBlobs(connection: Depot, shell: Terminal, source: BundleSou
     if (hasFailed) return;
     const tag = { ...blobTag(blob.digest), temporary: true };
     try {
-      await transferArtifact(members, { ...blob, tag, read: (offset) => read(blob, offset), say: (_, at) => count(blob, at) });
+      await transferArtifact(members, { ...blob, tag, read: (offset) => read(blob, offset), inform: (_, at) => count(blob, at) });
     } catch (error) {
       hasFailed = true;
       // A member that gets wrong bytes blames the upload. No further try helps if they are wrong in the file.

@@ -46,7 +46,7 @@ export async function awaitRole(api: Api, node: string, shell: Shell): Promise<N
     for await (const { now } of poll(shell, () => clientOf(api).nodeRoles.get(node))) {
       if (now.state === "installed" || now.state === "failed") return now;
       const last = now.steps.at(-1);
-      progress.say(printable([now.state, now.why || (last === undefined ? [] : `${last.step} is done`)].flat().join(": ")));
+      progress.inform(printable([now.state, now.why || (last === undefined ? [] : `${last.step} is done`)].flat().join(": ")));
     }
     throw new Failure(exit.notReady, `${node} has not installed its role yet`, `see: aether bundle status ${node}`);
   } finally {

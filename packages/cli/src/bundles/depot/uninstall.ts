@@ -43,7 +43,7 @@ async function awaitRemoval(api: Api, node: string, shell: Shell): Promise<RoleR
   try {
     for await (const { now } of poll(shell, () => clientOf(api).roleRemovals.get(node))) {
       if (now.state !== "removing") return now;
-      progress.say(printable(now.why === "" ? `removing ${now.role}` : `waiting for the agent of ${node}`));
+      progress.inform(printable(now.why === "" ? `removing ${now.role}` : `waiting for the agent of ${node}`));
     }
     throw new Failure(exit.notReady, `${node} has not removed its role yet`, `see: aether bundle status ${node}`);
   } finally {

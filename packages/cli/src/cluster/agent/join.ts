@@ -49,7 +49,7 @@ export const run = hostCommand(async (host, call, shell) => {
     token: await readToken(call, shell),
     observeOnly: call.switched("observe-only") || checkedObserveOnly(variable(shell, "AETHER_OBSERVE_ONLY")),
     withinMs: Math.min(timerMsMax, Math.ceil(call.duration("timeout") ?? 30_000)),
-    report: (text) => progress.say(printable(text)),
+    report: (text) => progress.inform(printable(text)),
   };
   return untilInterrupted(shell, async () => {
     // A second pass is for an agent that learns only now that it was revoked or shut down.
@@ -164,7 +164,7 @@ async function bringOnDuty(
     await startAgent(host, identity, withinMs);
   }
   const hint = `the agent keeps trying: ${host.spell("aether agent status")}`;
-  const waiting = { what: `node ${identity.name} is on duty`, withinMs, hint, say: report };
+  const waiting = { what: `node ${identity.name} is on duty`, withinMs, hint, inform: report };
   return followAgent(
     host,
     { t: "addresses", addresses },

@@ -80,7 +80,7 @@ export async function refuseWithRootDisks(host: Pick<AgentHost, "folder" | "spel
 async function tellCluster(host: AgentHost, identity: AgentIdentity, withinMs: number, shell: Shell): Promise<void> {
   const progress = follow(shell);
   try {
-    progress.say(`node ${identity.name} is leaving`);
+    progress.inform(`node ${identity.name} is leaving`);
     if ((await askAgent(host.folder.path, { t: "status" })) === null) await startAgent(host, identity);
     const hint = `the agent leaves when it reaches a member; if the cluster is gone: ${host.spell("aether agent leave --force")}`;
     await followAgent(host, { t: "leave" }, { what: "the cluster confirms", withinMs, hint }, () => false);

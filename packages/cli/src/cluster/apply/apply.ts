@@ -48,7 +48,7 @@ export const run: Run = async (call, shell) => {
     plan,
     secrets: knownSecrets(plan, shell),
     withinMs,
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   try {
     if (!call.switched("dry-run")) await syncJournal(shell, plan.name);
@@ -273,8 +273,8 @@ async function send(
 
 /** Until every member that answers has applied the entry: by then it says whether it wants a restart. */
 async function awaitApplied(a: Applying, index: number): Promise<void> {
-  const { withinMs, say: report } = a;
-  await waitFor({ what: "every member has the new configuration", withinMs, say: report }, async () => {
+  const { withinMs, inform: report } = a;
+  await waitFor({ what: "every member has the new configuration", withinMs, inform: report }, async () => {
     const late = (await askMembers(a)).filter(({ configuration }) => (configuration?.index ?? 0) < index);
     return late.length === 0 ? { ready: null } : { waiting: `waiting for ${late.map(({ node }) => node).join(", ")}` };
   });

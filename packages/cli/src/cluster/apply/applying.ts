@@ -13,7 +13,7 @@ export interface Applying {
   readonly plan: ClusterPlan;
   readonly secrets: KnownSecrets;
   readonly withinMs: number;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
   /** To the backups that a changed `[volume_backup]` deletes. */
   readonly consent?: Consent;
 }

@@ -26,7 +26,7 @@ async function apply(done: Parameters<typeof tryChangedRemote>[1], member: Membe
     plan: { settings: { backup: { remote: inFile } } },
     connection: { api: { call } },
     withinMs: 5_000,
-    say: () => undefined,
+    inform: () => undefined,
   };
   return { warning: await tryChangedRemote(applying as unknown as Applying, done), calls };
 }

@@ -32,7 +32,7 @@ export async function tryChangedRemote(a: Applying, { changes, renewed }: Change
   }
 }
 
-async function pushTo({ connection, withinMs, say: report }: Applying, remote: string): Promise<void> {
+async function pushTo({ connection, withinMs, inform: report }: Applying, remote: string): Promise<void> {
   const { backups } = clientOf(connection.api);
   const timeoutMs = Math.min(withinMs, requestMsMax);
   report("pushing a backup to the remote");

@@ -28,10 +28,10 @@ export async function updateJournal(home: string, plan: ClusterPlan, { backupTok
 }
 
 /** After the journal: the members' agents of a local cluster follow `[members] agents`. */
-export async function updateAgents({ shell, plan, connection, withinMs, say }: Applying): Promise<void> {
+export async function updateAgents({ shell, plan, connection, withinMs, inform }: Applying): Promise<void> {
   const folder = clusterFolder(shell.home, plan.name);
   const journal = await readJournal(folder.journal);
-  if (journal !== null) await reconcileLocalAgents(connection.context, { journal, folder, withinMs, say });
+  if (journal !== null) await reconcileLocalAgents(connection.context, { journal, folder, withinMs, inform });
 }
 
 /**

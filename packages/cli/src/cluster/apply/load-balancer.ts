@@ -47,7 +47,10 @@ export async function checkNewLoadBalancer({ plan: { configuration }, connection
 }
 
 /** Returns the plan whose configuration names the load balancer exactly if the file asks for one. */
-export async function prepareLoadBalancer({ plan, shell, say: report }: Applying, cluster: ClusterAnswer): Promise<ClusterPlan> {
+export async function prepareLoadBalancer(
+  { plan, shell, inform: report }: Applying,
+  cluster: ClusterAnswer,
+): Promise<ClusterPlan> {
   const created = createdResourcesIn(plan.configuration) ?? {
     cluster_id: cluster.recoveries?.[0]?.clusterId ?? cluster.clusterId,
   };
@@ -64,7 +67,7 @@ export async function prepareLoadBalancer({ plan, shell, say: report }: Applying
 }
 
 /** The role that Aether has created at AWS names the target group of `[cloud] load_balancer`, and the leader cannot change its own role. */
-export async function grantTargetGroup({ plan, shell, say: report }: Applying, inForce: unknown): Promise<void> {
+export async function grantTargetGroup({ plan, shell, inform: report }: Applying, inForce: unknown): Promise<void> {
   const created = createdResourcesIn(plan.configuration);
   if (plan.cloud?.provider !== "aws" || created?.identity === undefined) return;
   const { loadBalancer } = plan.cloud;
@@ -75,7 +78,7 @@ export async function grantTargetGroup({ plan, shell, say: report }: Applying, i
   );
 }
 
-export async function deleteUnwantedLoadBalancer({ plan, shell, say: report }: Applying): Promise<void> {
+export async function deleteUnwantedLoadBalancer({ plan, shell, inform: report }: Applying): Promise<void> {
   const created = createdResourcesIn(plan.configuration);
   if (plan.cloud?.createLoadBalancer !== false || created === undefined) return;
   const cloud = cloudProvider(plan.name, plan.cloud, shell);

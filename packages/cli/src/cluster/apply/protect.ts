@@ -73,10 +73,10 @@ async function prepareNodes(api: Api, call: Invocation, shell: Shell): Promise<v
     withinMs: call.duration("timeout") ?? waitMs,
     everyMs: 2_000,
     hint: "no port was closed; for the remedies: aether node check --only network; then run this again",
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   await waitFor(waiting, async () => {
-    const reports = await forEachNode(unready, (name) => prepareNode(api, name, installed), waiting.say);
+    const reports = await forEachNode(unready, (name) => prepareNode(api, name, installed), waiting.inform);
     const faulty = reports.filter(({ fault }) => fault !== undefined);
     const advanced = faulty.length < unready.length;
     unready = faulty.map(({ name }) => name);

@@ -39,8 +39,8 @@ export async function restartForConfiguration(a: Applying): Promise<Rolled> {
 }
 
 /** Resolves with the members, in the order in which they have restarted. */
-async function followRestart({ connection, shell, plan, say }: Applying, id: string): Promise<readonly string[]> {
-  say(`restarting members: operation ${id}`);
+async function followRestart({ connection, shell, plan, inform }: Applying, id: string): Promise<readonly string[]> {
+  inform(`restarting members: operation ${id}`);
   if (shell.errIsTerminal) shell.err("\n");
   const ended = await watchOperation(connection.api, id, shell);
   const done = ended.targets.filter(({ state }) => state === "done");

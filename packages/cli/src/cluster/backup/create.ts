@@ -22,7 +22,7 @@ export const run: Run = async (call, shell) => {
       printResult(call, shell, { index }, `asked for at index ${index}; aether backup list shows when it is there`);
       return exit.done;
     }
-    progress.say("asked for a backup");
+    progress.inform("asked for a backup");
     const timeoutMs = call.duration("timeout") ?? waitMs;
     const done = await clientOf(connection.api).backups.trigger({ body: {}, timeoutMs });
     progress.end();

@@ -43,7 +43,7 @@ export const run: Run = async (call, shell) => {
   await refuseUsedFolder(folder);
   const connection = await connect(call, shell);
   const progress = follow(shell);
-  const report: Report = (text) => progress.say(text);
+  const report: Report = (text) => progress.inform(text);
   try {
     const holders = await findHolders(connection, shell);
     await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -105,7 +105,7 @@ async function copyNewestIntact(holders: readonly Holder[], folder: string, shel
 async function copyVerified({ name, api }: Holder, repository: string, report: Report) {
   report(`copying the backups of ${name}`);
   await copyRepository(api, repository);
-  const options = { access: { credentials: null }, copyTo: repository, say: () => report("verifying the newest backup") };
+  const options = { access: { credentials: null }, copyTo: repository, inform: () => report("verifying the newest backup") };
   const { reader, commit } = await openPlace({ repository, commit: null }, options);
   const things: WantedThing[] = [];
   const keepArtifact = (thing: WantedThing): void => {

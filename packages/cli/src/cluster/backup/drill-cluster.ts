@@ -172,13 +172,13 @@ export class DrillCluster {
     const report = (text: string): void => this.shell.err(`${text}\n`);
     if ("place" in source) {
       const known = source.recovery === undefined ? null : remoteOf(source.recovery);
-      return openPlace(source.place, { access: await accessTo(source.place, this.shell, known), copyTo, say: report });
+      return openPlace(source.place, { access: await accessTo(source.place, this.shell, known), copyTo, inform: report });
     }
     if (connection === null) throw new Error("a commit of a cluster needs a connection to it");
     report("copying the cluster's repository");
     await prefetchCommit(connection.api, source.cluster, this.waitMs);
     await copyRepository(connection.api, copyTo);
-    return openPlace({ repository: copyTo, commit: source.cluster }, { access: { credentials: null }, copyTo, say: report });
+    return openPlace({ repository: copyTo, commit: source.cluster }, { access: { credentials: null }, copyTo, inform: report });
   }
 
   /** The commit that the throw-away cluster makes of what it has. */

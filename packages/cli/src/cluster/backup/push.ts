@@ -14,7 +14,7 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const progress = follow(shell);
   try {
-    progress.say("pushing");
+    progress.inform("pushing");
     const append = call.switched("append");
     const body = { force: call.switched("force"), ...(append && { append }) };
     const timeoutMs = call.duration("timeout") ?? waitMs;

@@ -120,7 +120,7 @@ async function apply(
   consent: Consent,
 ) {
   const progress = follow(shell);
-  const watching = await watchRestore(connection.context, plan.index, (text) => progress.say(text));
+  const watching = await watchRestore(connection.context, plan.index, (text) => progress.inform(text));
   try {
     const body = { ...source, only: call.texts("only"), ...(!call.switched("yes") && { plan: plan.digest }) };
     const timeoutMs = call.duration("timeout") ?? waitMs;

@@ -77,9 +77,9 @@ export async function verifyBackup(
   const opened = await openPlace(begun === undefined ? place : { ...place, commit: begun.commit }, {
     access,
     copyTo: copyOf(b),
-    say: (text) => b.steps.say(text),
+    inform: (text) => b.steps.inform(text),
   });
-  b.steps.say(`commit ${shortCommit(opened.commit)}`);
+  b.steps.inform(`commit ${shortCommit(opened.commit)}`);
   const things: WantedThing[] = [];
   const verified = await reading(() => opened.reader.verify(opened.commit, (thing) => void things.push(thing)));
   const { sound, faults, faultsTotal, files, manifest } = verified;
@@ -210,7 +210,7 @@ async function restoreNow(b: Bootstrap, api: Api, { things, commit, manifest }: 
   await b.steps.write({ fromBackup: { ...begun, restoration } });
   const source = { commit, index: manifest.index, at: manifest.at };
   const done = await runner.run(desired, source, submitter(api, b.waitMs), ({ staged, parts }) =>
-    b.steps.say(`staged ${staged} of ${parts} parts`),
+    b.steps.inform(`staged ${staged} of ${parts} parts`),
   );
   if ("rejected" in done)
     throw done.message.includes("cannot be restored") ? new Failure(exit.failed, done.message, newerVersionHint) : refused(done);

@@ -33,7 +33,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   if (!agents) return { runsWorkloads: false };
   const connection = await connectContext(context);
   try {
-    const w = { connection, withinMs: b.waitMs, say: (text: string) => b.steps.say(text) };
+    const w = { connection, withinMs: b.waitMs, inform: (text: string) => b.steps.inform(text) };
     const { featureLevel } = await clientOf(connection.api).cluster.get();
     if (isBelowFloor(featureLevel)) {
       b.steps.warn("bundle_url or the image has a release that is too old for this command; next: aether cluster upgrade");
@@ -41,7 +41,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
     }
     const names = nodes.map(({ name }) => name);
     const hint = "an agent's log is on its machine: sudo journalctl -u aetherd-agent; then run this again";
-    if (b.plan.cloud !== null) w.say("the machines install their packages, and then start their agents");
+    if (b.plan.cloud !== null) w.inform("the machines install their packages, and then start their agents");
     await untilNone(w, "the members' agents are on duty", hint, () => absentAgents(w, names));
     warnOfIdentity(b);
     if (!isLocalPlan(b.plan)) await verifyNetwork(b, connection.api);
@@ -58,8 +58,8 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
 
 /** The nodes of a local cluster share one host. If a check cannot run, the cluster is made all the same. */
 async function checkHosts({ plan, steps, waitMs }: Bootstrap, api: Api, names: readonly string[]): Promise<void> {
-  steps.say("checking the hosts");
-  const check = (name: string) => checkWhenInstalled(api, name, waitMs, (text) => steps.say(text));
+  steps.inform("checking the hosts");
+  const check = (name: string) => checkWhenInstalled(api, name, waitMs, (text) => steps.inform(text));
   try {
     steps.hostSummary = formatSummary(await forEachNode(isLocalPlan(plan) ? names.slice(0, 1) : names, check, () => undefined));
   } catch (error) {

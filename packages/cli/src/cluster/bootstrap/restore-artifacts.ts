@@ -34,7 +34,7 @@ export async function restoreArtifacts(
         digest,
         bytes,
         read: (offset) => partsAt(from, { digest, bytes }, offset, folder.root),
-        say: (doing, done) => steps.say(`${doing} artifact ${name}: ${Math.floor((100 * done) / bytes)} %`),
+        inform: (doing, done) => steps.inform(`${doing} artifact ${name}: ${Math.floor((100 * done) / bytes)} %`),
       });
     await send()
       .catch(send)

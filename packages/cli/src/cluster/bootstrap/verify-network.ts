@@ -23,7 +23,7 @@ async function awaitRouters({ plan, steps }: Bootstrap, api: Api): Promise<reado
     // A cloud's machine installs its packages after it has joined, so there "unavailable" may pass.
     const isSettled = nodes.length >= plan.size && lacking.every(({ state }) => state === "unavailable" && plan.cloud === null);
     if (isSettled || performance.now() > deadline) return lacking;
-    steps.say("waiting for the private network");
+    steps.inform("waiting for the private network");
     await sleep(500);
   }
 }

@@ -49,8 +49,8 @@ const streamMs = 2_000;
  */
 export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: Peers): Promise<Did<ReadyCluster>> {
   const wasReady = b.steps.journal.state === "ready";
-  const report = (text: string): void => b.steps.say(text);
-  const wait = { withinMs: b.waitMs, say: report, hint: "aether cluster status shows which one is not" };
+  const report = (text: string): void => b.steps.inform(text);
+  const wait = { withinMs: b.waitMs, inform: report, hint: "aether cluster status shows which one is not" };
   if (!wasReady) await waitFor({ ...wait, what: "every node is on duty" }, () => allOnDuty(peers));
   await waitFor({ ...wait, what: "every member is ready" }, () => allReady(peers));
   if (!wasReady) {

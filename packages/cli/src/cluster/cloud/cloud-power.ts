@@ -20,9 +20,9 @@ const runWithin = minutes(10);
  * context have it then.
  */
 export async function startInCloud(
-  m: Managed & { readonly journal: Journal; readonly withinMs: number; readonly say: (text: string) => void },
+  m: Managed & { readonly journal: Journal; readonly withinMs: number; readonly inform: (text: string) => void },
 ): Promise<readonly string[]> {
-  const { journal, say } = m;
+  const { journal, inform } = m;
   if (journal.identity === null || !journal.formed) {
     throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
   }
@@ -30,7 +30,7 @@ export async function startInCloud(
   const instances = await provider(cloud.compute.list(ownLabels(journal)));
   const start = async (instance: Instance): Promise<void> => {
     if (instance.state === "running") return;
-    say(`starting ${instance.name}`);
+    inform(`starting ${instance.name}`);
     if (instance.state === "stopped") await provider(cloud.compute.power(instance.id, "start"));
     await provider(cloud.compute.awaitState(instance.id, ["running"], runWithin));
   };
@@ -46,7 +46,7 @@ export async function startInCloud(
   try {
     const nodes = (now.identity?.nodes ?? []).map((node) => ({ ...node, address: dialOf(node) }));
     const there = nodes.filter(({ name }) => instances.some((instance) => instance.name === name));
-    await awaitDaemons(cloud, connection, there, journal.name, m.withinMs, say);
+    await awaitDaemons(cloud, connection, there, journal.name, m.withinMs, inform);
     const { advice } = await viewWithMachines(await viewCluster(connection, m.shell.home), connection, m.shell);
     if (advice?.isLost === true) {
       const { summary, next } = advice;

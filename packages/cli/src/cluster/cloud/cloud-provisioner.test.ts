@@ -24,7 +24,7 @@ it("begins another attempt where the vendor knows the first one, and keeps it fo
     secret: redact("the secret of this test's cluster"),
     steps: {
       journal,
-      say: () => undefined,
+      inform: () => undefined,
       write: async (change: (j: object) => object) => Object.assign(journal, change(journal)),
     },
     provider: { compute: { ensure, list: () => succeed([{ id: "7" }]) } },

@@ -109,7 +109,7 @@ async function provision(
   const done = new Map<string, string>();
   const report = (node: string, what: string): void => {
     done.set(node, what);
-    b.steps.say([...done].map(([name, words]) => `${name} ${words}`).join(", "));
+    b.steps.inform([...done].map(([name, words]) => `${name} ${words}`).join(", "));
   };
   const wasCreated = await sideBySide([...identity.nodes.keys()], (at) => ensureMachine(b, settings, joins, at, report, made));
   const created = wasCreated.filter(Boolean).length;
@@ -178,7 +178,7 @@ const noRoom = (node: string, refusals: readonly string[]): Failure =>
 
 /** Records the machines in the log, so that the leader manages them. The fixed request id makes this safe to repeat. */
 async function adopt(b: Bootstrap, identity: Identity, api: Api): Promise<void> {
-  b.steps.say(`giving ${counted(identity.nodes.length, "machine")} to the leader`);
+  b.steps.inform(`giving ${counted(identity.nodes.length, "machine")} to the leader`);
   for (const node of identity.nodes) {
     if (typeof node.machine?.instance !== "string") throw new Error(`${node.name} is a member and has no machine`);
     const { attempt: tried, zone, size, instance } = node.machine;

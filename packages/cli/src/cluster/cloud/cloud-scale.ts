@@ -9,9 +9,9 @@ const everyMs = 200;
 const hint = "it goes on without you: aether cluster status";
 
 /** Resolves when the node is on duty. A refusal that no further try will resolve ends the wait with the vendor's own words. */
-export async function awaitAdded(s: Pick<Scaling, "connection" | "withinMs" | "say">, name: string): Promise<void> {
+export async function awaitAdded(s: Pick<Scaling, "connection" | "withinMs" | "inform">, name: string): Promise<void> {
   const { api } = s.connection;
-  await waitFor({ what: `${name} is on duty`, withinMs: s.withinMs, everyMs, say: s.say, hint }, () =>
+  await waitFor({ what: `${name} is on duty`, withinMs: s.withinMs, everyMs, inform: s.inform, hint }, () =>
     whileReachable(async () => {
       const node = await findNode(api, name);
       const machine = await machineOfNode(api, name);
@@ -23,9 +23,9 @@ export async function awaitAdded(s: Pick<Scaling, "connection" | "withinMs" | "s
 }
 
 /** Resolves when the vendor has no machine of the node any more, as far as the leader saw. */
-export async function awaitRemoved(s: Pick<Scaling, "connection" | "withinMs" | "say">, name: string): Promise<void> {
+export async function awaitRemoved(s: Pick<Scaling, "connection" | "withinMs" | "inform">, name: string): Promise<void> {
   const { api } = s.connection;
-  await waitFor({ what: `the machine of ${name} is gone`, withinMs: s.withinMs, everyMs, say: s.say, hint }, () =>
+  await waitFor({ what: `the machine of ${name} is gone`, withinMs: s.withinMs, everyMs, inform: s.inform, hint }, () =>
     whileReachable(async () => {
       const machine = await machineOfNode(api, name);
       return machine === null || machine.state === "gone" ? { ready: null } : { waiting: `${name}: ${machineText(machine)}` };

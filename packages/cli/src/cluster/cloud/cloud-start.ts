@@ -38,7 +38,7 @@ export async function startMachines(b: Bootstrap, decided: Identity, joins: Join
     const seeds = identity.nodes.map(({ name, member, address }) => ({ name, member, address }));
     const waiting = new Set(identity.nodes.map(({ name }) => name));
     await sideBySide(identity.nodes, async (node) => {
-      b.steps.say(`enrolling ${[...waiting].join(", ")}`);
+      b.steps.inform(`enrolling ${[...waiting].join(", ")}`);
       if ((await enrollNode(b, joins, node, seeds)) === "enrolled") enrolled += 1;
       waiting.delete(node.name);
     });
@@ -46,7 +46,7 @@ export async function startMachines(b: Bootstrap, decided: Identity, joins: Join
   const connection = await connectContext(identity.context);
   try {
     const nodes = identity.nodes.map((node) => ({ ...node, address: dialOf(node) }));
-    await awaitDaemons(b.provider, connection, nodes, b.plan.name, b.waitMs, (text) => b.steps.say(text));
+    await awaitDaemons(b.provider, connection, nodes, b.plan.name, b.waitMs, (text) => b.steps.inform(text));
   } finally {
     connection.close();
   }
@@ -79,7 +79,7 @@ const hints: Readonly<Record<EnrollmentFailed["fault"], string>> = {
 async function learnAddresses(b: Bootstrap, identity: Identity): Promise<readonly Instance[]> {
   const labels = { ...clusterLabels(b.plan.name), [labelKeys.clusterId]: b.steps.journal.ownerId ?? identity.clusterId };
   const names = identity.nodes.map(({ name }) => name);
-  const listing = { list: () => provider(b.provider.compute.list(labels)), say: (text: string) => b.steps.say(text) };
+  const listing = { list: () => provider(b.provider.compute.list(labels)), inform: (text: string) => b.steps.inform(text) };
   const byNode = await listedMachines(names, listing, listedWithinMs);
   const missing = names.find((name) => !byNode.has(name));
   if (missing !== undefined) throw machineGone(missing);
@@ -87,7 +87,7 @@ async function learnAddresses(b: Bootstrap, identity: Identity): Promise<readonl
   return sideBySide([...identity.nodes.entries()], async ([at, node]) => {
     const instance = byNode.get(node.name);
     if (instance === undefined) throw machineGone(node.name);
-    b.steps.say(`waiting until ${[...waiting].join(", ")} run`);
+    b.steps.inform(`waiting until ${[...waiting].join(", ")} run`);
     if (instance.state === "stopped") await provider(b.provider.compute.power(instance.id, "start"));
     const running =
       instance.state === "running"
@@ -108,7 +108,7 @@ async function learnAddresses(b: Bootstrap, identity: Identity): Promise<readonl
 const withAddress = (b: Bootstrap, instance: Instance): Promise<Instance> => {
   if (instance.address !== "") return Promise.resolve(instance);
   const what = `${instance.name} has an address`;
-  return waitFor({ what, withinMs: b.waitMs, everyMs: addressEveryMs, say: (text) => b.steps.say(text) }, async () => {
+  return waitFor({ what, withinMs: b.waitMs, everyMs: addressEveryMs, inform: (text) => b.steps.inform(text) }, async () => {
     const now = await provider(b.provider.compute.get(instance.id));
     return now.address === "" ? { waiting: `${instance.name} has no address yet` } : { ready: now };
   });

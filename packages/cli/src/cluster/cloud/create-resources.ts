@@ -46,7 +46,7 @@ export async function createResources(
   const resources: CloudResource[] = [];
   let created: CreatedResources = { cluster_id: clusterId };
   for (const kind of kinds) {
-    b.steps.say(`creating the ${kindText(kind)}`);
+    b.steps.inform(`creating the ${kindText(kind)}`);
     // `limitAdminSources` narrows the firewall, once it is known that this computer stays in.
     const open = withAdminSources(b.plan.configuration, undefined);
     const owner = { name: b.plan.name, id: clusterId, configuration: withCreatedResources(open, created) };

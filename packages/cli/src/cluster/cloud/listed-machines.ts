@@ -5,7 +5,7 @@ import type { Instance } from "@aether/cloud/internal/contract/provider";
 
 export interface MachineLister {
   readonly list: () => Promise<readonly Instance[]>;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
 }
 
 const everyMs = 500;
@@ -16,7 +16,7 @@ const everyMs = 500;
  */
 export async function listedMachines(
   names: readonly string[],
-  { list, say }: MachineLister,
+  { list, inform }: MachineLister,
   withinMs: number,
 ): Promise<ReadonlyMap<string, Instance>> {
   const until = performance.now() + withinMs;
@@ -24,7 +24,7 @@ export async function listedMachines(
     const byNode = new Map((await list()).map((instance) => [instance.labels[labelKeys.node] ?? instance.name, instance]));
     const missing = names.filter((name) => !byNode.has(name));
     if (missing.length === 0 || performance.now() >= until) return byNode;
-    say(`waiting until ${missing.join(", ")} can be seen`);
+    inform(`waiting until ${missing.join(", ")} can be seen`);
     await sleep(Math.min(everyMs, Math.max(1, until - performance.now())));
   }
 }

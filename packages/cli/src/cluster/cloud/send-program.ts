@@ -41,7 +41,7 @@ export async function sendProgram(b: Bootstrap, instances: readonly Instance[]):
       const report: Report = (text) => {
         if (progress.get(host.name) === text) return;
         progress.set(host.name, text);
-        b.steps.say([...progress].map(([name, words]) => `${name}: ${words}`).join(", "));
+        b.steps.inform([...progress].map(([name, words]) => `${name}: ${words}`).join(", "));
       };
       await installWhenBooted(b, logins, host, report);
       report("has Aether");

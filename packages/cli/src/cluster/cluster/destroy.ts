@@ -130,7 +130,7 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
   const progress = follow(shell);
   await withClusterLock(folder, "cluster destroy", async () => {
     if (journal !== null) await writeJournal(folder.journal, { ...journal, state: "destroying" });
-    await deleteInstances(name, folder, (line) => progress.say(line));
+    await deleteInstances(name, folder, (line) => progress.inform(line));
     await forgetCluster(shell.home, name);
   });
   await rm(folder.root, { recursive: true, force: true, maxRetries: 3 });
@@ -171,7 +171,7 @@ async function destroyInCloud(
   const progress = follow(shell);
   const act = async (): Promise<void> => {
     if (journal !== null) await writeJournal(folder.journal, { ...journal, state: "destroying" });
-    await destroyCloud(doomed, shell, (line) => progress.say(line));
+    await destroyCloud(doomed, shell, (line) => progress.inform(line));
     await forgetCluster(shell.home, name);
   };
   await (isHere ? withClusterLock(folder, "cluster destroy", act) : act());

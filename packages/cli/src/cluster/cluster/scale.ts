@@ -69,7 +69,7 @@ export const run: Run = async (call, shell) => {
   const record = await readLocalRecord(connection, shell.home);
   const progress = follow(shell);
   const withinMs = call.duration("timeout") ?? (isMadeHere(record.journal) ? nodeWaitMs : machineWaitMs);
-  const scaling: Scaling = { shell, connection, ...record, withinMs, say: (text) => progress.say(text) };
+  const scaling: Scaling = { shell, connection, ...record, withinMs, inform: (text) => progress.inform(text) };
   const isOnHosts = record.journal?.hosts !== undefined;
   if (!isOnHosts && call.texts("host").length > 0) throw usage("--host is for provider hosts", "leave it out");
   if (isMadeHere(record.journal) && call.texts("ignore-check").length > 0)
@@ -188,12 +188,12 @@ async function removeNode(s: Scaling, name: string): Promise<void> {
   // A node that never joined carries nothing: it needs no drain, and no quorum counts on it.
   const joined = node !== undefined && node.duty !== "joining";
   if (joined && node.duty !== "shutting-down") {
-    s.say(`draining ${name}`);
-    await drain(s.connection.api, name, { reason, detached: false, withinMs: s.withinMs, say: s.say });
+    s.inform(`draining ${name}`);
+    await drain(s.connection.api, name, { reason, detached: false, withinMs: s.withinMs, inform: s.inform });
   }
-  s.say(`shutting down ${name}`);
-  await shutDown(s.connection.api, name, { force: !joined, reason, withinMs: s.withinMs, say: s.say });
-  if (isLocal(s)) s.journal = await retireLocalNode(s.shell.home, s.folder, s.journal, name, "delete", s.say);
+  s.inform(`shutting down ${name}`);
+  await shutDown(s.connection.api, name, { force: !joined, reason, withinMs: s.withinMs, inform: s.inform });
+  if (isLocal(s)) s.journal = await retireLocalNode(s.shell.home, s.folder, s.journal, name, "delete", s.inform);
   else if (s.hosts !== undefined) await s.hosts.remove(name);
   else await (await import("../cloud/cloud-scale.ts")).awaitRemoved(s, name);
   await forgetNode(s, name);
@@ -210,7 +210,7 @@ async function forgetNode({ connection: { api } }: Scaling, id: string): Promise
 
 /** Makes a node and waits until it is on duty. A local one is written to the journal first, then gets its certificate, then its process. */
 async function addNode(s: Scaling, row: NodeAnswer): Promise<void> {
-  s.say(`adding ${row.name}`);
+  s.inform(`adding ${row.name}`);
   if (s.hosts !== undefined) return s.hosts.add(row);
   if (!isLocal(s)) return (await import("../cloud/cloud-scale.ts")).awaitAdded(s, row.name);
   const { identity } = s.journal;
@@ -226,8 +226,14 @@ async function addNode(s: Scaling, row: NodeAnswer): Promise<void> {
     if (known === undefined) await provider(cloud.compute.delete(old.id));
   }
   await provider(cloud.compute.ensure(instanceSpec(s.journal, identity.clusterId, node, s.folder)));
-  await awaitDaemons(cloud, s.connection, [node], s.journal.name, s.withinMs, s.say);
-  const wait = { api: s.connection.api, name: node.name, what: `${node.name} is on duty`, withinMs: s.withinMs, say: s.say };
+  await awaitDaemons(cloud, s.connection, [node], s.journal.name, s.withinMs, s.inform);
+  const wait = {
+    api: s.connection.api,
+    name: node.name,
+    what: `${node.name} is on duty`,
+    withinMs: s.withinMs,
+    inform: s.inform,
+  };
   await followNode(wait, (now) => {
     if (now?.duty === "on-duty") return { ready: null };
     return { waiting: `${node.name} is ${now?.duty ?? "not known yet"}` };
@@ -255,6 +261,7 @@ async function decideNode(s: LocalScaling, row: NodeAnswer, others: readonly Jou
 async function dropLeftovers(s: LocalScaling): Promise<void> {
   const present = new Set((await presentNodes(s)).map((node) => node.name));
   for (const node of s.journal.identity?.nodes ?? []) {
-    if (!present.has(node.name)) s.journal = await retireLocalNode(s.shell.home, s.folder, s.journal, node.name, "delete", s.say);
+    if (!present.has(node.name))
+      s.journal = await retireLocalNode(s.shell.home, s.folder, s.journal, node.name, "delete", s.inform);
   }
 }

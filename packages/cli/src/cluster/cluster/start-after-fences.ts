@@ -28,7 +28,7 @@ export async function startAfterFences<Result>(
     const fences = error instanceof Failure ? await readFences().catch(() => []) : [];
     if (!fences.some(hasInterfered)) throw error;
   }
-  await waitFor({ what: "every fence has ended", withinMs, say: report, hint: "see: aether fence list" }, async () => {
+  await waitFor({ what: "every fence has ended", withinMs, inform: report, hint: "see: aether fence list" }, async () => {
     const acting = (await readFences()).find(({ state }) => state === "acting");
     return acting === undefined
       ? { ready: null }

@@ -35,7 +35,7 @@ export const run: Run = (call, shell) => {
   };
   return startAfterFences(() => start(call, shell, progress, withinMs), {
     readFences,
-    report: (text) => progress.say(text),
+    report: (text) => progress.inform(text),
     withinMs,
   });
 };
@@ -44,7 +44,7 @@ async function start(call: Invocation, shell: Shell, progress: ReturnType<typeof
   const context = await resolveContext(call, shell);
   await syncJournal(shell, context.cluster.name);
   const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
-  const reportProgress = (text: string): void => progress.say(text);
+  const reportProgress = (text: string): void => progress.inform(text);
   let startedAgents: readonly string[] = [];
   const started = await withClusterLock(folder, "cluster start", async () => {
     if (journal.hosts !== undefined) {
@@ -55,7 +55,7 @@ async function start(call: Invocation, shell: Shell, progress: ReturnType<typeof
       return begun;
     }
     if (journal.cloud !== undefined)
-      return (await import("../cloud/cloud-power.ts")).startInCloud({ shell, folder, journal, withinMs, say: reportProgress });
+      return (await import("../cloud/cloud-power.ts")).startInCloud({ shell, folder, journal, withinMs, inform: reportProgress });
     const names = await startMissing(journal, folder, reportProgress);
     startedAgents = await startLocalAgents(journal, folder);
     const local = await connectContext(context);
@@ -85,7 +85,7 @@ async function start(call: Invocation, shell: Shell, progress: ReturnType<typeof
   const agents = await withClusterLock(folder, "cluster start", async () =>
     reconcileLocalAgents(
       connection.context,
-      { ...(await requireJournal(shell.home, journal.name)), withinMs, say: reportProgress },
+      { ...(await requireJournal(shell.home, journal.name)), withinMs, inform: reportProgress },
       startedAgents,
     ),
   );
@@ -136,7 +136,7 @@ export async function awaitCaughtUp(
   };
   let goal: number | null = null;
   const hint = "aether cluster status shows who is behind";
-  return waitFor({ what: "every member has caught up", withinMs, everyMs: 100, say: reportProgress, hint }, async () => {
+  return waitFor({ what: "every member has caught up", withinMs, everyMs: 100, inform: reportProgress, hint }, async () => {
     const view = await viewCluster(connection, home);
     await failIfLocalEnded(home, view);
     if (!view.quorum.holds)

@@ -23,7 +23,7 @@ export const run: Run = async (call, shell) => {
       return stopDaemons(
         hosts,
         journal,
-        (text) => progress.say(text),
+        (text) => progress.inform(text),
         (text) => shell.err(`warning: ${text}\n`),
       );
     }
@@ -32,7 +32,7 @@ export const run: Run = async (call, shell) => {
     const instances = await provider(cloud.compute.list(ownLabels(journal)));
     const running = instances.filter((instance) => instance.state !== "stopped");
     refuseUnstoppable(cluster.name, running);
-    if (running.length > 0) progress.say(`stopping ${running.map((instance) => instance.name).join(", ")}`);
+    if (running.length > 0) progress.inform(`stopping ${running.map((instance) => instance.name).join(", ")}`);
     // In a cloud the members go first, or their leader would move the work of the first agents that stop.
     const machines = byRole(running);
     const stop = (some: readonly Instance[]) =>

@@ -22,12 +22,12 @@ export async function awaitNewHost({ api, call, shell }: Session, node: string):
   const wait = { what: `${node} serves`, withinMs: call.duration("timeout") ?? waitMs, everyMs: 500, hint: "" };
   try {
     await waitFor(
-      { ...wait, say: (text) => progress.say(text) },
+      { ...wait, inform: (text) => progress.inform(text) },
       async () => (await orNull(probe(api, node))) ?? { waiting: `waiting for ${node}` },
     );
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    progress.tell(`warning: ${printable(error.message)}; see: aether node show ${node}`);
+    progress.printLine(`warning: ${printable(error.message)}; see: aether node show ${node}`);
   } finally {
     progress.end();
   }

@@ -20,7 +20,7 @@ import { renderScript } from "./installer.ts";
 /** Chooses and checks the hosts that `count` needs, before the cluster is told of it. */
 export async function prepareAgents(s: Scaling, call: Invocation, count: number): Promise<AgentProvisioner> {
   const { connection, shell } = s;
-  const cluster = await HostsCluster.open(connection.context.cluster.name, shell, s.say);
+  const cluster = await HostsCluster.open(connection.context.cluster.name, shell, s.inform);
   await removeLeft(s, cluster);
   const installed = new Set((await listInstallations(cluster)).map(nodeOf));
   const placed = [...(await readAgents(s)).values()].filter(
@@ -73,7 +73,7 @@ async function removeLeft(s: Scaling, cluster: HostsCluster): Promise<void> {
 async function install(s: Scaling, cluster: HostsCluster, name: string, host: Host): Promise<void> {
   const current = s.connection.context.cluster;
   const owner = { name: current.name, id: s.journal?.ownerId ?? current.id };
-  s.say(`installing ${name} on ${host.name}`);
+  s.inform(`installing ${name} on ${host.name}`);
   const join = cluster.nodes.map((node) => agentAddressOf(routeOf(host, cluster.hostOf(node))));
   const userData = redact(renderScript(agentCloudConfig({ name, join, token: redact(await tokenFor(s, name)) }, null)));
   const key = { cluster: owner.name, node: name, attempt: 1 };

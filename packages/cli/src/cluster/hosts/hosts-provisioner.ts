@@ -32,7 +32,7 @@ export async function preflightHosts(
   const hosts = (identity?.nodes ?? firstNodes(settings, plan.size)).map((node) => hostOfNode(settings, node));
   const { configuration } = plan;
   const warn = (text: string): void => steps.warn(text);
-  const report = (text: string): void => steps.say(text);
+  const report = (text: string): void => steps.inform(text);
   packAhead(hosts, b.folder);
   report("checking the hosts and the ports between them");
   return { result, detail: await refuseUnfit(instances, { hosts, members: [], ignored, configuration, warn, report }) };
@@ -58,7 +58,7 @@ export function makeHostsProvisioner(settings: HostsSettings): Provisioner {
 
 async function provision(b: Bootstrap, hosts: HostInstances, { nodes }: Identity): Promise<Did<null>> {
   const installer = await Installer.open(hosts, b.steps.journal, b.folder, b.secret);
-  b.steps.say(`installing on ${nodes.map(({ host }) => host?.name).join(", ")}`);
+  b.steps.inform(`installing on ${nodes.map(({ host }) => host?.name).join(", ")}`);
   const places = await sideBySide(nodes, async (node) => {
     const host = hostOfNode(hosts.options.settings, node);
     const isNew = await installer.install(node);
@@ -72,7 +72,7 @@ async function provision(b: Bootstrap, hosts: HostInstances, { nodes }: Identity
 async function start(b: Bootstrap, hosts: HostInstances, identity: Identity): Promise<Did<Identity>> {
   const { nodes } = identity;
   const { journal } = b.steps;
-  const report = (text: string): void => b.steps.say(text);
+  const report = (text: string): void => b.steps.inform(text);
   if (journal.formed) await startDaemons(hosts, journal, report);
   else {
     const installer = await Installer.open(hosts, journal, b.folder, b.secret);

@@ -12,11 +12,16 @@ interface Move {
 }
 
 /** Resolves with false if the old address is still listed in the end. */
-export async function awaitMovedEntrance(api: Api, move: Move, say: (text: string) => void, withinMs = 60_000): Promise<boolean> {
+export async function awaitMovedEntrance(
+  api: Api,
+  move: Move,
+  inform: (text: string) => void,
+  withinMs = 60_000,
+): Promise<boolean> {
   const oldHost = parseAddress(move.from ?? "")?.host;
   if (oldHost === undefined || oldHost === parseAddress(move.to)?.host) return true;
   const what = `the entrance of ${move.name} starts on its new host`;
-  const moved = waitFor({ what, withinMs, everyMs: 500, say }, async () => {
+  const moved = waitFor({ what, withinMs, everyMs: 500, inform }, async () => {
     const { entrances = [] } = (await orNull(clientOf(api).entrances.list())) ?? {};
     const isStale = entrances.some(({ node, host }) => node === move.name && host === oldHost);
     return isStale ? { waiting: what } : { ready: true };

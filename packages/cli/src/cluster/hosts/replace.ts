@@ -51,7 +51,7 @@ interface Replacing extends Vacating {
 
 export async function replaceOnHosts(call: Invocation, shell: Shell, all: Connection): Promise<number> {
   const progress = follow(shell);
-  const open = (): Promise<HostsCluster> => HostsCluster.open(all.context.cluster.name, shell, (text) => progress.say(text));
+  const open = (): Promise<HostsCluster> => HostsCluster.open(all.context.cluster.name, shell, (text) => progress.inform(text));
   try {
     const done = await withClusterLock((await open()).folder, "node replace", async () => {
       const view = await viewWithLeader(all, shell);
@@ -104,14 +104,14 @@ async function replace(r: Replacing, connection: Connection) {
   await cluster.vacate(name, (record) => attemptOf(record) !== attempt && record.host === host.name, givenUp);
   await cluster.abandon(name, (record) => attemptOf(record) !== attempt);
   await cluster.bringUp(node, withinMs);
-  const wait = { api, name, what: `${name} is on duty`, withinMs, say: (text: string) => progress.say(text) };
+  const wait = { api, name, what: `${name} is on duty`, withinMs, inform: (text: string) => progress.inform(text) };
   const member = await followNode(wait, (now) =>
     now?.duty === "on-duty" && now.member !== replaces ? { ready: now.member } : { waiting: `${name} is joining` },
   );
   await cluster.vacate(name, (record) => attemptOf(record) === attempt - 1, givenUp);
   // This records the new member number and drops `replaces`, which ends the replacement.
   await cluster.place(nodeOn(host, { name, member }, attempt), host);
-  const hasMoved = await awaitMovedEntrance(api, { name, from: row.address, to: node.address }, wait.say);
+  const hasMoved = await awaitMovedEntrance(api, { name, from: row.address, to: node.address }, wait.inform);
   await noteLostVolumes(r, api, name);
   if (!hasMoved) r.shell.err(`warning: the entrance of ${name} is still listed at its old address; see: aether why ${name}\n`);
   return { name, host: host.name, address: node.address, member };

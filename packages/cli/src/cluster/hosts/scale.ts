@@ -15,8 +15,8 @@ export async function prepareScale(
   size: number,
   present: readonly NodeAnswer[],
 ): Promise<NodeProvisioner> {
-  const { connection, shell, withinMs, say } = s;
-  const cluster = await HostsCluster.open(connection.context.cluster.name, shell, say);
+  const { connection, shell, withinMs, inform } = s;
+  const cluster = await HostsCluster.open(connection.context.cluster.name, shell, inform);
   const rowOf = (name: string): NodeAnswer | undefined => present.find((row) => row.name === name);
   for (const { name } of cluster.nodes) if (rowOf(name) === undefined) await cluster.release(name);
   const staying = cluster.nodes.filter(({ name }) => rowOf(name)?.duty !== "shutting-down");
@@ -48,7 +48,7 @@ export async function prepareScale(
         await cluster.place(node, host);
       }
       if (row.address === null) await cluster.bringUp(node, withinMs);
-      await followNode({ api: connection.api, name, what: `${name} is on duty`, withinMs, say }, (now) =>
+      await followNode({ api: connection.api, name, what: `${name} is on duty`, withinMs, inform }, (now) =>
         now?.duty === "on-duty" ? { ready: null } : { waiting: `${name} is joining` },
       );
     },

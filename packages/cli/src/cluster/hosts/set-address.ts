@@ -57,7 +57,7 @@ export const run: Run = async (call, shell) => {
   const { folder } = await HostsCluster.openSynced(name, shell);
   const progress = follow(shell);
   const changes = await withClusterLock(folder, "host set-address", async () => {
-    const moving = await plan(call, shell, await HostsCluster.open(name, shell), (text) => progress.say(text));
+    const moving = await plan(call, shell, await HostsCluster.open(name, shell), (text) => progress.inform(text));
     await sideBySide(moving.changes, (change) => checkHost(moving, change));
     const next = withNewAddresses(moving, (await requireJournal(shell.home, name)).journal);
     const connection = await connectByJournal(shell, next);
@@ -255,7 +255,7 @@ async function awaitAddresses(
   const addresses = new Map(awaited.map((node) => [node.name, hostOfNode(hosts.options.settings, node).peerAddress]));
   const hint = "if further hosts have moved, name them all in one run; see: aether cluster status";
   const withinMs = call.duration("timeout") ?? waitMs;
-  await waitFor({ what: "the members have the new addresses", withinMs, everyMs: 1_000, say: report, hint }, async () => {
+  await waitFor({ what: "the members have the new addresses", withinMs, everyMs: 1_000, inform: report, hint }, async () => {
     const members = await orNull(readCurrentMembers(connection));
     if (members === null) return { waiting: "waiting for a quorum" };
     const late = members.find(({ name, address }) => address !== null && addresses.has(name) && addresses.get(name) !== address);

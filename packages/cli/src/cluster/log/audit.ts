@@ -28,7 +28,7 @@ export const run: Run = async (call, shell) => {
   const retired = retiredCas(await findRotation(api));
   const proof = new ChainProof(connection.context.cluster.id, await readFile(connection.context.ca, "utf8"), recoveries, retired);
   const progress = follow(shell);
-  const disproof = await addPages(api, proof, from, to, (text) => progress.say(text));
+  const disproof = await addPages(api, proof, from, to, (text) => progress.inform(text));
   progress.end();
   const result = { member: asked.node, ...(disproof ?? proof.result()) };
   const others = result.verified ? await compareMembers(connection, asked.node, result) : [];

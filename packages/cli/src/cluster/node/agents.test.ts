@@ -114,14 +114,14 @@ it("the drain of a suspected agent says what it waits for", async () => {
   const api = {
     call: async () => ({ name: "db", member: 0, duty: "draining", agent: { contact: "suspected" } }),
   } as unknown as Api;
-  await expect(drain(api, "db", { reason: "", detached: false, withinMs: 0, say: () => undefined })).rejects.toThrow(
+  await expect(drain(api, "db", { reason: "", detached: false, withinMs: 0, inform: () => undefined })).rejects.toThrow(
     "its agent is silent",
   );
 });
 
 it("the drain of a lost agent ends at once, with the way out", async () => {
   const api = { call: async () => ({ name: "db", member: 0, duty: "draining", agent: { contact: "lost" } }) } as unknown as Api;
-  const drained = drain(api, "db", { reason: "", detached: false, withinMs: 1_000, say: () => undefined });
+  const drained = drain(api, "db", { reason: "", detached: false, withinMs: 1_000, inform: () => undefined });
   await expect(drained).rejects.toMatchObject({ code: exit.rejected, hint: expect.stringContaining("shutdown db --force") });
 });
 

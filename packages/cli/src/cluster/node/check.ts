@@ -75,9 +75,9 @@ async function withProgress(
   ask: (name: string) => Promise<HostReportAnswer>,
 ): Promise<readonly NodeReport[]> {
   const progress = follow(shell);
-  progress.say(`${verb} ${formatNodes(names)}`);
+  progress.inform(`${verb} ${formatNodes(names)}`);
   try {
-    return await forEachNode(names, ask, (text) => void (shell.errIsTerminal && progress.say(`${verb}: ${text}`)));
+    return await forEachNode(names, ask, (text) => void (shell.errIsTerminal && progress.inform(`${verb}: ${text}`)));
   } finally {
     progress.end();
   }

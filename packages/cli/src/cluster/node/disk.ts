@@ -22,7 +22,7 @@ async function showDisks(api: Api, call: Invocation, shell: Shell): Promise<numb
   const names = given === undefined ? known.filter(keepsFiles).map(({ name }) => name) : [sameNode(given, known)];
   const nodes: NodeDisks[] = [];
   const progress = follow(shell);
-  const onWait = (): void => progress.say(`measuring: ${nodes.length} of ${names.length} nodes are done`);
+  const onWait = (): void => progress.inform(`measuring: ${nodes.length} of ${names.length} nodes are done`);
   const measure = async (name: string) => nodes.push(await measureNode(api, call, name, onWait));
   await sideBySide(names, measure, nodesAtOnce).finally(() => progress.end());
   nodes.sort((a, b) => a.node.localeCompare(b.node, "en", { numeric: true }));

@@ -35,13 +35,13 @@ export const run: Run = async (call, shell) => {
   shell.err(await describeEntrance(connection.api, name));
   const progress = follow(shell);
   const detached = call.switched("detach");
-  const evacuation = new Evacuation(connection.api, name, progress.tell);
+  const evacuation = new Evacuation(connection.api, name, progress.printLine);
   const duty = await drain(connection.api, name, {
     reason: call.text("reason") ?? "",
     deadlineMs: call.duration("deadline"),
     detached,
     withinMs: call.duration("timeout") ?? followMs,
-    say: (text) => progress.say(text),
+    inform: (text) => progress.inform(text),
     evacuation,
     patient: call.duration("timeout") === undefined,
   });

@@ -27,7 +27,7 @@ it.each([
   const call = async (_method: string, path: string) => (path.includes("/stakes/") ? stakes : { member: 0, agent: { managed } });
   const printed: string[] = [];
   const shell = { inIsTerminal: false, err: (text: string) => void printed.push(text) } as Shell;
-  const options = { force: true, reason: "old", withinMs: 0, say: () => undefined };
+  const options = { force: true, reason: "old", withinMs: 0, inform: () => undefined };
   await expect(beginOrForce({ call } as unknown as Api, shell, "a1", options, [])).rejects.toThrow("needs your consent");
   expect(printed.join("")).toContain(`volume db.0.data ${fate} (1 GiB on a1, no backup)`);
 });

@@ -44,10 +44,10 @@ export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
   const name = await nodeNamed(connection.api, call.arg("node"));
   const progress = follow(shell);
-  const options = { reason, withinMs: call.duration("timeout") ?? followMs, say: (text: string) => progress.say(text) };
+  const options = { reason, withinMs: call.duration("timeout") ?? followMs, inform: (text: string) => progress.inform(text) };
   if (deadlineMs !== undefined) {
     await confirmStops(connection.api, shell, [name], call.switched("yes"));
-    const evacuation = new Evacuation(connection.api, name, progress.tell);
+    const evacuation = new Evacuation(connection.api, name, progress.printLine);
     await drain(connection.api, name, {
       ...options,
       deadlineMs,
@@ -66,9 +66,9 @@ export const run: Run = async (call, shell) => {
   const node = await untilLeft(connection.api, name, options);
   // An agent that was joined by hand has nothing on this computer to clean up. Only its own word says that it has ended.
   const confirmed = node !== null && isJoinedByHand(node) ? await hasConfirmed(connection.api, node) : undefined;
-  if (force) await noteSingletons(connection.api, name, progress.tell);
+  if (force) await noteSingletons(connection.api, name, progress.printLine);
   connection.close();
-  if (!isJoinedByHand(node)) await cleanUpLocalNode(shell, connection.context.cluster.name, name, givenUp, options.say);
+  if (!isJoinedByHand(node)) await cleanUpLocalNode(shell, connection.context.cluster.name, name, givenUp, options.inform);
   progress.end();
   const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
   printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
@@ -82,7 +82,7 @@ export interface ShutdownOptions {
   readonly force: boolean;
   readonly reason: string;
   readonly withinMs: number;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
 }
 
 async function beginShutdown(
@@ -164,8 +164,8 @@ export async function shutDown(api: Api, name: string, options: ShutdownOptions)
   await untilLeft(api, name, options);
 }
 
-function untilLeft(api: Api, name: string, options: Pick<ShutdownOptions, "withinMs" | "say">): Promise<NodeAnswer | null> {
-  const wait = { api, name, what: `${name} has left the cluster`, withinMs: options.withinMs, say: options.say };
+function untilLeft(api: Api, name: string, options: Pick<ShutdownOptions, "withinMs" | "inform">): Promise<NodeAnswer | null> {
+  const wait = { api, name, what: `${name} has left the cluster`, withinMs: options.withinMs, inform: options.inform };
   return followNode(wait, (node) =>
     node === null || node.left
       ? { ready: node }

@@ -16,7 +16,7 @@ import { exit, Failure, refused } from "../../base/terminal/failure.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import type { Scaling } from "./scaling.ts";
 
-export type AgentWork = Pick<Scaling, "connection" | "withinMs" | "say">;
+export type AgentWork = Pick<Scaling, "connection" | "withinMs" | "inform">;
 
 /** A provider's part of `aether cluster scale --agents`. */
 export interface AgentProvisioner {
@@ -55,8 +55,8 @@ export async function untilNone(
   pending: () => Promise<readonly string[]>,
 ): Promise<void> {
   let fewest = Infinity;
-  const report = (text: string): void => w.say(`${text} (until ${what})`);
-  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, say: report, hint }, async () => {
+  const report = (text: string): void => w.inform(`${text} (until ${what})`);
+  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, inform: report, hint }, async () => {
     try {
       const left = await pending();
       const advanced = left.length < fewest;

@@ -30,7 +30,7 @@ export async function discoverPeers(b: Bootstrap, identity: Identity): Promise<D
   const connection = await connectContext(identity.context);
   try {
     const peers = await waitFor(
-      { what: "every node shows itself", withinMs: b.waitMs, say: (text) => b.steps.say(text) },
+      { what: "every node shows itself", withinMs: b.waitMs, inform: (text) => b.steps.inform(text) },
       async () => {
         const found = await provider(b.provider.discovery.peers(b.plan.name));
         const missing = identity.nodes.filter(
@@ -76,9 +76,9 @@ export async function formConsensus(b: Bootstrap, identity: Identity, peers: Pee
 
 /** Resolves when a quorum of the asked members names the same leader in the same term. */
 export async function awaitLeader(b: Bootstrap, peers: Peers): Promise<Did<MemberAnswer>> {
-  const report = (text: string): void => b.steps.say(text);
+  const report = (text: string): void => b.steps.inform(text);
   const hint = "a quorum of the daemons must reach each other on their ports; their logs tell more";
-  const leader = await waitFor({ what: "a quorum agrees on a leader", withinMs: b.waitMs, say: report, hint }, async () => {
+  const leader = await waitFor({ what: "a quorum agrees on a leader", withinMs: b.waitMs, inform: report, hint }, async () => {
     const seen = await agreedLeader(peers);
     if ("waiting" in seen) await failIfEnded(b.provider, b.plan.name, new Set(peers.all.map(({ name }) => name)));
     return seen;
@@ -127,8 +127,8 @@ export async function initialiseStore(b: Bootstrap, identity: Identity, peers: P
 
 /** Submits a command, and repeats it while the cluster is not ready or its outcome is unknown. The idempotency key makes that safe. */
 export async function submit(b: Bootstrap, api: Api, body: Record<string, unknown>, idempotencyKey: string): Promise<Written> {
-  const report = (text: string): void => b.steps.say(text);
-  return waitFor({ what: `${String(body["type"])} is committed`, withinMs: b.waitMs, everyMs: 100, say: report }, async () => {
+  const report = (text: string): void => b.steps.inform(text);
+  return waitFor({ what: `${String(body["type"])} is committed`, withinMs: b.waitMs, everyMs: 100, inform: report }, async () => {
     try {
       return { ready: await clientOf(api).cluster.command({ body, idempotencyKey, timeoutMs: b.waitMs }) };
     } catch (error) {

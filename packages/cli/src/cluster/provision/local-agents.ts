@@ -123,7 +123,7 @@ export class LocalAgents implements AgentProvisioner {
   async add(names: readonly string[]): Promise<void> {
     const there = new Set((await this.#list()).map(({ name }) => name));
     const missing = names.filter((name) => !there.has(name));
-    if (missing.length > 0) this.#work.say(`starting agents: ${someNames(missing)}`);
+    if (missing.length > 0) this.#work.inform(`starting agents: ${someNames(missing)}`);
     await sideBySide(missing, async (name) => {
       const key = { cluster: this.#cluster, node: name, attempt: 1 };
       const labels = { ...clusterLabels(this.#cluster), [labelKeys.node]: name };

@@ -32,5 +32,5 @@ const leaveToOwner =
   (w: AgentWork) =>
   (error: unknown): void => {
     if (!(error instanceof Failure) || !error.message.includes(" belongs to the owner ")) throw error;
-    w.say(`${error.message}, and is left as it is`);
+    w.inform(`${error.message}, and is left as it is`);
   };

@@ -98,7 +98,7 @@ export function refuseOtherPlan({ plan, steps }: Pick<Bootstrap, "plan" | "steps
 export async function provisionInstances(b: Bootstrap, identity: Identity): Promise<Did<null>> {
   let made = 0;
   for (const node of identity.nodes) {
-    b.steps.say(`${node.name} at ${node.address}`);
+    b.steps.inform(`${node.name} at ${node.address}`);
     const spec = instanceSpec(b.steps.journal, identity.clusterId, node, b.folder);
     const { created } = await provider(b.provider.compute.ensure(spec));
     if (created) made += 1;
@@ -119,7 +119,7 @@ export async function startNodes(b: Bootstrap, identity: Identity): Promise<Did<
       await provider(b.provider.compute.power(instance.id, "start"));
       started += 1;
     }
-    await awaitDaemons(b.provider, connection, identity.nodes, b.plan.name, b.waitMs, (text) => b.steps.say(text));
+    await awaitDaemons(b.provider, connection, identity.nodes, b.plan.name, b.waitMs, (text) => b.steps.inform(text));
     const again = started === 0 ? "" : `, ${started} started again`;
     return { result: identity, detail: `answers from ${counted(identity.nodes.length, "daemon")}${again}` };
   } finally {
@@ -146,7 +146,7 @@ export async function awaitDaemons(
   const began = performance.now();
   let providerDueAt = began;
   await waitFor(
-    { what: "every daemon answers", withinMs, say: report, hint: `look at their logs in the nodes' folders` },
+    { what: "every daemon answers", withinMs, inform: report, hint: `look at their logs in the nodes' folders` },
     async () => {
       const asked = nodes.filter((node) => silent.has(node.name));
       const timeoutMs = Math.min(answerMs.last, Math.max(answerMs.first, Math.round((performance.now() - began) / 2)));

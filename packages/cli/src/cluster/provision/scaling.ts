@@ -10,7 +10,7 @@ export interface Scaling {
   readonly connection: Connection;
   readonly folder: ClusterFolder;
   readonly withinMs: number;
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
   /** As last written; null on a computer that did not make the cluster, which then is in a cloud. */
   journal: Journal | null;
   /** With provider hosts. */

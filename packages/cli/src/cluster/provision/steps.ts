@@ -100,8 +100,8 @@ export class Steps {
   }
 
   /** Live detail of the running step. */
-  say(detail: string): void {
-    this.progress.say(detail);
+  inform(detail: string): void {
+    this.progress.inform(detail);
   }
 
   /** Keeps a warning to print at the end, or with a failure, which it may explain. */

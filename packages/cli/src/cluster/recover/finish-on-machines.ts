@@ -107,7 +107,7 @@ async function switchThisComputer({ shell, folder, decided: { next, others } }: 
 async function awaitLeadership({ call, survivor }: DecidedRecovery, api: Api, report: Report): Promise<StepOutcome<number>> {
   const hint = "run this again; on its machine, see: journalctl -u aetherd";
   const withinMs = call.duration("timeout") ?? memberMs;
-  const index = await waitFor({ what: `${survivor.node} leads`, withinMs, everyMs: 250, say: report, hint }, async () => {
+  const index = await waitFor({ what: `${survivor.node} leads`, withinMs, everyMs: 250, inform: report, hint }, async () => {
     try {
       return { ready: (await clientOf(api).cluster.get({ timeoutMs: 5_000 })).index };
     } catch (error) {
@@ -126,7 +126,7 @@ async function awaitAgents(recovery: DecidedRecovery, api: Api, report: Report):
   const deleted = await findDeletedAgents(recovery, api);
   const until = performance.now() + (recovery.call.duration("timeout") ?? memberMs);
   const unreported = await waitFor(
-    { what: "the agents have reported", withinMs: Infinity, everyMs: 500, say: report },
+    { what: "the agents have reported", withinMs: Infinity, everyMs: 500, inform: report },
     async () => {
       const { generation, settled } = await clientOf(api).generation.get();
       const active = settled ? [] : await readActiveAgents(api);
@@ -161,7 +161,8 @@ async function awaitNewMembers(
   // The journal learns the new names first, because `cluster destroy` expects as many machines as the journal has nodes.
   const journal = await refreshJournal({ shell, folder, connection }, decided.next);
   const added = (journal.identity?.nodes ?? []).map(({ name }) => name).filter((name) => name !== decided.node);
-  for (const name of added) await awaitAdded({ connection, withinMs: call.duration("timeout") ?? machineMs, say: report }, name);
+  for (const name of added)
+    await awaitAdded({ connection, withinMs: call.duration("timeout") ?? machineMs, inform: report }, name);
   await refreshJournal({ shell, folder, connection }, journal);
   return [added, added.length === 0 ? "it had one member" : `added ${added.join(", ")}`];
 }

@@ -81,7 +81,7 @@ async function decide(undecided: Undecided): Promise<RecoverJournal> {
     await settleDoubts(call, shell, journal.name, silent);
   }
   const progress = follow(shell);
-  const reportProgress = (text: string): void => progress.say(text);
+  const reportProgress = (text: string): void => progress.inform(text);
   reportProgress(`reading the disk of ${node}`);
   const clusterId = randomBytes(16).toString("hex");
   const { report } = await runRecovery(survivor, {

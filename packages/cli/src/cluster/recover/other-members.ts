@@ -47,7 +47,7 @@ export async function planOtherMembers(old: OldCluster, report: (text: string) =
   const unlisted = inventory.members.filter(({ node }) => !machines.some((machine) => machine.node === node));
   if (vendor !== null && unlisted.length > 0) {
     const what = `the vendor confirms that it has no machine of ${unlisted.map(({ node }) => node).join(", ")}`;
-    await waitFor({ what, withinMs: deletionMs, everyMs: 2_000, say: report, hint: "run this again" }, async () =>
+    await waitFor({ what, withinMs: deletionMs, everyMs: 2_000, inform: report, hint: "run this again" }, async () =>
       (await proveDeleted(vendor, unlisted)).length === unlisted.length ? { ready: null } : { waiting: `waiting until ${what}` },
     );
   }

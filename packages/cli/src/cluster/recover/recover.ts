@@ -102,7 +102,7 @@ async function begin(call: Invocation, shell: Shell, node: string): Promise<Reco
     // and cannot be asked; the user settles each one once, by declaring it lost.
     const settled = disk.journal === null ? [] : (await refuseIfAlive(disk, journalMembers(disk.journal), node)).doubts;
     await settleDoubts(call, shell, disk.cluster, settled);
-    progress.say(`reading the disk of ${node}`);
+    progress.inform(`reading the disk of ${node}`);
     const clusterId = randomBytes(16).toString("hex");
     const prepared = await recoverable(recoveryRequest(disk, clusterId, shell));
     progress.end();

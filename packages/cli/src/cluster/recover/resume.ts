@@ -76,9 +76,12 @@ async function restartAgents({ shell, folder, journal, withinMs }: PendingRecove
   const progress = follow(shell);
   try {
     await stopLocalAgents(journal.next.name, folder);
-    await reconcileLocalAgents(context, { journal: journal.next, folder, withinMs, say: (text) => progress.say(text) }).finally(
-      () => progress.end(),
-    );
+    await reconcileLocalAgents(context, {
+      journal: journal.next,
+      folder,
+      withinMs,
+      inform: (text) => progress.inform(text),
+    }).finally(() => progress.end());
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     shell.err(`warning: ${error.message}; to start the agents: aether cluster start\n`);
@@ -173,7 +176,7 @@ async function awaitLeadership(pending: PendingRecovery, context: Context, repor
     const api = connection.member(node.address);
     const hint = "its log tells more: aetherd.log in its folder";
     const index = await waitFor(
-      { what: `${node.name} leads`, withinMs: pending.withinMs, say: reportProgress, hint },
+      { what: `${node.name} leads`, withinMs: pending.withinMs, inform: reportProgress, hint },
       async () => {
         const answer = await clientOf(api).health.member();
         if (answer.cluster.id === clusterId && answer.leader?.member === answer.member) return { ready: answer.applied };

@@ -9,7 +9,7 @@ export type StepOutcome<A> = readonly [result: A, detail: string];
 
 export function numberedSteps<Name extends string>(names: readonly Name[], shell: Shell) {
   const progress = stepProgress(names, { ...shell, now: () => performance.now() });
-  const report: Report = (text) => progress.say(text);
+  const report: Report = (text) => progress.inform(text);
   const step = async <A>(name: Name, run: () => Promise<StepOutcome<A>>): Promise<A> => {
     progress.begin(names.indexOf(name));
     try {

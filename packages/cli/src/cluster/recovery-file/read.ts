@@ -56,7 +56,7 @@ export async function fetchBackedUpCluster(recovery: Recovery, place: BackupPlac
     const access = await accessTo(place, shell, remoteOf(recovery));
     return await readBackedUpCluster(
       recovery,
-      await openPlace(place, { access, copyTo: join(scratch, "backup.git"), say: () => undefined }),
+      await openPlace(place, { access, copyTo: join(scratch, "backup.git"), inform: () => undefined }),
     );
   } finally {
     await rm(scratch, { recursive: true, force: true });

@@ -81,7 +81,7 @@ async function orderOrResume(r: Vacating, connection: Connection, node: NodeAnsw
     throw new Failure(exit.rejected, `the cluster has not made the machine of ${name}`, hint);
   }
   if (isUnderWay(node, machine)) {
-    r.progress.tell(`${name} is getting a new machine already`);
+    r.progress.printLine(`${name} is getting a new machine already`);
     // A member that somebody has drained meanwhile could not rejoin.
     if (node.member !== 0 && machine.state !== "removing") await undrain(api, name);
   } else if (mayLive(machine.state)) await replaceExisting(r, connection, node, machine);
@@ -140,7 +140,7 @@ const order = ({ givenUp }: Vacating, api: Api, { node, attempt }: CloudInstance
 async function awaitReplacement({ call, progress }: Vacating, api: Api, name: string) {
   const { configuration } = await clientOf(api).cluster.get();
   const withinMs = call.duration("timeout") ?? waitMs;
-  const wait = { api, name, what: `${name} is on duty`, withinMs, say: (text: string) => progress.say(text) };
+  const wait = { api, name, what: `${name} is on duty`, withinMs, inform: (text: string) => progress.inform(text) };
   return followNode(wait, async (node) => {
     if (node === null || node.left)
       throw new Failure(exit.failed, `${name} has left the cluster`, `see: aether why node/${name}`);
@@ -175,7 +175,7 @@ async function followAddresses({ shell, progress }: Vacating, connection: Connec
     if ((await readJournal(folder.journal)) !== null) await withClusterLock(folder, "node replace", refresh);
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
-    progress.tell(`note: the vendor was not asked for the members' addresses: ${error.message}`);
+    progress.printLine(`note: the vendor was not asked for the members' addresses: ${error.message}`);
   }
   const { members } = await viewCluster(connection, shell.home);
   // The connection may have other endpoints than the saved context, so `keepEndpoints` must compare with the saved one.

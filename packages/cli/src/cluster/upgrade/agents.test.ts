@@ -52,7 +52,7 @@ function fleet(failures: Readonly<Record<string, readonly string[]>>) {
   const nodes = names.map((name) => ({ name, roles: ["agent"], agent }));
   const bytes = async () => Readable.from([Buffer.from(JSON.stringify({ index: 1, nodes }))]);
   const shell = { err: () => undefined, drained: () => Promise.resolve() };
-  const progress = { say: () => undefined, end: () => undefined };
+  const progress = { inform: () => undefined, end: () => undefined };
   const goal = { featureLevel: 8, release, bundles: [], back: false, withinMs: 60_000 };
   return {
     bench,

@@ -14,7 +14,7 @@ import { awayIn, awaitMembers } from "./await-members.ts";
 export async function checkBundle(file: string, call: Invocation, shell: Shell): Promise<number> {
   const connection = await connect(call, shell);
   const progress = follow(shell);
-  const report = (text: string): void => progress.say(text);
+  const report = (text: string): void => progress.inform(text);
   try {
     const view = await awaitMembers(connection, shell.home, report);
     const [bundle] = await new Bundles(connection, shell.env, report).named(file, view.members);

@@ -26,7 +26,7 @@ export interface Roll {
   readonly trial: Omit<Trial, "supervisor">;
   /** Members that were away at the start, and are not waited for. */
   readonly without: readonly string[];
-  readonly say: (text: string) => void;
+  readonly inform: (text: string) => void;
   /** Called when the members have tested the release, before the first of them restarts. */
   readonly onStaged?: () => Promise<void>;
   readonly onUpgraded: (node: string, from: string) => Promise<void>;
@@ -51,7 +51,7 @@ const transientReasons: ReadonlySet<Reason | null> = new Set([
 export async function roll(r: Roll): Promise<void> {
   const staged = new Set<string>();
   const upgraded = new Set<string>();
-  const wait = { what: "the upgrade can go on", withinMs: r.trial.withinMs + restartsMs, everyMs, say: r.say, hint };
+  const wait = { what: "the upgrade can go on", withinMs: r.trial.withinMs + restartsMs, everyMs, inform: r.inform, hint };
   while (await waitFor(wait, () => step(r, staged, upgraded)));
 }
 
@@ -74,7 +74,7 @@ async function step(r: Roll, staged: Set<string>, upgraded: Set<string>): Promis
   if ("waiting" in spare) return spare;
   const before = await askMember(r, member);
   if (before === null) return { waiting: `${name} does not answer` };
-  r.say(`${name}: ${name === view.leader ? "handing over leadership and " : ""}restarting`);
+  r.inform(`${name}: ${name === view.leader ? "handing over leadership and " : ""}restarting`);
   const refusal = await waitIfTransient(name, () =>
     clientOf(apiOf(r, member)).upgrades.trial({ body: r.trial, timeoutMs: stagingMs }),
   );
@@ -89,7 +89,7 @@ async function stageAll(r: Roll, members: readonly MemberView[], staged: Set<str
   // The members' lines alternate, so a log would get each again for every part of an upload.
   const reported = new Set<string>();
   const report = (text: string): void => {
-    if (!reported.has(text)) r.say(text);
+    if (!reported.has(text)) r.inform(text);
     reported.add(text);
   };
   const stage = async (member: MemberView) => {
@@ -124,7 +124,7 @@ async function awaitTrial(r: Roll, member: MemberView, before: MemberAnswer): Pr
   const { name } = member;
   const { id, withinMs } = r.trial;
   const logs = `its log tells more: aether node logs ${name}`;
-  const wait = { what: `${name} is back`, withinMs: 2 * withinMs + restartsMs, everyMs, say: r.say, hint: logs };
+  const wait = { what: `${name} is back`, withinMs: 2 * withinMs + restartsMs, everyMs, inform: r.inform, hint: logs };
   const after = await waitFor(wait, async (): Promise<Probed<MemberAnswer>> => {
     const now = await askMember(r, member);
     if (now === null || (now.pid === before.pid && now.started === before.started)) return { waiting: `${name}: restarting` };

@@ -100,7 +100,7 @@ export const run: Run = async (call, shell) => {
     throw usage("--finalize is a step of its own", "upgrade first, check the cluster, then: aether cluster upgrade --finalize");
   const connection = await connect(call, shell);
   const progress = follow(shell);
-  const report = (text: string): void => progress.say(text);
+  const report = (text: string): void => progress.inform(text);
   try {
     if (!call.switched("dry-run")) await syncJournal(shell, connection.context.cluster.name);
     // The wait lasts up to 10 s. It then fails without a leader, and otherwise goes on even if members are missing.
@@ -311,7 +311,7 @@ function rollMembers(upgrading: Upgrading, plan: Plan, record: Recorder): Promis
     bundles,
     trial: { id: release.id, withinMs, back },
     without: awayIn(view),
-    say: report,
+    inform: report,
     onStaged: () => stageAgents(plan.agentUpgrade, plan.agentSteps.ordered),
     onUpgraded: async (node, from) => {
       await record(() => RecordMemberUpgraded.of(view.name, { to: release.id, node, from }));
@@ -322,7 +322,7 @@ function rollMembers(upgrading: Upgrading, plan: Plan, record: Recorder): Promis
 }
 
 function awaitEndOfPause({ connection, shell, report, withinMs }: Upgrading): Promise<void> {
-  const wait = { what: "the cluster takes changes again", withinMs, say: report, hint: "aether cluster status tells more" };
+  const wait = { what: "the cluster takes changes again", withinMs, inform: report, hint: "aether cluster status tells more" };
   return waitFor(wait, async () =>
     isAboutToRaise(await viewCluster(connection, shell.home)) ? { waiting: "raising the feature level" } : { ready: undefined },
   );

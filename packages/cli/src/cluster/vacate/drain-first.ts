@@ -23,14 +23,20 @@ export async function drainFirst(api: Api, name: string, progress: ReturnType<ty
   const isServing = node.duty === "on-duty" || node.duty === "draining";
   if (!isServing || !canConfirmDrain(node)) return;
   try {
-    await drain(api, name, { reason: "node replace", deadlineMs, detached: false, withinMs, say: (text) => progress.say(text) });
+    await drain(api, name, {
+      reason: "node replace",
+      deadlineMs,
+      detached: false,
+      withinMs,
+      inform: (text) => progress.inform(text),
+    });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // A drain counts only voters that are on duty. A replacement may also rely on drained ones, and has checked its quorum itself.
     const isUnavailable = error.reason === "quorum_at_risk";
     // A machine that has just died still counts as reachable for a moment, and must be replaced all the same.
     if (!isUnavailable && canConfirmDrain(await readNode(api, name))) throw error;
-    progress.tell(`warning: ${name} stops without a drain: ${error.message}`);
+    progress.printLine(`warning: ${name} stops without a drain: ${error.message}`);
   }
 }
 

@@ -86,7 +86,7 @@ export async function undrain(api: Api, name: string): Promise<void> {
 /** After a failure, gives the node back the duty that it had `before`. */
 export async function restoreDuty({ progress }: Vacating, api: Api, before: NodeAnswer): Promise<void> {
   const { name } = before;
-  const warn = (): void => progress.tell(`warning: ${name} may still be drained; to end that: aether node undrain ${name}`);
+  const warn = (): void => progress.printLine(`warning: ${name} may still be drained; to end that: aether node undrain ${name}`);
   if (before.duty === "on-duty") await undrain(api, name).catch(warn);
 }
 

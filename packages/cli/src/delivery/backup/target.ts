@@ -63,7 +63,7 @@ export async function followSet({ api, call, shell, name }: Target, what: string
     what: `the ${what} of ${name} has ended`,
     withinMs: call.duration("timeout") ?? 86_400_000,
     hint: `it goes on without you; see: aether volume job list`,
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   const ended = await pollPatiently<readonly JobShown[]>(waiting, async () => {
     const { jobs } = await clientOf(api).applicationBackups.jobs(first);

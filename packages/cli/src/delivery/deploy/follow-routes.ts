@@ -73,7 +73,7 @@ export async function followRoutes(
     }
     return { ready: listed.hasRoutes ? await listLostEntrances(api) : [] };
   };
-  const lost = await waitFor({ what: "the entrances serve the routes", withinMs, everyMs: 250, say: note, timedOut }, () =>
+  const lost = await waitFor({ what: "the entrances serve the routes", withinMs, everyMs: 250, inform: note, timedOut }, () =>
     probe().catch((error: unknown) => {
       if (!isOutage(error)) throw error;
       return { waiting: error.message };

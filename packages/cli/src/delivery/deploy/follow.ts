@@ -48,8 +48,8 @@ export async function followUntil<A>(
   let last = "";
   try {
     const withinMs = call.duration("timeout") ?? usualMs;
-    return await waitFor({ what, hint, withinMs, everyMs: 200, say: (text) => progress.say(text) }, async () => {
-      const seen = await probe(progress.tell).catch((error: unknown) => {
+    return await waitFor({ what, hint, withinMs, everyMs: 200, inform: (text) => progress.inform(text) }, async () => {
+      const seen = await probe(progress.printLine).catch((error: unknown) => {
         if (!isOutage(error)) throw error;
         return { waiting: `${error.message}; still trying`, advanced: false };
       });

@@ -192,7 +192,7 @@ async function whileStopped(
 async function awaitStop({ connection, call, shell }: Session, shown: readonly ServiceShown[]): Promise<void> {
   const progress = follow(shell);
   const waiting = { what: "the services have stopped", withinMs: call.duration("timeout") ?? 300_000, everyMs: 500 };
-  await waitFor({ ...waiting, say: (line) => progress.say(line) }, async () => {
+  await waitFor({ ...waiting, inform: (line) => progress.inform(line) }, async () => {
     const services = await Promise.all(shown.map(({ name }) => readService(connection.api, name)));
     const late = services.find(({ state }) => state !== "stopped");
     return late === undefined ? { ready: null } : { waiting: `${nameInApplication(late)} stops` };
@@ -204,7 +204,7 @@ async function copyVolume(session: Session, copy: Copy): Promise<number> {
   const { shell, docker } = session;
   const progress = follow(shell);
   let bytes = 0;
-  const report = (): void => progress.say(printable(`copying ${sourceText(copy)} to ${copy.fullName}: ${bytesText(bytes)}`));
+  const report = (): void => progress.inform(printable(`copying ${sourceText(copy)} to ${copy.fullName}: ${bytesText(bytes)}`));
   const timer = setInterval(report, shell.errIsTerminal ? 200 : 5_000);
   let failure: unknown;
   // After a failure the archive just ends, and the node discards what it has got.

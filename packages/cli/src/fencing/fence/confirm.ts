@@ -40,7 +40,7 @@ export async function confirmOff(api: Api, node: string, call: Invocation, shell
     withinMs,
     everyMs: 250,
     hint: "nothing was confirmed; run this again",
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   const { index, changed, ...before } = await waitFor(waiting, () => probe().catch(waitOutOutage));
   progress.end();

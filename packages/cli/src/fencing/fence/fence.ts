@@ -91,7 +91,7 @@ async function followFence(api: Api, node: string, index: number, call: Invocati
     for (const entry of entries) {
       from = entry.index + 1;
       const steps = entry.events.filter(({ id }) => id === node).flatMap((event) => fenceStepText(event, entry) ?? []);
-      for (const step of steps) progress.tell(`${node}: ${printable(step)}`);
+      for (const step of steps) progress.printLine(`${node}: ${printable(step)}`);
     }
     const goesOn = fence.state === "acting" || (fence.state === "requested" && fence.hold === null);
     return goesOn ? { waiting: fence.status, advanced: entries.length > 0 } : { ready: fence };
@@ -101,7 +101,7 @@ async function followFence(api: Api, node: string, index: number, call: Invocati
     withinMs: call.duration("timeout") ?? 300_000,
     everyMs: 200,
     hint: `the fence goes on; see: aether fence show ${node}`,
-    say: (text: string) => void (shell.errIsTerminal && progress.say(text)),
+    inform: (text: string) => void (shell.errIsTerminal && progress.inform(text)),
   };
   const fence = await untilInterrupted(shell, () => waitFor(waiting, () => probe().catch(waitOutOutage)), waiting.hint);
   progress.end();

@@ -129,7 +129,7 @@ async function setNodePower(api: Api, node: string, { action, boot }: Order, cal
     withinMs: call.duration("timeout") ?? 300_000,
     everyMs: 200,
     hint: `the request stands; ${hint}`,
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   const done = await untilInterrupted(shell, () => waitFor(waiting, () => probe().catch(waitOutOutage)), waiting.hint);
   progress.end();

@@ -222,7 +222,7 @@ export async function pollRotation({ call, connection }: Rotating, progress: Fol
       throw new Failure(exit.notFound, "the cluster has no rotation", "to start one: aether cluster rotate-secret");
     if (rotation !== undefined) {
       if (!isRunning(rotation.phase) || isPastDeadline || call.switched("detach")) return rotation;
-      progress.say(progressText(rotation));
+      progress.inform(progressText(rotation));
     }
     await sleep(pollMs);
   }

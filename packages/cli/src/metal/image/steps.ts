@@ -10,7 +10,7 @@ export function steps(names: readonly string[], shell: Shell): Step {
   let next = 0;
   return async (work, result) => {
     progress.begin(next++);
-    const value = await work((doing) => progress.say(doing)).catch((error: unknown) => {
+    const value = await work((doing) => progress.inform(doing)).catch((error: unknown) => {
       progress.failed("see below");
       throw error;
     });

@@ -64,7 +64,7 @@ export async function debianRoot(debian: Debian, more: readonly string[], report
     const options = [`--mode=${mode}`, "--variant=apt", "--dpkgopt=force-unsafe-io", `--include=${wanted.join(",")}`];
     const hooks = ["--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr", `--customize-hook=${cleanUp}`];
     await runProgram(["mmdebstrap", ...options, ...hooks, suite, join(temporary, "root.tar"), debian.sourcesFile], {
-      say: (line) => /^I: [a-z ]+\.{3}$/.test(line) && report(line.slice(3, -3)),
+      inform: (line) => /^I: [a-z ]+\.{3}$/.test(line) && report(line.slice(3, -3)),
       hint: "without root it needs user namespaces, and a line for you in /etc/subuid and /etc/subgid; else run this with sudo",
     });
   });

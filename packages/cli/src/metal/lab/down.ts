@@ -56,7 +56,7 @@ async function leaveCluster(call: Invocation, shell: Shell, lab: Lab): Promise<r
       await revokeToken(api, lab.tokenId).catch((error: unknown) => {
         if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
       });
-      return removeRows(api, listBoxes(lab), (text) => progress.say(text));
+      return removeRows(api, listBoxes(lab), (text) => progress.inform(text));
     });
   } catch (error) {
     if (error instanceof Failure) return error;

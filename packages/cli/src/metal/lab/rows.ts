@@ -22,7 +22,7 @@ export async function removeRows(api: Api, boxes: readonly Box[], report: (text:
   const { machines } = clientOf(api);
   const removed: string[] = [];
   const forceAt = performance.now() + drainMs;
-  return waitFor({ what: "the machines are retired", withinMs: 2 * drainMs, everyMs: 300, say: report }, async () => {
+  return waitFor({ what: "the machines are retired", withinMs: 2 * drainMs, everyMs: 300, inform: report }, async () => {
     const rows = (await fetchMachines(api, boxes)).filter((row) => row !== undefined);
     for (const { name, node, phase, link, request } of rows) {
       const serves = phase === "active" || phase === "draining";

@@ -36,13 +36,13 @@ export const run: Run = async (call, shell) => {
       waitFor({ ...waiting, hint: "see what a machine says: aether lab console HOST" }, async () => {
         const [systems, found] = await Promise.all([bmc.readAll(boxes), fetchMachines(api, boxes).catch(waitOutOutage)]);
         if ("waiting" in found) {
-          if (!before.includes(found.waiting)) progress.tell(found.waiting);
+          if (!before.includes(found.waiting)) progress.printLine(found.waiting);
           before = [found.waiting];
           return found;
         }
         const statuses = systems.map((system, at) => boxStatus(system, found[at]));
         const fresh = statuses.filter(({ text }) => !before.includes(text));
-        for (const { text } of fresh) progress.tell(text);
+        for (const { text } of fresh) progress.printLine(text);
         before = statuses.map(({ text }) => text);
         changed = fresh.length > 0 ? performance.now() : changed;
         const open = statuses.filter(({ isActive }) => isActive !== true);

@@ -44,8 +44,8 @@ export async function followMachines(
     let advanced = false;
     for (const [name, timeline] of open) {
       const machine = await readMachine(api, name);
-      for (const entry of await timeline.news(api)) {
-        progress.tell(timeline.tell(entry, asked.length > 1 ? `${name}: ` : "").text.trimEnd());
+      for (const entry of await timeline.readNewEntries(api)) {
+        progress.printLine(timeline.describe(entry, asked.length > 1 ? `${name}: ` : "").text.trimEnd());
         advanced = true;
       }
       seen.set(name, machine);
@@ -63,7 +63,7 @@ export async function followMachines(
     hint,
     withinMs: call.duration("timeout") ?? patienceMs,
     everyMs: 400,
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   try {
     await untilInterrupted(shell, () => waitFor(waiting, () => probe().catch(waitOutOutage)), hint);

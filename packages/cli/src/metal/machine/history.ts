@@ -21,13 +21,13 @@ export const run: Run = (call, shell) =>
     if (found instanceof Failure && entries.length === 0) throw found;
     const timeline = new Timeline(name);
     const print = (one: EntryAnswer): void => {
-      const { entry, text } = timeline.tell(one);
+      const { entry, text } = timeline.describe(one);
       shell.out(call.output === "json" ? `${JSON.stringify(entry)}\n` : text);
     };
     if (entries.length === count) shell.err(`note: these are the newest ${count} entries; --limit N shows more\n`);
     if (call.output !== "json") shell.out(timelineHead);
     for (const entry of entries) print(entry);
     if (call.switched("watch"))
-      for await (const { now } of poll(shell, () => timeline.news(api))) for (const entry of now) print(entry);
+      for await (const { now } of poll(shell, () => timeline.readNewEntries(api))) for (const entry of now) print(entry);
     if (!(found instanceof Failure) && found.waits !== null) shell.err(`${statusText(found)}\n`);
   });

@@ -101,7 +101,7 @@ export const inspect: Run = (call, shell) =>
     if (call.switched("detach")) return printResult(call, shell, { name, index }, `${name} is asked to read its hardware`);
     const timeline = new Timeline(name, index);
     const probe = async (): Promise<Probed<null>> =>
-      (await timeline.news(api)).some(({ events }) =>
+      (await timeline.readNewEntries(api)).some(({ events }) =>
         events.some(({ type }) => type === "MachineFactsRecorded" || type === "MachineSystemReported"),
       )
         ? { ready: null }

@@ -49,7 +49,7 @@ it("what machines and people wrote stays on its line, and cannot steer the termi
       wipes: [],
       held: odd,
     }),
-    new Timeline("m-000001").tell({ index: 1, at: 0, events: [failed] } as unknown as EntryAnswer).text,
+    new Timeline("m-000001").describe({ index: 1, at: 0, events: [failed] } as unknown as EntryAnswer).text,
   ];
   for (const text of texts) {
     expect(text).toContain("red\\u001b[31m\\nline");

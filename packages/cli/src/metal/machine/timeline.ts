@@ -23,13 +23,13 @@ export class Timeline {
     this.#index = index;
   }
 
-  /** The entries after the last one that was passed to `tell`. */
-  async news(api: Api): Promise<readonly EntryAnswer[]> {
+  /** The entries after the last one that was passed to `describe`. */
+  async readNewEntries(api: Api): Promise<readonly EntryAnswer[]> {
     return (await clientOf(api).log.history("machine", this.#machine, { query: { limit: 1000, from: this.#index + 1 } })).entries;
   }
 
   /** The entry with this machine's events only, and its lines. */
-  tell(entry: EntryAnswer, prefix = ""): { readonly entry: EntryAnswer; readonly text: string } {
+  describe(entry: EntryAnswer, prefix = ""): { readonly entry: EntryAnswer; readonly text: string } {
     const events = entry.events.filter(({ id, type }) => id === this.#machine && eventCatalog.get(type)?.noun === machines.name);
     const took = this.#at === undefined ? "" : `+${humanDuration(entry.at - this.#at)}`;
     this.#index = entry.index;

@@ -53,8 +53,8 @@ async function call(method: string, target: string, { body }: { body?: unknown }
 /** All that it prints. No word has a space. */
 async function typed(line: string): Promise<string> {
   let said = "";
-  const say = (text: string): void => void (said += text);
-  const shell = { out: say, err: say, paint: (_colour: string, text: string) => text, columns: 200 } as unknown as Shell;
+  const inform = (text: string): void => void (said += text);
+  const shell = { out: inform, err: inform, paint: (_colour: string, text: string) => text, columns: 200 } as unknown as Shell;
   const parsed = parseCommandLine(line.split(" "), commands, groups);
   if (parsed.kind !== "run") throw new Error(`${line} runs nothing`);
   try {

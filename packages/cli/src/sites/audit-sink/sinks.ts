@@ -36,7 +36,7 @@ export const set = command(async (api, call, shell) => {
   if (call.switched("detach")) return [{ index }, `the sink ${name} is saved`];
   const progress = follow(shell);
   const waiting = { what: `the sink ${name} has the log`, withinMs: call.duration("timeout") ?? 120_000, hint: watch };
-  const sink = await waitFor<SinkAnswer>({ ...waiting, say: (text) => progress.say(text) }, async () => {
+  const sink = await waitFor<SinkAnswer>({ ...waiting, inform: (text) => progress.inform(text) }, async () => {
     const found = (await clientOf(api).auditSinks.list()).sinks.find((one) => one.name === name);
     if (found === undefined) throw new Failure(exit.notFound, `the sink ${name} was removed meanwhile`, help);
     if (found.fault !== null)

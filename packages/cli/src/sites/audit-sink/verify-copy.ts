@@ -32,7 +32,7 @@ export const run: Run = async (call, shell) => {
   const proof = new CopyProof(readCa("ca", caFile), range, retiredFile && readCa("retired-ca", retiredFile));
   const progress = follow(shell);
   try {
-    for (const given of call.texts("file")) await addPath(proof, given, (text) => progress.say(printable(text)));
+    for (const given of call.texts("file")) await addPath(proof, given, (text) => progress.inform(printable(text)));
   } finally {
     progress.end();
   }

@@ -44,7 +44,7 @@ export async function followSource(api: Api, name: string, done: string | null, 
       `it goes on; see: ${logs ?? `aether git status ${name}`}`,
     );
   const source = await waitFor(
-    { what: `the commit of ${name} is healthy`, withinMs, everyMs: 100, timedOut, say: (text) => progress.say(text) },
+    { what: `the commit of ${name} is healthy`, withinMs, everyMs: 100, timedOut, inform: (text) => progress.inform(text) },
     () =>
       probe().catch((error: unknown) => {
         if (error instanceof Failure && (error.reason === "no_leader" || error.reason === "not_ready"))

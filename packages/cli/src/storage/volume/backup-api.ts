@@ -104,7 +104,7 @@ export async function followJob(
     what: `job ${id} has ended`,
     withinMs: call.duration("timeout") ?? patienceMs,
     hint: `it goes on without you, unless: aether volume job cancel ${id}`,
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   const job = await pollJob(api, id, waiting, isReady).finally(() => progress.end());
   return job;

@@ -45,7 +45,7 @@ export async function awaitPromotion(
   const hint = `see: aether volume show ${id}`;
   const progress = follow(shell);
   const waiting = `${node} unpacks and verifies its copy`;
-  progress.say(waiting);
+  progress.inform(waiting);
   const withinMs = call.duration("timeout") ?? 1_800_000;
   const after = await waitFor({ what: `${id} is promoted`, withinMs, everyMs: 200, hint }, async () => {
     const volume = await requireVolume(api, id);

@@ -98,7 +98,7 @@ async function download(session: Session, id: string, choice: BackupChoice, path
   for (const signal of endingSignals) process.once(signal, exitInterrupted);
   const tally: Tally = { files: 0, bytes: 0, skipped: [] };
   const progress = follow(shell);
-  const timer = setInterval(() => tally.bytes > 0 && progress.say(bytesText(tally.bytes)), shell.errIsTerminal ? 200 : 5_000);
+  const timer = setInterval(() => tally.bytes > 0 && progress.inform(bytesText(tally.bytes)), shell.errIsTerminal ? 200 : 5_000);
   const leftOut: string[] = [];
   try {
     const archive = readBackup(session, id, choice, { action: "download", path }, (lines) => leftOut.push(...lines));

@@ -65,7 +65,7 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
   const report = (doing: string, done: number): void => {
     const percent = Math.floor((100 * done) / bytes / step) * step;
     if (bytes > quietBytes)
-      progress.say(`${doing} ${printable(file)} (${bytesText(bytes)})${percent % 100 === 0 ? "" : `: ${percent} %`}`);
+      progress.inform(`${doing} ${printable(file)} (${bytesText(bytes)})${percent % 100 === 0 ? "" : `: ${percent} %`}`);
   };
   try {
     report("reading", 0);
@@ -85,7 +85,7 @@ export async function uploadFile(connection: Connection, shell: Shell, path: str
       bytes,
       tag,
       ...proof,
-      say: report,
+      inform: report,
       read: (offset) => partsOfFile(path, offset),
     });
     return { ...tag, digest, bytes, copies };

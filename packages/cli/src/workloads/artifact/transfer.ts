@@ -8,7 +8,7 @@ export interface Transfer extends UploadRequest {
   readonly digest: string;
   /** In parts of at most 1 MiB. */
   readonly read: (offset: number) => AsyncIterable<Uint8Array>;
-  readonly say: (doing: string, done: number) => void;
+  readonly inform: (doing: string, done: number) => void;
 }
 
 const timeoutMs = 25_000;
@@ -40,7 +40,7 @@ const isOfOneMember = ({ code, reason, message }: Failure): boolean =>
 
 /** To one member. */
 export async function transferTo(api: Api, transfer: Transfer): Promise<readonly Copy[]> {
-  const { digest, bytes, tag, proof, say } = transfer;
+  const { digest, bytes, tag, proof, inform } = transfer;
   // The first answer counts as progress, even with no bytes copied.
   let mostCopiedBytes = -1;
   let lastProgressAt = 0;
@@ -57,18 +57,18 @@ export async function transferTo(api: Api, transfer: Transfer): Promise<readonly
       throw new Failure(exit.notReady, "the members make no progress", "");
     const copying = copies.filter((copy) => copy.state === "copying" && copy.received < bytes).map((copy) => copy.received);
     if (state === "receiving") await sendParts(api, transfer, received);
-    else if (copying.length === 0) say("verifying", received);
-    else say("replicating", Math.max(...copying));
+    else if (copying.length === 0) inform("verifying", received);
+    else inform("replicating", Math.max(...copying));
   }
 }
 
 /** Returns early when the member expects another offset, as happens when it also receives the file from elsewhere. */
-async function sendParts(api: Api, { digest, bytes, read, say }: Transfer, from: number): Promise<void> {
+async function sendParts(api: Api, { digest, bytes, read, inform }: Transfer, from: number): Promise<void> {
   const { append } = clientOf(api).artifacts;
   let offset = from;
   for await (const body of read(from)) {
     if (offset + body.length > bytes) break;
-    say(from === 0 ? "uploading" : "resuming", offset);
+    inform(from === 0 ? "uploading" : "resuming", offset);
     const { received } = await append(digest, {
       query: { offset, bytes },
       body,

@@ -206,8 +206,8 @@ describe("access to workloads", { timeout: 120_000 }, () => {
     expect(await sh("aether logs web --instance 0 --previous")).toBe("one\n");
     await operator.killMember("n1");
     await logs.sees("still trying");
-    const say = () => operator.run("exec", "web", "--", "sh", "-c", "echo three > draft; mv draft said");
-    await expect.poll(say, { ...patiently, interval: 1_000 }).toMatchObject({ code: 0 });
+    const inform = () => operator.run("exec", "web", "--", "sh", "-c", "echo three > draft; mv draft said");
+    await expect.poll(inform, { ...patiently, interval: 1_000 }).toMatchObject({ code: 0 });
     await logs.prints("three\n");
     expect(logs.stdout()).toBe("one\ntwo\nthree\n");
   });

@@ -34,7 +34,7 @@ export const run: Run = async (call, shell) => {
   const tally: Tally = { files: 0, bytes: 0, skipped: [] };
   const progress = follow(shell);
   const timer = setInterval(
-    () => progress.say(bytesText(tally.bytes) + (tally.total ? ` of ${bytesText(tally.total)}` : "")),
+    () => progress.inform(bytesText(tally.bytes) + (tally.total ? ` of ${bytesText(tally.total)}` : "")),
     shell.errIsTerminal ? 200 : 5_000,
   );
   try {

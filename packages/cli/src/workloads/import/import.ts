@@ -40,7 +40,7 @@ export const run: Run = async (call, shell) => {
   const folder = homePath(call.text("to") ?? ".");
   const isDry = call.switched("dry-run");
   const progress = follow(shell);
-  progress.say(`reading ${printable(path)}`);
+  progress.inform(`reading ${printable(path)}`);
   const { machines, find, manifest } = await readExport(path);
   const names = chooseNames(machines, call.text("name"), path);
   if (!isDry) await mkdir(folder, { recursive: true });
@@ -58,10 +58,10 @@ export const run: Run = async (call, shell) => {
     const taken = outputs.map(({ name }) => join(folder, name)).find((each) => existsSync(each));
     if (taken !== undefined) throw cannotImport(`${taken} exists`, "remove it, or choose another --name or --to");
     if (manifest !== null) {
-      progress.say("checking the manifest");
-      progress.tell(`the manifest's digests match: ${counted(await verifyManifest(manifest, find), "file")}`);
+      progress.inform("checking the manifest");
+      progress.printLine(`the manifest's digests match: ${counted(await verifyManifest(manifest, find), "file")}`);
     }
-    for (const output of outputs) await writeOutput(output, scratch, ending.signal, shell, (text) => progress.say(text));
+    for (const output of outputs) await writeOutput(output, scratch, ending.signal, shell, (text) => progress.inform(text));
     for (const { name } of outputs) await rename(join(scratch, name), join(folder, name));
     return plans;
   };

@@ -117,7 +117,7 @@ export function watch<A>({ api, name, call, shell }: Watched, goal: string, eval
     what: `${name} is ${goal}`,
     withinMs: call.duration("timeout") ?? patienceMs,
     hint: `it goes on without you: aether workload show ${name}`,
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   return waitFor(waiting, async () => {
     // The polling interval grows with the elapsed time, up to 1 s.
@@ -125,8 +125,8 @@ export function watch<A>({ api, name, call, shell }: Watched, goal: string, eval
     try {
       const workload = await readWorkload(api, name);
       listPowerCuts ??= watchPowerCuts(workload);
-      for (const warning of listPowerCuts(workload)) progress.tell(warning);
-      return await evaluate(workload, progress.tell);
+      for (const warning of listPowerCuts(workload)) progress.printLine(warning);
+      return await evaluate(workload, progress.printLine);
     } catch (error) {
       if (isOutage(error)) return { waiting: error.message };
       throw error;

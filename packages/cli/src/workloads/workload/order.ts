@@ -32,7 +32,7 @@ export function followOrder<A>(
     withinMs: call.duration("timeout") ?? patienceMs,
     everyMs: 200,
     hint: `it goes on without you: ${showCommand}`,
-    say: (text: string) => progress.say(text),
+    inform: (text: string) => progress.inform(text),
   };
   const seen = new Set<string>();
   return waitFor(waiting, async () => {

@@ -122,8 +122,8 @@ it.each<[Partial<WorkloadShown>, string, boolean]>([
   const api = { call: async () => workload({ instances: [instance()], ...shown }) } as unknown as Api;
   const evacuation = new Evacuation(api, "n1", (line) => told.push(line));
   await evacuation.begin();
-  await evacuation.look();
-  expect(await evacuation.look()).toEqual({ text: "1 instance to go", advanced: false, busy });
+  await evacuation.poll();
+  expect(await evacuation.poll()).toEqual({ text: "1 instance to go", advanced: false, busy });
   expect(told).toEqual([`web.0 ${words}`]);
 });
 

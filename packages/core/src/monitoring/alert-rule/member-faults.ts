@@ -21,7 +21,7 @@ export interface ReportedCondition {
   readonly effect?: Effect;
   readonly forMs: number;
   readonly next: (member: string) => Finding["next"];
-  readonly says: (facts: MemberFacts, now: number) => string | false;
+  readonly describe: (facts: MemberFacts, now: number) => string | false;
 }
 
 const endsSoonMs = 30 * 86_400_000;
@@ -35,7 +35,7 @@ export const reportedConditions: readonly ReportedCondition[] = [
     severity: "warning",
     forMs: 60_000,
     next: () => ({ when: "set it, and keep it right with NTP; to see by how much", command: "aether cluster status" }),
-    says: ({ node, clockOffMs }) =>
+    describe: ({ node, clockOffMs }) =>
       (clockOffMs ?? 0) !== 0 && `the clock of member ${node} is ${(clockOffMs ?? 0) > 0 ? "ahead of" : "behind"} the others'`,
   },
   {
@@ -44,7 +44,7 @@ export const reportedConditions: readonly ReportedCondition[] = [
     severity: "warning",
     forMs: 60_000,
     next: logs,
-    says: ({ node, certificate }, now) =>
+    describe: ({ node, certificate }, now) =>
       certificate !== undefined &&
       certificate.until - now < endsSoonMs &&
       `the certificate of member ${node} ends on ${dayText(certificate.until)}${certificate.fault === null ? "" : `: ${certificate.fault}`}`,
@@ -55,7 +55,7 @@ export const reportedConditions: readonly ReportedCondition[] = [
     severity: "warning",
     forMs: 60_000,
     next: logs,
-    says: ({ node, unreached: [cut] = [] }) =>
+    describe: ({ node, unreached: [cut] = [] }) =>
       cut !== undefined && `member ${node} hears ${cut.node}, and cannot connect to it at ${cut.address}`,
   },
   {
@@ -64,7 +64,7 @@ export const reportedConditions: readonly ReportedCondition[] = [
     severity: "warning",
     forMs: 60_000,
     next: logs,
-    says: ({ node, agents }) => typeof agents?.fault === "string" && `member ${node} serves no agents: ${agents.fault}`,
+    describe: ({ node, agents }) => typeof agents?.fault === "string" && `member ${node} serves no agents: ${agents.fault}`,
   },
   {
     name: "backup-damaged",
@@ -77,15 +77,15 @@ export const reportedConditions: readonly ReportedCondition[] = [
       command: "aether backup create",
       action: post("Back up now", "/v1/backups", {}),
     }),
-    says: ({ node, backupDamage: damage }) =>
+    describe: ({ node, backupDamage: damage }) =>
       damage !== undefined && `the backups of member ${node} in ${damage.dir} are damaged: ${damage.why}`,
   },
 ];
 
 export function faultsOfMember(facts: MemberFacts, now: number): MemberFaults {
   return Object.fromEntries(
-    reportedConditions.flatMap(({ name, says }) => {
-      const summary = says(facts, now);
+    reportedConditions.flatMap(({ name, describe }) => {
+      const summary = describe(facts, now);
       return summary === false ? [] : [[name, summary]];
     }),
   );

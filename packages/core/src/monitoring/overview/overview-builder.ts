@@ -17,7 +17,7 @@ export interface Viewpoint {
   readonly member: string;
   readonly index: number;
   /** What that member observes of the others now. Undefined for an overview of the past. */
-  readonly sight: MemberObservation | undefined;
+  readonly observation: MemberObservation | undefined;
 }
 
 export interface NodeChanges {
@@ -88,9 +88,9 @@ export class OverviewBuilder {
     return changes;
   }
 
-  parts({ member, index, sight }: Viewpoint): OverviewParts {
+  parts({ member, index, observation }: Viewpoint): OverviewParts {
     const cluster = theCluster(this.#world)?.row;
-    const verdict = evaluateHealth(this.#world, index, sight);
+    const verdict = evaluateHealth(this.#world, index, observation);
     const { name = "", provider = "", size = 0, featureLevel = 0 } = cluster ?? {};
     return {
       cluster: { name, provider, size, featureLevel },
@@ -98,7 +98,7 @@ export class OverviewBuilder {
       members: joinedMembers(this.#world).map((row) => ({
         name: row.name,
         voter: row.duty !== "joining",
-        heard: sight === undefined ? null : !sight.unheard.includes(row.name),
+        heard: observation === undefined ? null : !observation.unheard.includes(row.name),
       })),
       ...listOperations(this.#operations.values()),
       verdict,

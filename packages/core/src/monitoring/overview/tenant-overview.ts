@@ -58,9 +58,9 @@ export class TenantOverviewBuilder {
     return { nodes: [], removedNodes: [], isOthersOnly };
   }
 
-  parts({ member, index, sight }: Viewpoint): OverviewParts {
+  parts({ member, index, observation }: Viewpoint): OverviewParts {
     const { name = "", featureLevel = 0 } = theCluster(this.#world)?.row ?? {};
-    const leader = sight?.leader ?? null;
+    const leader = observation?.leader ?? null;
     return {
       cluster: { name, provider: "", size: 0, featureLevel },
       status: { member, leader, term: 0, stale: leader === null },

@@ -350,7 +350,7 @@ export class WorkloadAuction {
         shortOfRoom.push(bidder);
       }
     }
-    const bids = rankBids(validBids, this.#compareBids, this.#firstTurn + this.#batch.n);
+    const bids = rankBids(validBids, this.#compareBids, this.#firstTurn + this.#batch.nextAuctionNumber);
     if (validBids.length > bids.length) tallies.add({ reason: "outbid" }, validBids.length - bids.length);
     this.#batch.effort += field.bidders.length;
     return { field, bids, shortOfRoom, others: tallies.list() };
@@ -446,7 +446,7 @@ export class WorkloadAuction {
   /** The fields that every record of an auction has. Each call takes the batch's next auction number. */
   #nextRecord(asked: number, others: readonly Tally[]) {
     return {
-      n: this.#batch.n++,
+      n: this.#batch.nextAuctionNumber++,
       formula: bidVersion,
       revision: this.#workload.row.revision,
       resources: this.#spec.template.resources,

@@ -35,8 +35,7 @@ export class Batch {
   readonly stopped = new Set<string>();
   /** The volumes that its placements write to, or whose growth its successors begin to hold. `world` does not show that yet. */
   readonly claimed = new Set<string>();
-  /** The number of the next auction. */
-  n = 0;
+  nextAuctionNumber = 0;
   effort = 0;
   #effortMax = effortLimits.usual;
   #bytes = 0;

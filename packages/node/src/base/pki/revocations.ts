@@ -42,7 +42,7 @@ export class Revocations {
     });
   }
 
-  refusalOf({ name, role, issue = 0, isScoped }: Pick<PeerIdentity, "name" | "role" | "issue" | "isScoped">): Rejection | null {
+  checkAccess({ name, role, issue = 0, isScoped }: Pick<PeerIdentity, "name" | "role" | "issue" | "isScoped">): Rejection | null {
     const agent = role === "agent" ? this.#world?.get(agents, name)?.row : undefined;
     if (agent !== undefined && agentLifecycle(agent) !== "active")
       return reject("unauthenticated", `node ${name} was revoked or has left`);
@@ -62,7 +62,7 @@ export class Revocations {
     return reject("forbidden", `your address ${address} is not in [network] admin_from of this cluster`, hint);
   }
 
-  /** Of somebody whom `refusalOf` has accepted. */
+  /** Of somebody whom `checkAccess` has accepted. */
   rightsOf({ name, role }: Identity): Rights {
     if (!isPersonRole(role) || this.#world === null) return {};
     return loginIdOf(name) === undefined ? pickRights(this.#rows.get(name) ?? {}) : rightsOf(this.#world, name);
@@ -72,7 +72,7 @@ export class Revocations {
   refusalOfActor(actor: Identity): Rejection | null {
     if (loginIdOf(actor.name) !== undefined) return loginRefusal(this.#world, actor.name, undefined, Date.now());
     const row = this.#rows.get(actor.name);
-    return row === undefined ? null : this.refusalOf({ ...actor, issue: row.issue });
+    return row === undefined ? null : this.checkAccess({ ...actor, issue: row.issue });
   }
 }
 

@@ -289,7 +289,7 @@ export class Hub {
     for (const { link, session, tick } of this.#connections) {
       if (this.#tick - tick > (session === "silent" ? firstFrameTicks : silentTicks)) link.close();
     }
-    if (this.#ports.store.world.countBy(agents, "standing", "active") > 0) void this.#relay.tell();
+    if (this.#ports.store.world.countBy(agents, "standing", "active") > 0) void this.#relay.notify();
   }
 
   #forget(connection: Connection): boolean {

@@ -72,7 +72,7 @@ export interface SessionPorts {
   /** This member's name. */
   readonly node: string;
   /** Null when no leader confirmed it within a few seconds. */
-  readonly tellLeader: (heard: Heard) => Promise<Confirmation | null>;
+  readonly notifyLeader: (heard: Heard) => Promise<Confirmation | null>;
   /**
    * The CA that signs; rejects with why this member cannot sign. With "shows", it is the CA of this member's own certificate, which more
    * agents trust during a CA rotation.

@@ -12,7 +12,7 @@ const roundsMax = 5;
 const slices = { sizeMin: 32, countMax: 16, gapMs: 10 };
 
 export class Relay {
-  readonly #reportToLeader: SessionPorts["tellLeader"];
+  readonly #reportToLeader: SessionPorts["notifyLeader"];
   readonly #timers: SessionPorts["timers"];
   readonly #name: string;
   readonly #confirm: (session: Session, n: number, granted: boolean) => void;
@@ -25,7 +25,7 @@ export class Relay {
   isUnsure = false;
 
   constructor(p: SessionPorts, confirm: (session: Session, n: number, granted: boolean) => void) {
-    this.#reportToLeader = p.tellLeader;
+    this.#reportToLeader = p.notifyLeader;
     this.#timers = p.timers;
     this.#name = p.relay;
     this.#viewed = p.store.applied;
@@ -40,7 +40,7 @@ export class Relay {
     this.#beats.delete(session);
   }
 
-  async tell(): Promise<void> {
+  async notify(): Promise<void> {
     const beats = [...this.#beats];
     const unfit = new Set(beats.flatMap(([{ name, fault }]) => (fault === undefined ? [] : [name])));
     const names = beats.map(([{ name }]) => name).filter((name) => !unfit.has(name));

@@ -28,7 +28,7 @@ import { sharedBarrier } from "./shared-barrier.ts";
 import { Standbys } from "./standbys.ts";
 import { Tickets } from "./tickets.ts";
 
-export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLeader" | "authority"> {
+export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "notifyLeader" | "authority"> {
   readonly store: EventStore;
   readonly member: number;
   readonly transport: Pick<PeerTransport, "ask" | "respond">;
@@ -93,7 +93,7 @@ export class AgentService {
       ...parts,
       gateway,
       relay: `${parts.member}/${Date.now()}`,
-      tellLeader: (heard) => this.#reportToLeader(heard),
+      notifyLeader: (heard) => this.#reportToLeader(heard),
       authority: (duty) => authorities[duty ?? "signs"](),
     };
     this.hub = new Hub(ports);

@@ -127,7 +127,7 @@ class Fleet {
         const commit = await commitOn(member.home, `${cause} ${index}`);
         return { commit, index, at: 0, tookMs: 5, bytes: 100, things: 9, changed: 1, wanted: commit };
       },
-      takeNews: () => this.changesDesiredState,
+      takeChanged: () => this.changesDesiredState,
       reset: () => undefined,
       close: () => undefined,
     };
@@ -154,13 +154,13 @@ class Fleet {
 
   async followers(): Promise<void> {
     for (const [at, member] of this.members.entries())
-      if (at + 1 !== this.leader && member.answers) await member.controller.look();
+      if (at + 1 !== this.leader && member.answers) await member.controller.poll();
   }
 
   /** So many looks of everybody, 200 ms apart. */
   async pass(ms: number): Promise<void> {
     for (const until = this.now + ms; this.now < until; this.now += 200) {
-      for (const member of this.members) if (member.answers) await member.controller.look();
+      for (const member of this.members) if (member.answers) await member.controller.poll();
     }
   }
 
@@ -357,7 +357,7 @@ describe("a member that does not lead", () => {
     });
     for (let count = 1; count <= 3; count++) await commitOn(n1.home, `more ${count}`);
     trigger(fleet);
-    const following = n3.controller.look();
+    const following = n3.controller.poll();
     await isListed;
     n1.listed = () => Promise.resolve();
     const newest = await commitOn(n1.home, "newest");
@@ -408,7 +408,7 @@ describe("a new leader", () => {
     const fleet = new Fleet(false);
     fleet.onPause = () => (fleet.leader = 2);
     const asked = trigger(fleet);
-    await fleet.members[0]!.controller.look();
+    await fleet.members[0]!.controller.poll();
     const written = await fleet.members[0]!.home.head();
     expect(fleet.row).toMatchObject({ open: { index: asked }, last: null });
     fleet.members[0]!.answers = false;
@@ -433,7 +433,7 @@ describe("a new leader", () => {
     fleet.behind = seen;
     fleet.members[1]!.answers = true;
     trigger(fleet);
-    await fleet.members[1]!.controller.look();
+    await fleet.members[1]!.controller.poll();
     fleet.behind = null;
     await fleet.pass(10_000);
     const repository = await fleet.members[1]!.home.repository();
@@ -476,7 +476,7 @@ describe("a new leader", () => {
     fleet.leader = 2;
     fleet.dirty = true;
     trigger(fleet);
-    await fleet.members[2]!.controller.look();
+    await fleet.members[2]!.controller.poll();
     await fleet.pass(10_000);
     const repository = await fleet.members[1]!.home.repository();
     expect((await repository.commit(fleet.row.last!.commit)).parents).toEqual([commit]);
@@ -494,7 +494,7 @@ describe("a new leader", () => {
     fleet.dirty = true;
     fleet.onPause = () => (fleet.leader = 2);
     trigger(fleet);
-    await fleet.members[0]!.controller.look();
+    await fleet.members[0]!.controller.poll();
     expect(fleet.row.last?.commit).toBe(commit);
     expect(await fleet.heads()).not.toContain(commit);
     fleet.members[1]!.answers = true;

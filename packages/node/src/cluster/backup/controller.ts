@@ -26,7 +26,7 @@ import { restoreUnderWay } from "./staging.ts";
 export interface CommitWriter {
   readonly dirty: boolean;
   /** Whether what is wanted may have changed since the last call. Without it, each entry counts as a change. */
-  takeNews?(): boolean;
+  takeChanged?(): boolean;
   backup(cause: string, how?: { readonly force?: boolean }): Promise<BackupMade | null>;
   reset(): void;
   close(): void;
@@ -137,7 +137,7 @@ export class BackupController {
   }
 
   /** Does at most one thing that is due, and asks for the next pass. Never rejects for what a disk or another member does. */
-  async look(wakeIn = this.#wakeIn, world = this.#options.store.world): Promise<void> {
+  async poll(wakeIn = this.#wakeIn, world = this.#options.store.world): Promise<void> {
     this.#wakeIn = wakeIn;
     if (this.stopped || theCluster(world) === undefined) return;
     const { state } = this.#options.store.role;
@@ -195,7 +195,7 @@ export class BackupController {
       if (row.open === null && !this.#isAutomatic()) return;
       leading.writer ??= await this.#options.home.exclusive(() => this.#options.openWriter());
       if (row.open !== null) return await this.#backUp(leading, leading.writer, row.open);
-      if (this.#appliedAt !== null && (leading.writer.takeNews?.() ?? true)) leading.schedule.changed(this.#appliedAt);
+      if (this.#appliedAt !== null && (leading.writer.takeChanged?.() ?? true)) leading.schedule.changed(this.#appliedAt);
       this.#appliedAt = null;
       const due = leading.schedule.due(now(), leading.writer.dirty);
       const cause = row.failed === null ? due : causes.again;

@@ -55,7 +55,7 @@ class Desk {
   }
 
   async pass(ms: number): Promise<void> {
-    for (const until = this.now + ms; this.now < until; this.now += 200) await this.pusher.look();
+    for (const until = this.now + ms; this.now < until; this.now += 200) await this.pusher.poll();
   }
 
   get row() {

@@ -45,7 +45,7 @@ export class Pusher {
   #done: string | null = null;
   /** The log index of the newest receipt of a push that this leader has seen. */
   #receiptIndex: number | undefined;
-  /** Whether a call of `look` is waiting for its push. */
+  /** Whether a call of `poll` is waiting for its push. */
   #isPollPushing = false;
   /** The push under way, and the log's index that its backup covers. There is one at a time: a large one may take hours. */
   #running: { readonly force: boolean; readonly upTo: number; readonly result: Promise<Pushed> } | null = null;
@@ -55,7 +55,7 @@ export class Pusher {
   }
 
   /** One pass of the controller. On the leader, it pushes the newest recorded commit if that is not at the remote. */
-  async look(wakeIn?: (ms: number) => void, world = this.#options.store.world): Promise<void> {
+  async poll(wakeIn?: (ms: number) => void, world = this.#options.store.world): Promise<void> {
     const { remote, store, now } = this.#options;
     if (store.role.state !== "leader") {
       this.#done = null;

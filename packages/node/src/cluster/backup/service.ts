@@ -188,7 +188,7 @@ function createPasses(
     (part: BackupController | Pusher): BackupPass =>
     async (wakeIn, world) => {
       if (ending.aborted) return;
-      newest.set(part, part.look(wakeIn, world));
+      newest.set(part, part.poll(wakeIn, world));
       await newest.get(part);
     };
   return { passes: { write: createPass(controller), push: createPass(pusher) }, idle: () => Promise.allSettled(newest.values()) };

@@ -100,7 +100,7 @@ describe("the HTTP client", () => {
   it("goes past a member that is restarting, and past no other refusal", async () => {
     const refusing = (reason: string, message: string) =>
       start((_req, res) => void res.writeHead(503).end(JSON.stringify({ reason, message })));
-    const starting = await refusing("not_ready", notRunning({ phase: { p: "opening", why: "" } }).message);
+    const starting = await refusing("not_ready", notRunning({ phase: { kind: "opening", why: "" } }).message);
     const ending = await refusing("no_leader", "the read was not confirmed: stopped");
     const leaderless = await refusing("no_leader", "nobody leads");
     const sound = await start(json);

@@ -95,7 +95,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
         const reached = { message: attempt.message, endpoint };
         o.onHeaders?.(attempt.message.headers, endpoint);
         if (elsewhereStatuses.has(attempt.message.statusCode)) {
-          declined = { ...(await refusalOf(reached)), ...retryAfterMsOf(attempt.message) };
+          declined = { ...(await readRefusal(reached)), ...retryAfterMsOf(attempt.message) };
           if (through === feedAgent || isRestarting(declined.rejection)) continue;
           return declined;
         }
@@ -112,7 +112,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
   const firstAnswer: typeof askInTurn = (...asked) => repeatWhileThrottled(() => askInTurn(...asked), closing.signal);
   const openBody = async (path: string, call: HttpCall = {}): Promise<Reached | Refused> => {
     const reached = await firstAnswer(feedAgent, "GET", path, call);
-    return "ok" in reached || reached.message.statusCode === 200 ? reached : refusalOf(reached);
+    return "ok" in reached || reached.message.statusCode === 200 ? reached : readRefusal(reached);
   };
   const feeds: FeedSource = {
     open: (path) => openBody(path).then((reached) => ("ok" in reached ? reached.rejection : reached)),
@@ -220,7 +220,7 @@ function ask(agent: Agent, endpoint: string, method: string, path: string, call:
   });
 }
 
-export async function refusalOf(reached: Reached): Promise<Refused> {
+export async function readRefusal(reached: Reached): Promise<Refused> {
   const text = await readText(reached.message);
   const answer = parseAnswer(reached, typeof text === "string" ? text : "");
   return answer.ok ? unanswered(reject("not_ready", `status ${answer.status} from ${reached.endpoint}`, "")) : answer;

@@ -2,7 +2,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { WebSocket } from "ws";
 import { hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
 import { websocketTls, type ClientTlsOptions } from "../../base/pki/tls.ts";
-import { refusalOf } from "./http-client.ts";
+import { readRefusal } from "./http-client.ts";
 import { repeatWhileThrottled, retryAfterMsOf } from "./retry-after.ts";
 
 const handshakeTimeout = 8_000;
@@ -20,7 +20,7 @@ function dialHop(endpoint: string, path: string, tls: ClientTlsOptions): Promise
       resolve(reject("not_ready", `${endpoint} does not answer: ${message}`, "aether cluster status")),
     );
     ws.once("unexpected-response", (_request, message) => {
-      void refusalOf({ message, endpoint })
+      void readRefusal({ message, endpoint })
         .then(({ rejection }) => resolve({ ...rejection, ...retryAfterMsOf(message) }))
         .finally(() => ws.terminate());
     });

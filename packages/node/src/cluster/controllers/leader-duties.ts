@@ -79,7 +79,7 @@ function membershipController({ node, member, now, heardAgoMs, log }: LeaderDuti
       const membership = makeMembershipExecutor({ node, world, raft: member.driver, now, silenceOf, submit, log });
       return {
         reconcile: async ({ changed, sweep }) => {
-          await membership.look(sweep || changed.size > 0);
+          await membership.poll(sweep || changed.size > 0);
           if (membership.isCalm) wakeIn(calmSampleMs);
           else wake();
           return [];

@@ -69,18 +69,18 @@ const arrange = (
 describe("keeping the membership", () => {
   it("records the leader, admits first voters, and is silent when all is as wanted", async () => {
     const t = arrange(status());
-    await t.executor.look();
-    await t.executor.look();
+    await t.executor.poll();
+    await t.executor.poll();
     expect(t.submitted.map((c) => c.type)).toContain("RecordLeader");
     expect(t.submitted.filter((c) => c.type === "AdmitNode").map((c) => c.id)).toEqual(["n1", "n2", "n3"]);
     const before = t.submitted.length;
-    await t.executor.look();
+    await t.executor.poll();
     expect(t.submitted).toHaveLength(before);
   });
 
   it("does nothing at all when it does not lead", async () => {
     const t = arrange(status({ role: { state: "follower", term: 4, leader: 2 }, progress: new Map() }));
-    await t.executor.look();
+    await t.executor.poll();
     expect(t.submitted).toEqual([]);
   });
 
@@ -88,18 +88,18 @@ describe("keeping the membership", () => {
     const peers = new Map([1, 2, 3].map((id) => [id, progress(50)]));
     let now = 0;
     const t = arrange(status({ progress: peers }), undefined, () => now);
-    await t.executor.look();
+    await t.executor.poll();
     const contactOf = () => t.world.get(memberTable, "n2")?.row.contact;
     expect(contactOf()).toBe("reachable");
     peers.set(2, { ...progress(50), active: false });
-    for (now of [1_000, 3_000]) await t.executor.look();
+    for (now of [1_000, 3_000]) await t.executor.poll();
     expect(contactOf()).toBe("reachable");
     for (now of [4_500, 60_000]) {
-      await t.executor.look();
+      await t.executor.poll();
       expect(contactOf()).toBe("suspected");
     }
     peers.set(2, progress(50));
-    await t.executor.look();
+    await t.executor.poll();
     expect(contactOf()).toBe("reachable");
   });
 
@@ -113,8 +113,8 @@ describe("keeping the membership", () => {
       asked.push(changes.map((c) => `${c.op} ${c.id}`).join());
       return Promise.reject(new ChangeRefused("configPending", 1));
     });
-    await t.executor.look();
-    await t.executor.look();
+    await t.executor.poll();
+    await t.executor.poll();
     expect(asked).toEqual(["remove 9", "remove 9"]);
     expect(t.lines.filter((line) => line.includes("membership-refused")).join()).toContain("configPending");
   });

@@ -32,7 +32,7 @@ export interface MembershipExecutorOptions {
 
 export interface MembershipExecutor {
   /** One pass. Resolves when its actions are done or refused; the next pass tries again. It reads no row while nothing changes. */
-  look(rowsChanged?: boolean): Promise<void>;
+  poll(rowsChanged?: boolean): Promise<void>;
   /** Whether the last pass found nothing to do, and every member answering and lately heard. */
   readonly isCalm: boolean;
   /** Leadership was lost: what was counted does not count any more. */
@@ -61,7 +61,7 @@ export function makeMembershipExecutor(o: MembershipExecutorOptions): Membership
       memory = emptyMemory;
       unanswering = new Map();
     },
-    look: async (rowsChanged = true) => {
+    poll: async (rowsChanged = true) => {
       if (rowsChanged) idleSummary = null;
       const status = o.raft.status();
       const silenceMs = o.silenceOf([...status.progress.keys()]);

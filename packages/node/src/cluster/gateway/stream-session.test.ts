@@ -71,7 +71,7 @@ const arrange = (caller: Identity = operator, row?: object) => {
     store: { world } as unknown as EventStore,
     gateway,
     registry,
-    refusalOf: ({ name }) => (name === "former" ? reject("unauthenticated", "revoked") : null),
+    checkAccess: ({ name }) => (name === "former" ? reject("unauthenticated", "revoked") : null),
     leader: () => ({ node: "n2", address: "127.0.0.1:7002" }),
     onDenied: (what) => denied.push(what),
   });

@@ -44,7 +44,7 @@ export interface StreamSocket {
 
 export interface StreamDeps {
   /** Why an actor's access has been revoked, or null. The member that forwards the actor's command may not know of it yet. */
-  readonly refusalOf?: (actor: Identity) => Rejection | null;
+  readonly checkAccess?: (actor: Identity) => Rejection | null;
   readonly node: string;
   readonly store: EventStore;
   readonly gateway: Gateway;
@@ -260,14 +260,14 @@ function isCommandShaped(body: unknown): body is Command {
 }
 
 /** Parses the command and settles who asks: the certificate, or whom a member vouches for. */
-function toSubmission(frame: ParsedFrame, caller: Identity, { registry, refusalOf }: StreamDeps): Submission | Rejection {
+function toSubmission(frame: ParsedFrame, caller: Identity, { registry, checkAccess }: StreamDeps): Submission | Rejection {
   const type = registry.command(frame.body.type);
   if (type === undefined) return reject("invalid", `there is no command ${frame.body.type}`, "see docs/ for the commands");
   const forwardedActor = frame.actor !== null && caller.role === "member" ? parseActor(frame.actor) : null;
   const actor = frame.actor === null ? caller : forwardedActor;
   if (actor === null)
     return reject("forbidden", "only a member may act for somebody else", "leave the identity out of the frame");
-  const revoked = actor === caller ? null : (refusalOf?.(actor) ?? null);
+  const revoked = actor === caller ? null : (checkAccess?.(actor) ?? null);
   if (revoked !== null) return revoked;
   const request = parseRequest(frame.request, caller, actor);
   if (request === undefined) return reject("invalid", "the request id is a string of 1 to 128 characters, or null", "");

@@ -63,7 +63,7 @@ export class ClusterClock {
    * `compared`: this computer's clocks as the others were compared with them. Its clock may have been set since, and the offsets say nothing of that.
    * `logAt`: the time of the newest entry that this member has applied.
    */
-  judge(
+  evaluate(
     self: NodeId,
     voters: readonly NodeId[],
     offsets: ReadonlyMap<NodeId, number>,

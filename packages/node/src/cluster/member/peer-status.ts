@@ -126,5 +126,5 @@ export function evaluateClocks(
     clockAheadMs === undefined ? [] : [[member, clockAheadMs] as const],
   );
   const compared = statuses.find((status) => status.compared !== undefined)?.compared;
-  clock.judge(self, store.membership.voters, new Map(offsets), compared, store.moment().at);
+  clock.evaluate(self, store.membership.voters, new Map(offsets), compared, store.moment().at);
 }

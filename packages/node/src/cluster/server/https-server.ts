@@ -26,7 +26,7 @@ export interface HttpsServerOptions {
   /** It may change: each new connection gets the certificate and CAs of that moment. */
   readonly tls: TlsMaterial;
   /** Why a certificate of this cluster is refused all the same, or null. Default: none is. */
-  readonly refusalOf?: (who: PeerIdentity, address: string) => Rejection | null;
+  readonly checkAccess?: (who: PeerIdentity, address: string) => Rejection | null;
   /** Default: nobody has a scope. */
   readonly rightsOf?: (who: Identity) => Rights;
   readonly clusterId: string;
@@ -49,7 +49,7 @@ export interface Call extends Matched {
 
 export interface HttpsServer {
   readonly port: number;
-  /** Ends the open connections whose holders `refusalOf` now refuses, as after a revocation. */
+  /** Ends the open connections whose holders `checkAccess` now refuses, as after a revocation. */
   closeRefused(): void;
   /** Stops listening and ends every connection. */
   close(): Promise<void>;
@@ -122,7 +122,7 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
   return {
     port: (server.address() as AddressInfo).port,
     closeRefused: () => {
-      for (const socket of sockets) if (o.refusalOf?.(identityOf(socket), plainAddress(socket.remoteAddress))) socket.destroy();
+      for (const socket of sockets) if (o.checkAccess?.(identityOf(socket), plainAddress(socket.remoteAddress))) socket.destroy();
     },
     close: () =>
       new Promise((resolve) => {
@@ -135,7 +135,7 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
 /** Returns whether the connection may speak HTTP. A refused person is told why, whatever they send: none of it is parsed. */
 function admitConnection(o: HttpsServerOptions, who: PeerIdentity, socket: TLSSocket): boolean {
   const address = plainAddress(socket.remoteAddress);
-  const refusal = o.refusalOf?.(who, address) ?? null;
+  const refusal = o.checkAccess?.(who, address) ?? null;
   if (refusal === null) return true;
   o.onRefused(refusal.reason === "forbidden" ? "connect: address" : "connect: revoked", `${who.role}:${who.name}`, address);
   socket.on("error", () => socket.destroy());
@@ -182,9 +182,9 @@ export function admitCaller(
       return refusal;
     }
   }
-  if (verdict.v === "open") return { caller, url, route: verdict.route, address };
-  if (verdict.v === "noSuchPath") return reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json");
-  if (verdict.v === "noSuchMethod") {
+  if (verdict.kind === "open") return { caller, url, route: verdict.route, address };
+  if (verdict.kind === "noSuchPath") return reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json");
+  if (verdict.kind === "noSuchMethod") {
     const allow = verdict.allowed.join(", ");
     return { ...reject("invalid", `${method} is not possible on ${url.pathname}`, `it takes ${allow}`), allow };
   }

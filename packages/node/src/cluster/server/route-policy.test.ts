@@ -14,7 +14,7 @@ describe("role × route", () => {
     const today = released.map((line) => {
       const [method = "", path = ""] = line.split(" ");
       const example = fillPath(path, (_name, isRest) => (isRest ? "a/b" : "n1"));
-      const admitted = roles.filter((role) => authorize(role, method, example).v === "open").toSorted();
+      const admitted = roles.filter((role) => authorize(role, method, example).kind === "open").toSorted();
       const verdict = authorize("member", method, example);
       return `${method} ${path} ${admitted.join(",")}${"route" in verdict && verdict.route.always === true ? " always" : ""}`;
     });
@@ -43,7 +43,7 @@ describe("role × route", () => {
               method,
               fillPath(path, () => "x"),
               "shop",
-            ).v === "open"
+            ).kind === "open"
               ? key
               : [],
           );
@@ -90,11 +90,11 @@ describe("role × route", () => {
   });
 
   it("has no route for a path or a method that nobody named", () => {
-    expect(authorize("operator", "GET", "/v1/riddles")).toEqual({ v: "noSuchPath" });
-    expect(authorize("operator", "GET", "/v1/nodes/n1/drain/x")).toEqual({ v: "noSuchPath" });
-    expect(authorize("operator", "DELETE", "/v1/nodes/n1")).toEqual({ v: "noSuchMethod", allowed: ["GET"] });
-    expect(authorize("operator", "GET", "/v1/peer/append").v).toBe("forbidden");
-    expect(authorize("member", "PUT", "/v1/settings/a/b").v).toBe("forbidden");
-    expect(authorize("operator", "PUT", "/v1/settings/a/b").v).toBe("open");
+    expect(authorize("operator", "GET", "/v1/riddles")).toEqual({ kind: "noSuchPath" });
+    expect(authorize("operator", "GET", "/v1/nodes/n1/drain/x")).toEqual({ kind: "noSuchPath" });
+    expect(authorize("operator", "DELETE", "/v1/nodes/n1")).toEqual({ kind: "noSuchMethod", allowed: ["GET"] });
+    expect(authorize("operator", "GET", "/v1/peer/append").kind).toBe("forbidden");
+    expect(authorize("member", "PUT", "/v1/settings/a/b").kind).toBe("forbidden");
+    expect(authorize("operator", "PUT", "/v1/settings/a/b").kind).toBe("open");
   });
 });

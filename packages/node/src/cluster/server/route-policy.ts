@@ -8,10 +8,10 @@ export interface Matched {
 }
 
 export type Verdict =
-  | ({ readonly v: "open" } & Matched)
-  | ({ readonly v: "forbidden" } & Matched)
-  | { readonly v: "noSuchPath" }
-  | { readonly v: "noSuchMethod"; readonly allowed: readonly string[] };
+  | ({ readonly kind: "open" } & Matched)
+  | ({ readonly kind: "forbidden" } & Matched)
+  | { readonly kind: "noSuchPath" }
+  | { readonly kind: "noSuchMethod"; readonly allowed: readonly string[] };
 
 /** `prefix` is the path up to its first parameter. V8 compiles a pattern at its first use, so most are never compiled. */
 const compiled = allRoutes.map((route) => ({ route, prefix: route.path.split("{")[0] ?? "", pattern: pathPattern(route.path) }));
@@ -24,6 +24,6 @@ export function authorize(role: Role, method: string, path: string, tenant?: str
   const asked = method === "HEAD" ? "GET" : method;
   const here = compiled.filter(({ prefix, pattern }) => path.startsWith(prefix) && pattern.test(path)).map(({ route }) => route);
   const route = here.find((one) => one.method === asked);
-  if (route !== undefined) return { v: isOpenTo(route, role, tenant) ? "open" : "forbidden", route };
-  return here.length === 0 ? { v: "noSuchPath" } : { v: "noSuchMethod", allowed: here.map((one) => one.method) };
+  if (route !== undefined) return { kind: isOpenTo(route, role, tenant) ? "open" : "forbidden", route };
+  return here.length === 0 ? { kind: "noSuchPath" } : { kind: "noSuchMethod", allowed: here.map((one) => one.method) };
 }

@@ -32,7 +32,7 @@ export interface InboundSocket {
 
 export interface InboundOptions {
   /** What greetings are checked against. */
-  readonly judge: HelloContext;
+  readonly helloContext: HelloContext;
   /** This member's own greeting, which is sent in reply. */
   readonly hello: Omit<Hello, "to">;
   readonly limits: TransportLimits;
@@ -103,7 +103,7 @@ export class Inbound {
       if (this.#greeted.get(keyOf(entry)) === entry) this.#greeted.delete(keyOf(entry));
       if (entry.from !== 0) this.#options.onClosed(entry);
     });
-    if (identity.role !== "member" || identity.clusterId !== this.#options.judge.cluster)
+    if (identity.role !== "member" || identity.clusterId !== this.#options.helloContext.cluster)
       return this.#refuse(entry, "impostor", 0);
     if (this.#all.size >= limits.inboundSockets) return this.#refuse(entry, "tooMany", 0);
     this.#all.add(entry);
@@ -154,7 +154,7 @@ export class Inbound {
   #greet(entry: Entry, data: Buffer, isBinary: boolean): void {
     const hello = isBinary ? null : parseHello(data);
     if (hello === null) return this.#refuse(entry, "badHello", 0);
-    const fault = validateHello(this.#options.judge, hello, entry.name, null);
+    const fault = validateHello(this.#options.helloContext, hello, entry.name, null);
     if (fault === "removed") entry.send(this.#options.removedFrame(hello.from));
     if (fault !== null) return this.#refuse(entry, fault, hello.from);
     entry.from = hello.from;

@@ -29,7 +29,7 @@ import type { TransportLimits } from "./limits.ts";
 /** What all connections of one transport share. */
 export interface LinkContext {
   /** What the peer's greeting is checked against. */
-  readonly judge: HelloContext;
+  readonly helloContext: HelloContext;
   readonly hello: Omit<Hello, "to">;
   readonly tls: ClientTlsOptions;
   readonly isRevoked: IsRevoked;
@@ -289,10 +289,10 @@ export class Link {
       return this.#hooks.message(data, isBinary);
     }
     // The link is not open yet, so this is the peer's greeting, or a frame in its place.
-    const who = c.socket === null ? null : peerIdentity(c.socket, this.#context.judge.cluster, this.#context.isRevoked);
+    const who = c.socket === null ? null : peerIdentity(c.socket, this.#context.helloContext.cluster, this.#context.isRevoked);
     const certifiedName = who !== null && !isRefusal(who) ? who.name : null;
     if (isBinary) {
-      const { standing } = this.#context.judge;
+      const { standing } = this.#context.helloContext;
       if (certifiedName !== null && standing(this.#peer.id, certifiedName) === "welcome") this.#hooks.parting(data);
       return;
     }
@@ -304,7 +304,7 @@ export class Link {
     const hello = parseHello(data);
     if (hello === null) return refuse("badHello");
     if (certifiedName === null) return refuse("impostor");
-    const fault = validateHello(this.#context.judge, hello, certifiedName, this.#peer.id);
+    const fault = validateHello(this.#context.helloContext, hello, certifiedName, this.#peer.id);
     if (fault !== null) return refuse(fault);
     c.open = true;
     c.incarnation = hello.incarnation;

@@ -151,7 +151,7 @@ describe("messages between members", () => {
     two.transport.setPeers([{ id: 1, address: one.address }]);
     await until("it speaks to us", () => isOpen(two, 1));
     one.transport.setPeers([{ id: 2, address: elsewhere.address }]);
-    const refused = (): number => one.events.filter((event) => event.e === "down" && event.peer === 2).length;
+    const refused = (): number => one.events.filter((event) => event.kind === "down" && event.peer === 2).length;
     await until("a dial of each channel was refused", () => refused() >= 3);
     expect(one.gone).toEqual([]);
     await two.kill();
@@ -168,7 +168,7 @@ describe("messages between members", () => {
     expect(one.unreachable).toEqual([]);
     relay.freeze();
     await until("noticed", () => one.unreachable.length > 0, 2_000);
-    expect(one.events).toContainEqual({ e: "down", peer: 2, channel: "append", why: "silent" });
+    expect(one.events).toContainEqual({ kind: "down", peer: 2, channel: "append", why: "silent" });
     expect(one.transport.heardAgoMs(2)).toBeGreaterThan(150);
   });
 
@@ -180,7 +180,7 @@ describe("messages between members", () => {
     ]);
     one.transport.send([append(1, 2, 0), append(1, 3, 0)]);
     await until("reported", () => one.unreachable.length === 2);
-    expect(one.events.filter((e) => e.e === "down")).toHaveLength(6);
+    expect(one.events.filter((e) => e.kind === "down")).toHaveLength(6);
   });
 
   it("reach a newer member that has dialled us though we do not know its address", async () => {
@@ -216,7 +216,7 @@ describe("the handshake between members", () => {
     expect(await dial(one, n9, "{}")).toBe("badHello");
     expect(await dial(one, n9, Buffer.from("binary"))).toBe("badHello");
     expect(await dial(one, await material("eve", "viewer"), greeting())).toBe("impostor");
-    expect(one.events.flatMap((e) => (e.e === "refused" ? [e.why] : []))).toEqual([
+    expect(one.events.flatMap((e) => (e.kind === "refused" ? [e.why] : []))).toEqual([
       "notMe",
       "wrongCluster",
       "impostor",
@@ -249,7 +249,7 @@ describe("the handshake between members", () => {
     const newer = await start({ id: 2, incarnation: 200 });
     newer.transport.setPeers([{ id: 1, address: one.address }]);
     await until("the later one is in", () => isOpen(newer, 1));
-    const refusals = (): number => one.events.filter((e) => e.e === "refused" && e.why === "olderIncarnation").length;
+    const refusals = (): number => one.events.filter((e) => e.kind === "refused" && e.why === "olderIncarnation").length;
     await until("the earlier one is out", () => !isOpen(older, 1));
     older.transport.send([append(2, 1, 1)]);
     newer.transport.send([append(2, 1, 2)]);
@@ -268,7 +268,7 @@ describe("the handshake between members", () => {
     const after = await start({ id: 2, incarnation: 100, limits: { refusedRedialMs: 100 } });
     after.transport.setPeers([{ id: 1, address: one.address }]);
     await until("the second incarnation is in", () => isOpen(after, 1));
-    expect(one.events.some((e) => e.e === "refused" && e.why === "olderIncarnation")).toBe(true);
+    expect(one.events.some((e) => e.kind === "refused" && e.why === "olderIncarnation")).toBe(true);
   });
 
   it("closes a connection over which junk or somebody else's messages come", async () => {
@@ -342,7 +342,7 @@ describe("a snapshot", () => {
     };
     expect(await one.transport.sendSnapshot(2, lying, source as MemorySnapshots, 5)).toBe("refused");
     expect(two.installed).toEqual([]);
-    expect(two.events.filter((e) => e.e === "snapshotFailed")).toHaveLength(1);
+    expect(two.events.filter((e) => e.kind === "snapshotFailed")).toHaveLength(1);
     expect(await one.transport.sendSnapshot(2, meta, one.snapshots, 5)).toBe("installed");
   });
 

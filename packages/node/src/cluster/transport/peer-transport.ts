@@ -52,10 +52,16 @@ export interface PeerTransportOptions {
 }
 
 export type TransportEvent =
-  | { readonly e: "up"; readonly peer: NodeId; readonly channel: Channel }
-  | { readonly e: "down"; readonly peer: NodeId; readonly channel: Channel; readonly why: string }
-  | { readonly e: "refused"; readonly peer: NodeId; readonly channel: Channel; readonly name: string; readonly why: CloseReason }
-  | { readonly e: "snapshotFailed"; readonly peer: NodeId; readonly index: number; readonly why: string };
+  | { readonly kind: "up"; readonly peer: NodeId; readonly channel: Channel }
+  | { readonly kind: "down"; readonly peer: NodeId; readonly channel: Channel; readonly why: string }
+  | {
+      readonly kind: "refused";
+      readonly peer: NodeId;
+      readonly channel: Channel;
+      readonly name: string;
+      readonly why: CloseReason;
+    }
+  | { readonly kind: "snapshotFailed"; readonly peer: NodeId; readonly index: number; readonly why: string };
 
 export interface PeerStats extends LineStats {
   readonly id: NodeId;
@@ -144,15 +150,15 @@ class MutualTlsTransport implements PeerTransport {
     const tls = clientTls(options.tls, { clusterId: options.clusterId, isRevoked });
     const slots = new DialSlots(limits.dialsAtOnce);
     const now = monotonic;
-    this.#context = { judge: helloContext, hello, tls, isRevoked, limits, slots, now, random: Math.random, sockets };
+    this.#context = { helloContext: helloContext, hello, tls, isRevoked, limits, slots, now, random: Math.random, sockets };
     this.#receiver = new SnapshotReceiver({
       store: options.snapshots,
       backlogMax: limits.snapshotWindow + 2,
       onInstalled: (sender, term, meta) => this.onSnapshot(sender, term, meta),
-      onFailed: (peer, meta, why) => options.onEvent?.({ e: "snapshotFailed", peer, index: meta.id.index, why }),
+      onFailed: (peer, meta, why) => options.onEvent?.({ kind: "snapshotFailed", peer, index: meta.id.index, why }),
     });
     this.#inbound = new Inbound({
-      judge: helloContext,
+      helloContext: helloContext,
       hello,
       limits,
       now,
@@ -164,7 +170,7 @@ class MutualTlsTransport implements PeerTransport {
       },
       onHeard: (id) => this.#heardFrom(id),
       onAddress: (id, address) => queueMicrotask(() => this.#closed === null && options.onAddress?.(id, address)),
-      onRefused: (channel, name, why, peer) => options.onEvent?.({ e: "refused", peer, channel, name, why }),
+      onRefused: (channel, name, why, peer) => options.onEvent?.({ kind: "refused", peer, channel, name, why }),
     });
     this.#server = new WebSocketServer({
       noServer: true,
@@ -298,7 +304,7 @@ class MutualTlsTransport implements PeerTransport {
         if (this.#closed === null && this.#lines.has(id) && inbound === null) this.onGone(id);
       },
       changed: (channel, up, why) =>
-        this.#options.onEvent?.(up ? { e: "up", peer: id, channel } : { e: "down", peer: id, channel, why }),
+        this.#options.onEvent?.(up ? { kind: "up", peer: id, channel } : { kind: "down", peer: id, channel, why }),
       snapshotWord: (data) => {
         const word = parseWord(data);
         if (word !== null) this.#senders.get(id)?.word(word);

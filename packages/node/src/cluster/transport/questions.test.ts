@@ -66,10 +66,10 @@ describe("connections that carry nothing", () => {
     const pingsOf = (channel: string): number =>
       ping.mock.contexts.filter((ws) => (ws as WebSocket).url.endsWith(channel)).length;
     expect(pingsOf("append") + pingsOf("snapshot")).toBeLessThanOrEqual(4);
-    expect(one.events.filter(({ e }) => e === "down")).toEqual([]);
+    expect(one.events.filter(({ kind }) => kind === "down")).toEqual([]);
 
     relay.freeze();
-    await until("all three have ended", () => one.events.filter(({ e }) => e === "down").length >= 3);
+    await until("all three have ended", () => one.events.filter(({ kind }) => kind === "down").length >= 3);
   });
 
   it("get the whole time for a silence from their first use, however long ago the peer was heard", async () => {
@@ -87,7 +87,7 @@ describe("connections that carry nothing", () => {
     await sleep(400);
     const usedAt = performance.now();
     one.transport.send([{ from: 1, to: 2, term: 1, m: { t: "app", prev: { term: 1, index: 1 }, commit: 0, entries: [] } }]);
-    await until("it has ended", () => one.events.some((event) => event.e === "down" && event.channel === "append"));
+    await until("it has ended", () => one.events.some((event) => event.kind === "down" && event.channel === "append"));
     expect(performance.now() - usedAt).toBeGreaterThan(patient.silentMs);
   });
 

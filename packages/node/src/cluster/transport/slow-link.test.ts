@@ -23,7 +23,7 @@ describe("a member that catches up over a slow link keeps its connection", () =>
     leader.transport.setPeers([{ id: 2, address: relay.address }]);
     await until("connected", () => isOpen(leader, 2));
     leader.events.length = 0;
-    const losses = () => leader.events.filter((event) => event.e === "down" && event.channel === "append");
+    const losses = () => leader.events.filter((event) => event.kind === "down" && event.channel === "append");
 
     relay.throttle(rate);
     for (let index = 0; index < count; index++) leader.transport.send([append(index, bytes)]);

@@ -29,13 +29,13 @@ export class TrialMonitor {
     this.#now = now;
   }
 
-  async look(): Promise<Verdict> {
+  async poll(): Promise<Verdict> {
     const read = await this.#http.ask("GET", this.#address, apiPaths.cluster.get, askMs);
     const seen = read.ok && read.status === 200 ? await this.#gather() : null;
     if (seen === null) {
       this.#servingSince = null;
       const readError = read.ok ? (read.body as { readonly message?: string } | null)?.message : read.why;
-      return { v: "open", why: `it answers no reads (${readError ?? "no peer status"})` };
+      return { kind: "open", why: `it answers no reads (${readError ?? "no peer status"})` };
     }
     this.#servingSince ??= this.#now();
     const first = (this.#firstIndex ??= seen.own.applied);
@@ -46,12 +46,12 @@ export class TrialMonitor {
       kept.others.set(index, (kept.others.get(index) ?? new Set<string>()).add(digest));
     const common = [...kept.own.keys()].filter((index) => index >= first && kept.others.has(index));
     const split = common.find((index) => kept.others.get(index)?.has(kept.own.get(index) ?? "") !== true);
-    if (split !== undefined) return { v: "differs", why: `its state differs from the other members' at index ${split}` };
+    if (split !== undefined) return { kind: "differs", why: `its state differs from the other members' at index ${split}` };
     if (common.length === 0 && seen.own.voters.some((id) => id !== seen.own.member))
-      return { v: "open", why: "its state could not be compared with another member's" };
+      return { kind: "open", why: "its state could not be compared with another member's" };
     return this.#now() - this.#servingSince >= steadyMs
-      ? { v: "passed" }
-      : { v: "open", why: "it has only just begun to answer" };
+      ? { kind: "passed" }
+      : { kind: "open", why: "it has only just begun to answer" };
   }
 
   async canBeSpared(): Promise<boolean> {

@@ -7,10 +7,10 @@ import type { CommandLine } from "../../host/own-command-line.ts";
 import { startOnTrial, type TrialProcess } from "./trial-process.ts";
 
 /** `open`: the trial goes on while there is time. `differs`: a member has computed another state. */
-export type Verdict = { readonly v: "passed" } | { readonly v: "open" | "failed" | "differs"; readonly why: string };
+export type Verdict = { readonly kind: "passed" } | { readonly kind: "open" | "failed" | "differs"; readonly why: string };
 
 export interface TrialEvaluator {
-  look(): Promise<Verdict>;
+  poll(): Promise<Verdict>;
   /** Whether the child, which has passed, may be stopped now. */
   canBeSpared(): Promise<boolean>;
 }
@@ -40,9 +40,9 @@ export async function superviseTrial(s: Supervision, selection: Selection, trial
   try {
     await folder.select({ ...selection, trial: { ...trial, supervisor: ownProcess(), child: child.id } });
     const verdict = await awaitVerdict(s, child, trial.withinMs);
-    if (verdict.v !== "passed") {
+    if (verdict.kind !== "passed") {
       await child.stop(s.stopped.aborted ? "SIGTERM" : "SIGKILL");
-      if (verdict.v === "differs") await s.onDiffers?.();
+      if (verdict.kind === "differs") await s.onDiffers?.();
       return await recordFailure(folder, log, selection, trial, verdict.why);
     }
     const previous = trial.back ? null : selection.current;
@@ -59,12 +59,12 @@ async function awaitVerdict({ role, evaluator, stopped }: Supervision, child: Tr
   const until = performance.now() + withinMs;
   for (;;) {
     await sleep(pollMs);
-    const verdict = await evaluator.look();
-    if (verdict.v === "differs") return verdict;
+    const verdict = await evaluator.poll();
+    if (verdict.kind === "differs") return verdict;
     const ending = stopped.aborted ? `the ${role} was stopped during its trial` : child.ending();
-    if (ending !== null) return { v: "failed", why: ending };
-    if (verdict.v !== "open") return verdict;
-    if (performance.now() >= until) return { v: "failed", why: `after ${withinMs / 1000} s ${verdict.why}` };
+    if (ending !== null) return { kind: "failed", why: ending };
+    if (verdict.kind !== "open") return verdict;
+    if (performance.now() >= until) return { kind: "failed", why: `after ${withinMs / 1000} s ${verdict.why}` };
   }
 }
 

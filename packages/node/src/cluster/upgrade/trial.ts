@@ -12,7 +12,7 @@ export interface TrialParts {
   readonly dataDir: string;
   readonly folder: ReleaseFolder;
   readonly args: readonly string[];
-  readonly judge: TrialMonitor;
+  readonly monitor: TrialMonitor;
   readonly log: Log;
   /** The member is asked to stop. */
   readonly stopped: AbortSignal;
@@ -23,5 +23,5 @@ export async function runTrial(p: TrialParts, selection: Selection, trial: Trial
   const release = await p.folder.find(trial.id);
   const commandLine = release && commandLineOf(p.folder.folderOf(trial.id), release, p.args);
   const onDiffers = (): Promise<void> => setAside(join(p.dataDir, "state")).catch(orMissing);
-  return superviseTrial({ ...p, evaluator: p.judge, role: "member", commandLine, onDiffers }, selection, trial);
+  return superviseTrial({ ...p, evaluator: p.monitor, role: "member", commandLine, onDiffers }, selection, trial);
 }

@@ -8,7 +8,7 @@ export type ReportProgress = (share: number) => Promise<void>;
 
 /** Reports the start of the part at once, and its progress every minute. */
 export async function startPart(
-  { cluster, say }: Pick<Bench, "cluster" | "say">,
+  { cluster, inform }: Pick<Bench, "cluster" | "inform">,
   suite: string,
   part: TestedPart,
 ): Promise<ReportProgress> {
@@ -20,7 +20,7 @@ export async function startPart(
     if (performance.now() - sentAt < stepRepeatMs) return;
     sentAt = performance.now();
     const percent = Math.floor(100 * share);
-    say(`testing the ${part}${percent === 0 ? "" : `: ${percent} %`}`);
+    inform(`testing the ${part}${percent === 0 ? "" : `: ${percent} %`}`);
     sending = cluster.call("test-progress", { suite, part, percent });
     await sending;
   };

@@ -142,11 +142,11 @@ export class FileBox extends FakeRoot implements Host {
       const third = Math.ceil(artifact.length / 3);
       for (let at = 0; at < artifact.length; at += third, afterEach()) yield artifact.subarray(at, at + third);
     }
-    const say = (line: string): void => void this.printed.push(line);
+    const inform = (line: string): void => void this.printed.push(line);
     return {
       box: this,
       cluster: { call: call as Bench["cluster"]["call"], download },
-      say,
+      inform,
       origin,
       reported: this.reported,
       addresses: ["192.0.2.1:8401"],

@@ -14,7 +14,7 @@ export interface AlertParts extends Pick<CourierPorts, "gateway">, Pick<Evaluato
   readonly node: { readonly name: string };
   readonly dataDir: string;
   readonly samples: SampleFeed;
-  readonly sight: PeerObserver;
+  readonly observer: PeerObserver;
   readonly secrets: { lookUp(reference: string, purpose: "alert"): Promise<string> };
   readonly agents: { ask: DeliveryParts["askAgents"] };
 }
@@ -24,7 +24,7 @@ export function alertControllers({
   dataDir,
   samples,
   onTraffic,
-  sight,
+  observer,
   secrets,
   agents,
   gateway,
@@ -37,7 +37,7 @@ export function alertControllers({
     askAgents: (question) => agents.ask(question),
   };
   return [
-    ...evaluatorControllers({ registry, timers: systemClock, samples, onTraffic, onReports: sight.onReports }),
+    ...evaluatorControllers({ registry, timers: systemClock, samples, onTraffic, onReports: observer.onReports }),
     notifierController({
       gateway,
       timers: systemClock,

@@ -5,8 +5,11 @@ import { evaluateHealth, type MemberObservation } from "@aether/core/internal/mo
 import type { EventStore } from "@aether/store/internal/types";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 
-export const verdictHandlers: readonly Handler<{ readonly store: EventStore; readonly sight: { now(): MemberObservation } }>[] = [
-  handle(verdictRoutes.routes.get, ({ store, sight }) =>
-    withChecklistNotes(store.world, evaluateHealth(store.world, store.applied, sight.now())),
+export const verdictHandlers: readonly Handler<{
+  readonly store: EventStore;
+  readonly observer: { now(): MemberObservation };
+}>[] = [
+  handle(verdictRoutes.routes.get, ({ store, observer }) =>
+    withChecklistNotes(store.world, evaluateHealth(store.world, store.applied, observer.now())),
   ),
 ];

@@ -26,7 +26,7 @@ it("a member on a network serves TLS only while a direct link exists, and outliv
     store: { world },
     registry,
     clock: () => 0,
-    refusalOf: () => refusal,
+    checkAccess: () => refusal,
     tls,
     listen: { host, port: 7_400 },
     advertise: "member.example:7400",

@@ -38,7 +38,7 @@ export interface SessionParts extends OperationDeps {
   /** Cluster time. */
   readonly clock: () => number;
   /** Why this member refuses the person's certificate, or null. */
-  readonly refusalOf: (person: Person) => Rejection | null;
+  readonly checkAccess: (person: Person) => Rejection | null;
 }
 
 export interface Browser {
@@ -177,10 +177,10 @@ export class Sessions {
 
   /** The hash is public, so comparing it need not take constant time. */
   #verifySession(id: string, secretHash: string, state: DashboardRow["state"]): Session | Rejection {
-    const { store, clock, refusalOf } = this.#parts;
+    const { store, clock, checkAccess } = this.#parts;
     const stored = store.world.get(dashboards, id);
     if (stored?.row.state !== state || stored.row.hash !== secretHash || !isValid(store.world, stored, clock())) return signedOut;
-    return refusalOf(stored.row) ?? stored;
+    return checkAccess(stored.row) ?? stored;
   }
 
   /** Waits until this member has applied the entry. False after `catchUpMs`, or at once when too many requests wait. */

@@ -23,8 +23,8 @@ import { workMetrics } from "./work-metrics.ts";
 
 export interface MetricSources {
   readonly phase:
-    | { readonly p: "running"; readonly services: { readonly member: RunningMember; readonly agents: AgentService } }
-    | { readonly p: "opening" | "waiting" | "vouching" | "ended" };
+    | { readonly kind: "running"; readonly services: { readonly member: RunningMember; readonly agents: AgentService } }
+    | { readonly kind: "opening" | "waiting" | "vouching" | "ended" };
   readonly configuration: Pick<NodeFile, "cluster" | "node">;
   readonly tls: { readonly until: number };
   readonly stalls: { readonly count: number; readonly ms: number };
@@ -33,7 +33,7 @@ export interface MetricSources {
 export function memberMetrics(d: MetricSources): readonly Metric[] {
   const { phase, configuration, tls } = d;
   const { cluster, node } = configuration;
-  const running = phase.p === "running" ? phase.services.member : null;
+  const running = phase.kind === "running" ? phase.services.member : null;
   const info = { version, node_version: process.version, cluster: cluster.name, node: node.name };
   return [
     gauge("aether_build_info", "Version of this daemon, its cluster and node; always 1.", 1, info),
@@ -48,7 +48,7 @@ export function memberMetrics(d: MetricSources): readonly Metric[] {
     counter("aether_event_loop_stalled_seconds_total", "Seconds spent in such stalls.", d.stalls.ms / 1_000),
     ...(running === null ? [] : [...raftMetrics(running), ...storeMetrics(running.store), ...clusterMetrics(running.store)]),
     ...(running === null ? [] : [...fenceMetrics(running.store), ...workMetrics(running.store.world)]),
-    ...(phase.p === "running" ? agentMetrics(phase.services.member.store, phase.services.agents) : []),
+    ...(phase.kind === "running" ? agentMetrics(phase.services.member.store, phase.services.agents) : []),
   ];
 }
 

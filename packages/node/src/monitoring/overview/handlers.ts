@@ -81,6 +81,6 @@ function follow(overview: LiveOverview, res: ServerResponse, query: URLSearchPar
 async function buildOverview({ store, node }: OverviewHandlerParts, { world, index, at }: PastWorld): Promise<Overview> {
   const view = new OverviewBuilder(world);
   await readTurns.run(view.update(null, []));
-  const parts = withoutQuotedValues(view.parts({ member: node, index, sight: undefined }));
+  const parts = withoutQuotedValues(view.parts({ member: node, index, observation: undefined }));
   return { index, now: at, ...parts, nodes: view.nodes, entries: await newestEntries(store, 0, index) };
 }

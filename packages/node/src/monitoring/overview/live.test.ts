@@ -19,7 +19,7 @@ import { MemoryLog } from "./testing/memory-log.ts";
 
 let log: MemoryLog;
 let live: LiveOverview;
-let sight: MemberObservation;
+let observe: MemberObservation;
 
 const until = (check: () => void) => vi.waitFor(check, { timeout: 10_000, interval: 5 });
 const joined = (name: string, rack = "r1") => [
@@ -33,7 +33,7 @@ const joined = (name: string, rack = "r1") => [
 ];
 const open = (limits: Partial<typeof liveLimits> = {}): LiveOverview =>
   new LiveOverview(
-    { store: log, sight: () => sight, clock: () => 0, onError: (error) => expect.fail(String(error)) },
+    { store: log, observe: () => observe, clock: () => 0, onError: (error) => expect.fail(String(error)) },
     { ...liveLimits, gapMs: 5, ...limits },
   );
 const read = async (from = live) => JSON.parse(String(await from.read())) as Overview;
@@ -54,7 +54,7 @@ function follow(after = 0) {
 
 beforeEach(() => {
   log = new MemoryLog();
-  sight = { member: "n1", leader: "n1", unheard: [] };
+  observe = { member: "n1", leader: "n1", unheard: [] };
   for (const events of readyCluster(3).entries) log.write(events);
   log.write([...joined("a7"), ...joined("box7", "r2")]);
   live = open();
@@ -89,7 +89,7 @@ describe("the live overview", () => {
     expect(await caughtUp()).toMatchObject({ nodes: [["a7", "default", "", "r1", "warning"]], verdict: { status: "warning" } });
     log.write([AlertResolved.of("cpu:a7", { why: "well" })]);
     expect((await caughtUp())?.nodes).toEqual([["a7", "default", "", "r1", "ok"]]);
-    sight = { member: "n1", leader: null, unheard: ["n2", "n3"] };
+    observe = { member: "n1", leader: null, unheard: ["n2", "n3"] };
     await until(() =>
       expect(frames.at(-1)).toMatchObject({ status: { stale: true }, nodes: [{ 0: "n2", 4: "suspected" }, { 0: "n3" }] }),
     );

@@ -25,7 +25,7 @@ export interface LiveParts {
   /** For the overview of a tenant: any of its people. */
   readonly reader?: Identity;
   /** What this member knows besides its rows, such as which members it does not hear. */
-  readonly sight: () => MemberObservation;
+  readonly observe: () => MemberObservation;
   /** Cluster time. */
   readonly clock: () => number;
   readonly onError: (error: unknown) => void;
@@ -68,7 +68,7 @@ export class LiveOverview {
   /** The things that changed since the last refresh. Null means all. */
   #changed: Set<string> | null = null;
   #refreshing: Promise<void> | null = null;
-  /** The last `sight`, as JSON. */
+  /** The last observation, as JSON. */
   #observation = "";
   #usedAt = 0;
   #sentAt = 0;
@@ -150,7 +150,7 @@ export class LiveOverview {
     const before = this.#state;
     const changed = this.#changed;
     const index = store.applied;
-    const observation = this.#parts.sight();
+    const observation = this.#parts.observe();
     this.#changed = new Set();
     const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(observation) === this.#observation;
     if (isQuiet) return this.#send({}, index);
@@ -159,7 +159,7 @@ export class LiveOverview {
     const entries = isOthersOnly ? [] : await newestEntries(store, before?.index ?? 0, index, person);
     // The overview was stopped while this step waited.
     if (this.#run?.view !== view) return;
-    const parts = differing(before, withoutQuotedValues(view.parts({ member: observation.member, index, sight: observation })));
+    const parts = differing(before, withoutQuotedValues(view.parts({ member: observation.member, index, observation })));
     this.#state = { ...before, ...parts, index, entries: [...(before?.entries ?? []), ...entries].slice(-entriesKept) } as State;
     if (nodes.length + removedNodes.length > 0) this.#nodesJson = null;
     const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))].filter(

@@ -16,8 +16,13 @@ import { MemoryLog } from "./testing/memory-log.ts";
 function start(leader: string | null = "n1") {
   const log = new MemoryLog();
   for (const events of readyCluster(3).entries) log.write(events);
-  const sight = () => ({ member: "n1", leader, unheard: ["n3"] });
-  const overviews = new TenantOverviews({ store: log, sight, clock: () => 0, onError: (error) => expect.fail(String(error)) });
+  const observe = () => ({ member: "n1", leader, unheard: ["n3"] });
+  const overviews = new TenantOverviews({
+    store: log,
+    observe,
+    clock: () => 0,
+    onError: (error) => expect.fail(String(error)),
+  });
   onTestFinished(() => overviews.stop());
   const read = async (tenant: string) =>
     JSON.parse(String(await (overviews.openFor(tenant, new PassThrough()) as LiveOverview).read())) as Overview;

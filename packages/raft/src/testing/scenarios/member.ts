@@ -38,7 +38,7 @@ export interface TakenSnapshot {
 
 /** What a story's member tells the story. */
 export interface Telling {
-  say(line: string): void;
+  trace(line: string): void;
   send(envelopes: readonly Envelope[]): void;
   askSnapshot(from: NodeId, to: NodeId, atLeast: number): void;
 }
@@ -126,12 +126,12 @@ export class StoryMember {
 
   private carryOut(core: RaftCore, ready: Ready): void {
     const { id, telling } = this;
-    if (ready.role !== null) telling.say(`${id} ${roleText(id, ready.role)}`);
+    if (ready.role !== null) telling.trace(`${id} ${roleText(id, ready.role)}`);
     telling.send(ready.send);
     for (const { to, atLeast } of ready.snapshotTo) telling.askSnapshot(id, to, atLeast);
-    for (const { key, index } of ready.reads) telling.say(`${id} may answer read ${key} at index ${index}`);
-    for (const key of ready.readsFailed) telling.say(`${id} gives up read ${key}`);
-    for (const { first, last, term } of ready.dropped) telling.say(`${id} lost its proposals ${first}..${last} of term ${term}`);
+    for (const { key, index } of ready.reads) telling.trace(`${id} may answer read ${key} at index ${index}`);
+    for (const key of ready.readsFailed) telling.trace(`${id} gives up read ${key}`);
+    for (const { first, last, term } of ready.dropped) telling.trace(`${id} lost its proposals ${first}..${last} of term ${term}`);
     if (ready.append !== null) {
       this.unwritten.push(ready.append);
       if (!this.diskHeld) while (this.write());
@@ -147,7 +147,7 @@ export class StoryMember {
       told.push(`${e.index} ${this.applyOne(core, e)}`);
     }
     this.appliedIndex = entries[entries.length - 1]!.index;
-    this.telling.say(`${this.id} applies ${told.join(", ")}`);
+    this.telling.trace(`${this.id} applies ${told.join(", ")}`);
     core.step({ k: "applied", index: this.appliedIndex, bytes });
   }
 
@@ -170,7 +170,7 @@ export class StoryMember {
     this.membership = meta.membership;
     this.snapshot = received.get(meta) ?? null;
     this.applied.splice(0, this.applied.length, ...(this.snapshot?.applied ?? []));
-    this.telling.say(`${this.id} installs the snapshot at ${meta.id.index}: ${this.applied.join(" ")}`);
+    this.telling.trace(`${this.id} installs the snapshot at ${meta.id.index}: ${this.applied.join(" ")}`);
   }
 }
 

@@ -30,7 +30,7 @@ export class Story implements Telling {
     return this.lines.length === 0 ? "ok" : this.lines.join("\n");
   }
 
-  say(line: string): void {
+  trace(line: string): void {
     this.lines.push(line);
   }
 
@@ -39,7 +39,7 @@ export class Story implements Telling {
   }
 
   askSnapshot(from: NodeId, to: NodeId, atLeast: number): void {
-    this.say(`${from} wants to send ${to} a snapshot at ${atLeast} or later`);
+    this.trace(`${from} wants to send ${to} a snapshot at ${atLeast} or later`);
     this.streams.push({ from, to });
   }
 
@@ -66,9 +66,9 @@ export class Story implements Telling {
     lose: ([id]) => {
       const before = this.mail.length;
       this.mail = this.mail.filter((e) => e.to !== Number(id));
-      this.say(`lost ${before - this.mail.length} messages to ${id}`);
+      this.trace(`lost ${before - this.mail.length} messages to ${id}`);
     },
-    messages: () => this.mail.forEach((e) => this.say(messageText(e))),
+    messages: () => this.mail.forEach((e) => this.trace(messageText(e))),
     cut: (ids) => {
       const [a, b] = ids.map(Number);
       for (const other of b === undefined ? this.members.keys() : [b]) this.cuts.add(`${a}-${other}`).add(`${other}-${a}`);
@@ -123,8 +123,8 @@ export class Story implements Telling {
 
   private outcome(outcome: Outcome | undefined): void {
     if (outcome === undefined) return;
-    if (outcome.ok) this.say(`taken as ${outcome.first}..${outcome.last} in term ${outcome.term}`);
-    else this.say(`refused: ${outcome.why}${outcome.leader === 0 ? "" : `, the leader is ${outcome.leader}`}`);
+    if (outcome.ok) this.trace(`taken as ${outcome.first}..${outcome.last} in term ${outcome.term}`);
+    else this.trace(`refused: ${outcome.why}${outcome.leader === 0 ? "" : `, the leader is ${outcome.leader}`}`);
   }
 
   private settle(): void {
@@ -145,7 +145,7 @@ export class Story implements Telling {
   private receive(e: Envelope): void {
     const member = this.members.get(e.to);
     if (member === undefined || member.core === null || this.cuts.has(`${e.from}-${e.to}`)) return;
-    if (e.m.t === "removed") this.say(`${e.to} hears from ${e.from} that it was removed`);
+    if (e.m.t === "removed") this.trace(`${e.to} hears from ${e.from} that it was removed`);
     this.at(e.to, (m) => m.step({ k: "recv", e }));
   }
 
@@ -166,7 +166,7 @@ export class Story implements Telling {
   private disk(id: NodeId, how: string): void {
     const member = this.member(id);
     if (how === "hold") member.diskHeld = true;
-    else if (how === "write") this.say(member.write() ? "one write is done" : "nothing to write");
+    else if (how === "write") this.trace(member.write() ? "one write is done" : "nothing to write");
     else {
       member.diskHeld = false;
       while (member.write());
@@ -178,7 +178,7 @@ export class Story implements Telling {
     const { view } = this.member(id).log;
     const entries = view.read(view.first(), view.last().index + 1, Infinity);
     const terms = entries === "compacted" ? [] : entries.map((e) => `${e.index}@${e.term}`);
-    this.say(
+    this.trace(
       `${id} has on disk ${terms.length === 0 ? "nothing" : terms.join(" ")}${view.first() > 1 ? ` after ${view.first() - 1}` : ""}`,
     );
   }
@@ -186,14 +186,14 @@ export class Story implements Telling {
   private status(id: NodeId): void {
     const { core } = this.member(id);
     if (core === null) {
-      this.say(`${id} is down`);
+      this.trace(`${id} is down`);
       return;
     }
     const s = core.status();
-    this.say(
+    this.trace(
       `${id} ${s.role.state} term ${s.role.term} commit ${s.hard.commit} applied ${s.applied} last ${s.last.index}@${s.last.term}`,
     );
-    for (const [peer, p] of s.progress) if (peer !== id) this.say(`  ${peer}: ${progressText(p)}`);
+    for (const [peer, p] of s.progress) if (peer !== id) this.trace(`  ${peer}: ${progressText(p)}`);
   }
 }
 

@@ -37,7 +37,7 @@ export interface Outcome {
   readonly lost: readonly Exchange[];
 }
 
-export async function runTrial(site: Site, form: Form, browser: Browser | undefined, say: (text: string) => void) {
+export async function runTrial(site: Site, form: Form, browser: Browser | undefined, inform: (text: string) => void) {
   const stories = storiesOf(form);
   await Promise.all(
     stories.map(async ({ service, instances, first = "" }) => {
@@ -45,7 +45,7 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
       await site.reaches(await site.deploy(service, { version: 1, instances, deployment }), "completed");
     }),
   );
-  say(`${stories.length} services run`);
+  inform(`${stories.length} services run`);
 
   const arrivals = new Map(strategies.map((service) => [service as string, Promise.withResolvers<void>()]));
   const together = Promise.all([...arrivals.values()].map(({ promise }) => promise));
@@ -65,14 +65,14 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
       (error: Error) => ({ words: error.message, hasFailed: true }),
     );
     arrive();
-    say(`${service}: ${told.words}`);
+    inform(`${service}: ${told.words}`);
     const exchanges = (await Promise.all([load.end(), endVisits?.() ?? []])).flat();
     return { service, ...told, exchanges, kills };
   };
   const early = stories.filter(({ service }) => form.hasCalmRound && !arrivals.has(service));
   const playedEarly = await Promise.all(early.map(playStory));
   const [shared, told] = await Promise.all([
-    together.then(() => killShared(site, form, say)),
+    together.then(() => killShared(site, form, inform)),
     Promise.all(stories.filter((story) => !early.includes(story)).map(playStory)),
   ]);
   return [...playedEarly, ...told].map(({ kills, ...story }): Outcome => {
@@ -85,16 +85,16 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
 /** The agent looks at its proxy twice a second. */
 const proxyBackMs = 2_000;
 
-async function killShared(site: Site, { slackMs }: Form, say: (text: string) => void): Promise<readonly Kill[]> {
+async function killShared(site: Site, { slackMs }: Form, inform: (text: string) => void): Promise<readonly Kill[]> {
   // The first splits are ordered about now.
   await sleep(1_500);
-  say(`killed the leader ${await killLeader(site)}`);
+  inform(`killed the leader ${await killLeader(site)}`);
   const kills = [];
   for (const entrance of site.entrances.slice(0, 2)) {
     const kill = await killProxy(site, entrance);
     const words = `the killed proxy of ${entrance.node} (${entrance.proxy}) was back after ${kill.until - kill.from} ms`;
     if (kill.until - kill.from > proxyBackMs + slackMs) throw new Error(words);
-    say(words);
+    inform(words);
     kills.push(kill);
   }
   return kills;

@@ -18,7 +18,7 @@ function trial(
     const said = contactAt(ms);
     const contact = { heardAt: 0, hasReported: false, needsLease, ...said };
     const verdict = evaluator.evaluate(said && { release: runs, contact, fault: "nothing listens there" }, began + ms);
-    if (verdict.v !== "open" || ms >= 60_000) return { ...verdict, ms };
+    if (verdict.kind !== "open" || ms >= 60_000) return { ...verdict, ms };
   }
 }
 
@@ -26,15 +26,15 @@ function trial(
 const beating = (ms: number) => (ms < 3_000 ? {} : { heardAt: began + 2_000 + 5_000 * Math.floor((ms - 3_000) / 5_000) });
 
 it("an agent passes right after a heartbeat that it has sent well after its report", () => {
-  expect(trial(true, (ms) => ({ ...beating(ms), hasReported: true }))).toEqual({ v: "passed", ms: 8_000 });
+  expect(trial(true, (ms) => ({ ...beating(ms), hasReported: true }))).toEqual({ kind: "passed", ms: 8_000 });
 });
 
 it("heartbeats without a recorded report are not enough", () => {
-  expect(trial(true, beating).v).toBe("open");
+  expect(trial(true, beating).kind).toBe("open");
 });
 
 it("one that is not heard fails with time left for the old one: before the lease ends, or else before the node is lost", () => {
-  expect(trial(true, () => ({}))).toMatchObject({ v: "failed", why: expect.stringContaining("nothing listens there") });
+  expect(trial(true, () => ({}))).toMatchObject({ kind: "failed", why: expect.stringContaining("nothing listens there") });
   expect(trial(true, () => null).ms).toBeLessThan(leaseMs - 4_000);
   expect(trial(false, () => null).ms).toBeGreaterThan(leaseMs);
   expect(trial(false, () => null).ms).toBeLessThan(lostMs - 9_000);
@@ -42,11 +42,11 @@ it("one that is not heard fails with time left for the old one: before the lease
 });
 
 it("one that stops answering hangs", () => {
-  expect(trial(false, (ms) => (ms <= 4_000 ? beating(ms) : null))).toMatchObject({ v: "failed", ms: 9_100 });
+  expect(trial(false, (ms) => (ms <= 4_000 ? beating(ms) : null))).toMatchObject({ kind: "failed", ms: 9_100 });
 });
 
 it("another release than the ordered one fails", () => {
-  expect(trial(false, beating, "0.6.0")).toMatchObject({ v: "failed", why: "it calls itself 0.6.0" });
+  expect(trial(false, beating, "0.6.0")).toMatchObject({ kind: "failed", why: "it calls itself 0.6.0" });
 });
 
 it("silence and a hang count as missed deadlines, and another release does not", () => {

@@ -10,7 +10,7 @@ import { isSameRelease } from "@aether/core/internal/cluster/upgrade/versions";
 import type { AgentStatus } from "../../control.ts";
 import type { Contact } from "../../ports.ts";
 
-export type AgentVerdict = { readonly v: "passed" } | { readonly v: "open" | "failed"; readonly why: string };
+export type AgentVerdict = { readonly kind: "passed" } | { readonly kind: "open" | "failed"; readonly why: string };
 
 const silentMsMax = { leased: leaseMs - beatMs, other: lostMs - 2 * beatMs };
 /** A hung agent is failed quickly, because it still receives a share of the DNS resolver's queries. */
@@ -43,7 +43,7 @@ export class AgentTrialEvaluator {
   /** `status`: null when it gave none. `now`: milliseconds since the boot. */
   evaluate(status: Pick<AgentStatus, "release" | "contact" | "fault"> | null, now: number): AgentVerdict {
     if (status !== null && !isSameRelease(status.release ?? "", this.#release))
-      return { v: "failed", why: `it calls itself ${status.release ?? "nothing"}` };
+      return { kind: "failed", why: `it calls itself ${status.release ?? "nothing"}` };
     if (status !== null) this.#fault = status.fault || "it has no session";
     if (status?.contact !== undefined) {
       const { heardAt, hasReported, needsLease } = status.contact;
@@ -52,14 +52,14 @@ export class AgentTrialEvaluator {
       this.#needsLease = needsLease;
       if (hasReported) this.#reportedAt ??= now;
       // A heartbeat from a while after its report: it has got through its first views.
-      if (heardAt >= (this.#reportedAt ?? Infinity) + beatMs / 2 && isFresh(status.contact, now)) return { v: "passed" };
+      if (heardAt >= (this.#reportedAt ?? Infinity) + beatMs / 2 && isFresh(status.contact, now)) return { kind: "passed" };
     }
     if (now - (this.#answeredAt ?? now) > hangMsMax)
-      return { v: "failed", why: "it hangs: it has stopped answering on its socket" };
+      return { kind: "failed", why: "it hangs: it has stopped answering on its socket" };
     const limitMs = this.#needsLease ? silentMsMax.leased : silentMsMax.other;
     if (now - this.#heardAt > limitMs)
-      return { v: "failed", why: `the cluster has not heard it for ${limitMs / 1_000} s (${this.#fault})` };
-    return { v: "open", why: "the cluster has not recorded its report" };
+      return { kind: "failed", why: `the cluster has not heard it for ${limitMs / 1_000} s (${this.#fault})` };
+    return { kind: "open", why: "the cluster has not recorded its report" };
   }
 }
 

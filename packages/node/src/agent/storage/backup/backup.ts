@@ -168,14 +168,18 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
     const message = parseMessage(line);
     if (message["message_type"] === "summary") summary = message;
     else if (message["message_type"] === "status")
-      job.say({ step: "backing up", doneBytes: asCount(message["bytes_done"]), totalBytes: asCount(message["total_bytes"]) });
+      job.reportProgress({
+        step: "backing up",
+        doneBytes: asCount(message["bytes_done"]),
+        totalBytes: asCount(message["total_bytes"]),
+      });
   };
   const omissions = new Omissions();
   async function forget(fault: unknown): Promise<never> {
     await forgetAttempts(job, restic);
     throw fault;
   }
-  job.say({ step: "backing up" });
+  job.reportProgress({ step: "backing up" });
   await restic
     .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...options, ...words], {
       through,

@@ -41,7 +41,7 @@ function hookTask({ order: { lead }, writers }: Job): Task | undefined {
 async function runHook(job: Job, name: string, command: readonly string[], signal?: AbortSignal): Promise<void> {
   const task = hookTask(job);
   const { hookTimeoutMs } = job.order.policy;
-  job.say({ step: `running the ${name} hook` });
+  job.reportProgress({ step: `running the ${name} hook` });
   const filled = task ? await job.fillCommand(task, command) : command;
   // Only the first hook makes what is backed up.
   const watched = name === "before" ? watchPipes(filled) : filled;

@@ -242,7 +242,7 @@ export class JobRunner {
       restic: (own) => repositories.open(own),
       writer: () => this.#writer,
       writers: () => this.#writers,
-      say: (progress) => {
+      reportProgress: (progress) => {
         if ((progress.doneBytes ?? 0) > doneBytes) stallTimer.refresh();
         doneBytes = Math.max(doneBytes, progress.doneBytes ?? 0);
         this.#reportProgress(progress);
@@ -363,7 +363,7 @@ async function carryOut(job: Job): Promise<void> {
     case "rollback":
       return rollBack(job, task.name);
     case "clone":
-      job.say({ step: "copying the snapshot" });
+      job.reportProgress({ step: "copying the snapshot" });
       return cloneDisks(job, [job.order], task.name);
     case "backup":
       return backUp(job);

@@ -55,7 +55,7 @@ export interface Job extends Instances, VolumeAccess {
   readonly writer: () => Task | undefined;
   /** All of them. Only an application's volume has several. */
   readonly writers: () => readonly Task[];
-  readonly say: (progress: Progress) => void;
+  readonly reportProgress: (progress: Progress) => void;
   /** Stores whether the `after` hook is still to run, so that the next agent runs it after a crash. */
   readonly oweHook: (isOwed: boolean) => Promise<void>;
   /** From now until the returned function is called, the start of an instance begins the job again. */

@@ -48,7 +48,8 @@ async function copyVolume(job: Job, machine: Task, folder: string, signal: Abort
   const entry = machine.template.volumes.find((each) => volumeIdOf(machine.workload, machine.slot, each) === job.order.volume);
   const disk = { runFolder: runPath(machine), drive: driveOf(machine, entry?.name) };
   const place = await job.place();
-  const report = (doneBytes: number, totalBytes: number): void => job.say({ step: "copying the disk", doneBytes, totalBytes });
+  const report = (doneBytes: number, totalBytes: number): void =>
+    job.reportProgress({ step: "copying the disk", doneBytes, totalBytes });
   let copying: Promise<void> | undefined;
   await betweenHooks(job, async () => {
     // Firmware files that are the same before and after the disk's moment belong to it.
@@ -92,7 +93,7 @@ export async function awaitMonitor(job: Job, machine: Task): Promise<void> {
   while (!(await answers(machine))) {
     if (job.writer()?.id !== machine.id || performance.now() > until)
       throw new Error("the machine is starting or stopping, so QEMU cannot copy its disk; try again, or stop the machine first");
-    job.say({ step: "waiting for the machine to start" });
+    job.reportProgress({ step: "waiting for the machine to start" });
     await sleep(pollMs, undefined, { signal: job.signal });
   }
 }

@@ -42,9 +42,9 @@ async function readGuestFiles(job: Job, source: Source, name: string): Promise<v
 
 async function serve(job: Job, sender: Sender): Promise<void> {
   const accepted = job.acceptReader();
-  job.say({ step: awaitsReaderStep });
+  job.reportProgress({ step: awaitsReaderStep });
   const { request, output, signal: gone, finish } = await accepted;
-  job.say({ step: "sending files" });
+  job.reportProgress({ step: "sending files" });
   const stalled = new AbortController();
   const timer = setTimeout(() => stalled.abort(new Error("its reader has taken nothing for 5 minutes")), stalledMs);
   const signal = AbortSignal.any([job.signal, gone, stalled.signal]);

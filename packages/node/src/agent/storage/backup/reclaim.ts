@@ -13,7 +13,7 @@ export async function reclaim(job: Job, time: string): Promise<void> {
   await refuseForeignData(notesOfData, volume, tenant, tenant !== null);
   if (owner !== undefined) await refuseOtherApplication(notesOfData, volume, [owner.application, ...owner.formerNames]);
 
-  job.say({ step: "copying the data that was set aside" });
+  job.reportProgress({ step: "copying the data that was set aside" });
   const source = await driver.openAside?.(volume, time, job.withRoom);
   if (source === undefined) throw new Error(`the driver ${job.order.driver} sets no data aside`);
   try {

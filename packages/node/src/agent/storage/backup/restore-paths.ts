@@ -32,7 +32,7 @@ export async function restorePaths(job: Job, from: string, backup: string, writt
   const items = await findItems(job, restic, source, written);
   await driver.replace(volume, sizeBytes, "folder", async (stage) => {
     const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);
-    job.say({ step: "restoring and verifying" });
+    job.reportProgress({ step: "restoring and verifying" });
     await job.withRoom(async (signal) => {
       const through = withLastArguments(...items.flatMap(pathsOf).map((path) => `--include=/${literalPattern(path)}`));
       await restoreFiles({ ...job, signal }, await job.restic(signal), source.id, downloaded, { through });

@@ -37,7 +37,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
       const restic = await job.restic(signal);
       const diskNumber = disksOf(source).indexOf(from);
       if (diskNumber === -1) return download({ ...job, signal }, restic, source, stage);
-      job.say({ step: "restoring and verifying" });
+      job.reportProgress({ step: "restoring and verifying" });
       const { readManifest, restoreDisk } = await import("./machine/restore-disks.ts");
       const disk = (await readManifest({ restic, backup: source.id })).disks[diskNumber];
       if (disk === undefined) throw new Error(`the backup has no disk ${from}`);
@@ -95,7 +95,7 @@ export async function keepExcluded(job: Job, folders: readonly string[], stage: 
 /** From then on the job works in the repository that has it. */
 export async function findBackup(job: Job, from: string, backup: string): Promise<Source> {
   const { volume } = job.order;
-  job.say({ step: "reading the repository" });
+  job.reportProgress({ step: "reading the repository" });
   const { all, found } = await job.repositories.list();
   if (found.length === 0) throw new Error(`there is no repository at ${job.repositories.location}; is its storage mounted?`);
   const [stored, other] = claimBackups(job.order, all, from).filter(({ id }) => id.startsWith(backup));
@@ -115,7 +115,7 @@ async function download(job: Job, restic: Restic, { id, tags }: Source, { type, 
     const written = /^wchar: (\d+)/m.exec(textIn(`/proc/${pid}/io`))?.[1];
     // Between two runs of restic, the job's progress names the lock that the job waits for.
     if (written === undefined && pid !== 0) return;
-    job.say({ step: "restoring and verifying", ...(written !== undefined && { doneBytes: Number(written) }) });
+    job.reportProgress({ step: "restoring and verifying", ...(written !== undefined && { doneBytes: Number(written) }) });
   };
   const timer = setInterval(reportProgress, 1_000);
   reportProgress();

@@ -13,7 +13,7 @@ import { listSpentNotes, markLeftBehind } from "./restore-notes.ts";
 
 export async function list(job: Job, from: string): Promise<void> {
   const { tenant, storage } = job.order;
-  job.say({ step: "reading the repository" });
+  job.reportProgress({ step: "reading the repository" });
   const { all, found } = await job.repositories.list();
   if (storage !== undefined) job.outcome.repositories = found;
   // An application that has never had a backup has no repository, although the storage is there.
@@ -39,7 +39,7 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   const { volume, vm, tenant, policy } = job.order;
   const percent = isUpkeep ? policy.verifyPercent : 100;
   const from = vm === undefined ? volume : allDisksOf(vm.instance);
-  job.say({ step: `verifying, with ${percent}% of the data` });
+  job.reportProgress({ step: `verifying, with ${percent}% of the data` });
   const reading = percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`];
   for (const name of job.repositories.names) await (await job.repositories.open(job.signal, name)).run(["check", ...reading]);
   job.outcome.verifiedPercent = percent;
@@ -58,7 +58,7 @@ async function applyRetention(job: Job, host: string, from: string): Promise<voi
   const { order, repositories } = job;
   const { policy, at, cluster, lastBackup, keptSets = [] } = order;
   const isInFirst = (backup: Stored): boolean => repositoryOf(backup) === repositories.names[0];
-  job.say({ step: "removing old backups" });
+  job.reportProgress({ step: "removing old backups" });
   const series = (await repositories.list()).all.filter((backup) => backup.host === host);
   const removable = claimBackups(
     order,

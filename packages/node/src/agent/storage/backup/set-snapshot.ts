@@ -40,7 +40,7 @@ export async function takeSnapshotInStep(job: Job, name: string): Promise<Consis
   await betweenHooks(job, async () => {
     if (sharesFileTimes(job)) await flushVolume(job);
     await job.awaitStep("prepared", job.signal);
-    job.say({ step: "taking a snapshot" });
+    job.reportProgress({ step: "taking a snapshot" });
     // A folder's copy is synced after the pause. Other drivers take their snapshot at once.
     if (!isCopied) return capture(job, () => driver.takeSnapshot(volume, name));
     await driver.takeSnapshot(volume, name, (copy) =>
@@ -54,7 +54,7 @@ export async function takeSnapshotInStep(job: Job, name: string): Promise<Consis
 async function copyAtRest(job: Job, driver: FolderContent, name: string): Promise<Consistency> {
   const stopWatching = job.restartOnWriter();
   try {
-    job.say({ step: "taking a snapshot" });
+    job.reportProgress({ step: "taking a snapshot" });
     await driver.takeSnapshot(job.order.volume, name, job.withRoom);
     await job.awaitStep("prepared", job.signal);
     await job.awaitStep("captured", job.signal);

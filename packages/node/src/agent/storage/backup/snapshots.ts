@@ -26,7 +26,7 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
   let consistency: Consistency = job.writer() === undefined ? "stopped" : "snapshot";
   await driver.deleteSnapshot(volume, name);
   await betweenHooks(job, async () => {
-    job.say({ step: "taking a snapshot" });
+    job.reportProgress({ step: "taking a snapshot" });
     if (sharesFileTimes(job)) await flushVolume(job);
     await driver.takeSnapshot(volume, name, async (work) => {
       const copy = (over: AbortSignal) => job.withRoom((signal) => work(AbortSignal.any([over, signal])));

@@ -29,7 +29,7 @@ export async function carryOutVmJob(job: Job): Promise<void> {
   if (task.kind === "remove-snapshot") return deleteSnapshots(job, disks, name);
   for (const disk of disks)
     if (!(await hasSnapshot(await job.on(disk).driver(), disk.volume, name))) throw noSnapshot(disk.volume, name);
-  job.say({ step: "copying the snapshot" });
+  job.reportProgress({ step: "copying the snapshot" });
   return task.kind === "clone" ? cloneDisks(job, disks, name) : revertMachine(job, disks, name);
 }
 
@@ -80,7 +80,7 @@ export async function snapshotMachine(job: Job, disks: readonly JobVolume[], nam
   let capture: VmCapture | undefined;
   try {
     await betweenHooks(job, () => {
-      job.say({ step: "taking a snapshot" });
+      job.reportProgress({ step: "taking a snapshot" });
       return together(steps, async () => void (capture = await whileStill(job, captureAll)));
     });
     if (capture === undefined) throw new Error(`another node is taking a snapshot ${name}`);
@@ -95,7 +95,7 @@ export async function snapshotMachine(job: Job, disks: readonly JobVolume[], nam
 /** Copies now what the first linked clone would wait for. */
 async function prepareTemplate(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
   if (job.order.vm?.isTemplate !== true) return;
-  job.say({ step: "preparing the template" });
+  job.reportProgress({ step: "preparing the template" });
   for (const disk of disks) await (await job.on(disk).driver()).prepareBase?.(disk.volume, name, job.on(disk).withRoom);
 }
 

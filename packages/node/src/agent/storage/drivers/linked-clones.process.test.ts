@@ -70,7 +70,7 @@ describe.skipIf(spawnSync("qemu-img", ["--version"]).status !== 0)(
         await carryOutVmJob({
           order,
           on: () => access,
-          say: () => undefined,
+          reportProgress: () => undefined,
           awaitSwap: () => Promise.resolve(),
         } as unknown as Job);
         expect([read(clone).equals(gold), readdirSync(folderOf(clone)).includes("disk.base")]).toEqual([

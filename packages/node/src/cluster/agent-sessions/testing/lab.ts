@@ -174,7 +174,7 @@ export class Lab {
         barrier: async () =>
           member.state === "deposed" || (member.state === "sound" && this.hasQuorum) ? member.store.applied : noQuorum,
       },
-      tellLeader: async (heard) => {
+      notifyLeader: async (heard) => {
         if (!reaches()) return null;
         this.reported.push(heard);
         return this.#liveness.confirm(heard);

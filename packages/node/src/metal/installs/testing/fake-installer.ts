@@ -81,7 +81,7 @@ export async function runInstaller(box: FakeBox, p: FakePorts): Promise<Order | 
       }
       if (order.order === "test") {
         const cluster = { call } as unknown as Parameters<typeof testHardware>[0]["cluster"];
-        await testHardware({ box: { root: box.root ?? "" }, cluster, say: () => undefined }, order);
+        await testHardware({ box: { root: box.root ?? "" }, cluster, inform: () => undefined }, order);
         after = "";
       }
       if (order.order === "install" || order.order === "wipe") await carryOut(box, order, { ...p, call });

@@ -58,7 +58,7 @@ export class Hubs {
       registry: cluster.rules,
       store,
       gateway: { ...gateway, barrier: (ms) => (serving.skipsBarrier ? Promise.resolve(store.applied) : gateway.barrier(ms)) },
-      tellLeader: (heard) =>
+      notifyLeader: (heard) =>
         store.role.state === "leader" ? liveness.confirm(heard) : this.#reportToLeader(node, store.role.leader, heard),
       authority: () => Promise.resolve(authority),
       timers: clock,

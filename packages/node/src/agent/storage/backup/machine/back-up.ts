@@ -38,7 +38,7 @@ const workFolderOf = (job: Job): string => join(job.folder.path, "machine-backup
 
 export async function backUpMachine(job: Job): Promise<void> {
   const restic = await job.restic();
-  job.say({ step: "reading the repository" });
+  job.reportProgress({ step: "reading the repository" });
   await prepareRepository(job, restic);
   const stored = await listWithoutLeftovers(job, restic);
   for (const volume of job.order.scheduled === true ? listNamedVolumes(job) : [])
@@ -147,7 +147,7 @@ async function stageDisks(job: Job, { exports }: Captured, { tree, upload, signa
       for await (const { offset, content, readBytes } of reader.chunks()) {
         signal.throwIfAborted();
         job.outcome.readBytes += readBytes;
-        job.say({ step: "reading the disks", doneBytes: passedBytes + offset, totalBytes });
+        job.reportProgress({ step: "reading the disks", doneBytes: passedBytes + offset, totalBytes });
         await tree.setChunk(name, offset, content);
         if (tree.stagedBytes >= stagedBytesMax) await upload.storePart(signal);
       }

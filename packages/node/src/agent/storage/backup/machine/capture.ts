@@ -111,7 +111,7 @@ async function readRunning(
   };
   let capture: VmCapture = { consistency: "crash", why: "max_pause allows no freeze", pauseMs: 0 };
   await betweenHooks(job, async () => {
-    job.say({ step: "freezing the disks" });
+    job.reportProgress({ step: "freezing the disks" });
     // QEMU's transaction alone gives the disks one moment.
     if (maxPauseMs === 0) await fixMoment();
     else capture = await whileHeld(guestOf(job, machine), maxPauseMs, fixMoment);

@@ -44,7 +44,7 @@ export async function drillMachine(job: Job, named: string | undefined): Promise
   try {
     const task = await buildTask(job, scratch, template, manifest);
     // Only the restore needs one of the node's slots. The guest has its own room, and may be waited for as long as its owner likes.
-    job.say({ step: "waiting for other jobs of this node" });
+    job.reportProgress({ step: "waiting for other jobs of this node" });
     await job.inSlot(() => withScratchRoom(scratch, job.signal, (signal) => restoreCopy(job, task, backup, manifest, signal)));
     await withScratchRoom(scratch, job.signal, async (signal) => {
       // Only now, because the node's cache drops what no task needs.
@@ -79,7 +79,7 @@ async function chooseBackup(job: Job, named: string | undefined): Promise<string
   const { vm, at } = job.order;
   const from = allDisksOf(vm?.instance ?? "");
   if (named !== undefined) return (await findBackup(job, from, named)).id;
-  job.say({ step: "reading the repository" });
+  job.reportProgress({ step: "reading the repository" });
   const newest = backupsFor(job.order, (await job.repositories.list()).all, from).findLast((stored) => stored.at <= at);
   if (newest === undefined) throw new Error(`the repository has no backup of the whole machine ${vm?.instance}`);
   job.repositories.select(newest);
@@ -126,7 +126,7 @@ async function bootAndCheck(job: Job, task: Task, manifest: Manifest, signal: Ab
   const runtime = new MachineRuntime(launcher, new DrillQemu(job.folder.path, [...limit, ...(await withoutNetwork(tenant))]));
   const reference = task.template.vm?.tpmKey;
   const tpmKey = reference === undefined ? undefined : await job.secret(reference);
-  job.say({ step: "booting the copy" });
+  job.reportProgress({ step: "booting the copy" });
   await runtime.prepare(task, signal);
   await runtime.start(task, { environment: {}, files: [], userData: undefined, tpmKey, node });
 

@@ -27,13 +27,17 @@ export const readManifest = async ({ restic, backup }: Pick<BackupSource, "resti
   parseManifest(await restic.run(["dump", "--no-lock", backup, `/${manifestFile}`]));
 
 /** An `onChunk` that reports the progress of restoring these disks. */
-export function countChunks({ say }: Pick<Job, "say">, step: string, disks: readonly StoredDisk[]): () => void {
+export function countChunks(
+  { reportProgress }: Pick<Job, "reportProgress">,
+  step: string,
+  disks: readonly StoredDisk[],
+): () => void {
   const totalBytes = disks.reduce((sum, { chunks }) => sum + chunks * chunkBytes, 0);
   let doneBytes = 0;
-  say({ step });
+  reportProgress({ step });
   return () => {
     doneBytes += chunkBytes;
-    say({ step, doneBytes, totalBytes });
+    reportProgress({ step, doneBytes, totalBytes });
   };
 }
 

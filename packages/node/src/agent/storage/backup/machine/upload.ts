@@ -57,9 +57,13 @@ export class Upload {
       const message = parseMessage(line);
       if (message["message_type"] === "summary") summary = message;
       else if (message["message_type"] === "status")
-        job.say({ step: "backing up", doneBytes: asCount(message["bytes_done"]), totalBytes: asCount(message["total_bytes"]) });
+        job.reportProgress({
+          step: "backing up",
+          doneBytes: asCount(message["bytes_done"]),
+          totalBytes: asCount(message["total_bytes"]),
+        });
     };
-    job.say({ step: "backing up" });
+    job.reportProgress({ step: "backing up" });
     await this.#tree.complete();
     const uploader = signal === undefined ? this.#restic : await job.restic(signal);
     const words = ["backup", "--json", "--host", host, "--time", timeText(job.order.at), ...tags, ...parent, "."];

@@ -17,7 +17,7 @@ export async function changePassword(job: Job): Promise<void> {
   const { repositories } = job;
   const { repositories: [target] = [], witness } = job.order.storage ?? {};
   const [next = "", former] = target?.keysFrom ?? [];
-  job.say({ step: `changing the password of ${target?.name}`.slice(0, 100) });
+  job.reportProgress({ step: `changing the password of ${target?.name}`.slice(0, 100) });
   if (!(await repositories.exists(target?.name ?? ""))) {
     // Somebody has deleted it, and nothing is left to open.
     if (witness !== undefined && (await repositories.exists(witness))) return;

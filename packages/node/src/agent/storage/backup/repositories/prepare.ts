@@ -36,6 +36,6 @@ export async function makeRepository(job: Job, restic: Restic, cause: unknown): 
   if (isGone) throw new Error(`the repository ${location} is gone; mount it, or to start over: ${refresh}`, { cause });
   if (address.startsWith("/") && !(await isFolder(address)))
     throw new Error(`this node has no folder ${address}; make or mount it there`, { cause });
-  job.say({ step: "making the repository" });
+  job.reportProgress({ step: "making the repository" });
   await restic.run(["init"]);
 }

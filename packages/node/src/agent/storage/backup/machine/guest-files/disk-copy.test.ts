@@ -20,7 +20,7 @@ it("the replay of a journal is ended before it fills the node's disk, and the co
   const disks = [{ name: "root", bytes: 0, chunks: 0, firmware: [] }];
   const restic = () => Promise.resolve({ run: () => Promise.resolve(JSON.stringify({ format: 1, disks })) });
   const { signal } = new AbortController();
-  const job = { folder: { path }, order: { tenant: null }, signal, restic, say: () => undefined } as unknown as Job;
+  const job = { folder: { path }, order: { tenant: null }, signal, restic, reportProgress: () => undefined } as unknown as Job;
 
   const read = withDiskCopy(job, "11111111", "root", async (disk) => {
     vi.spyOn(disk, "lines").mockImplementation((call) => {
