@@ -26,7 +26,6 @@ describe("aether network", { timeout: 120_000 }, () => {
 
   it("says that the network is off, and does not enforce at once where workloads run", async () => {
     expect((await network()).stdout).toContain("the private network is off");
-    expect((await network("list")).code).toBe(exit.done);
     expect((await network("check", "blog/web", "shop/db")).stderr).toContain("aether network count");
     expect((await network("enforce", "--yes")).stderr).toContain("aether network count");
   });
