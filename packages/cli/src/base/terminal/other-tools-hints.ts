@@ -70,9 +70,7 @@ const hints: readonly (readonly [typed: string, hint: string])[] = [
   ["cluster delete, cluster down, cluster rm", meant("aether cluster destroy")],
   ["workload scale", "change replicas in its file, then: aether run FILE"],
   ["fence status", meant("aether fence list")],
-  ["logs --tail", meant("--limit")],
   ["app scale --replicas, app scale --count, scale --replicas, scale --count", meant("--instances")],
-  ["run -f, run --file, deploy -f, deploy --file, apply -f, apply --file", "name the file without a flag"],
   [
     "run --image, run -p, run -e, run -it, run --rm",
     "that is a key of the workload file; for an example, see: aether run --help",
@@ -88,6 +86,13 @@ const verbs = new Map<string, readonly string[]>([
   ...["get", "describe", "inspect", "status", "info", "show"].map((word) => [word, ["show", "get", "status", "list"]] as const),
   ...["rm", "delete", "del", "remove"].map((word) => [word, ["remove", "delete", "revoke", "close"]] as const),
   ...["create", "add", "put", "update"].map((word) => [word, ["set", "create", "add", "upload", "open"]] as const),
+]);
+
+/** Other words for a flag. */
+export const flagSynonyms = new Map([
+  ...["tail", "lines", "last"].map((word) => [word, "limit"] as const),
+  ...["because", "why", "message"].map((word) => [word, "reason"] as const),
+  ...["plan", "preview"].map((word) => [word, "dry-run"] as const),
 ]);
 
 /** kubectl's kinds, and the group that has such things. */

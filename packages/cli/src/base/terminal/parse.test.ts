@@ -147,6 +147,11 @@ describe("a command line", () => {
     ["scale api --replicas=3", "--instances"],
     ["deploy -f blueprint.toml", "without a flag"],
     ["apply -f live", "without a flag"],
+    ["cluster apply --config cluster.toml", "without a flag"],
+    ["run -f web.toml", "without a flag"],
+    ["fence lock a1 --because x", "--reason"],
+    ["logs web --lines 5", "--limit"],
+    ["events --from 3", "--from-index"],
   ])("leads from another tool's `%s` to the right command", (line, hint) => {
     expect(failure(line).hint).toContain(hint);
   });

@@ -21,7 +21,7 @@ import {
   type OutputFormat,
 } from "./command.ts";
 import { usage, type Failure } from "./failure.ts";
-import { habitHint, kindHint } from "./other-tools-hints.ts";
+import { flagSynonyms, habitHint, kindHint } from "./other-tools-hints.ts";
 import { flagMs } from "./span.ts";
 import { suggest } from "./suggest.ts";
 import { homePath } from "./text-file.ts";
@@ -269,7 +269,11 @@ function unknownFlag(word: string, command: CommandSpec, positionalSoFar: readon
   const message = `${commandText(command.path)} has no flag ${withoutValue(word)}`;
   if (followsProgram(command, positionalSoFar)) return usage(message, "if it is the command's, write -- before the command");
   const knownNames = [...command.flags, ...globalFlags].map((flag) => flag.name);
-  const nearName = suggest(withoutValue(word).replace(/^-+/, ""), knownNames);
+  const name = withoutValue(word).replace(/^-+/, "");
+  const takesFile = command.args.some(({ completion }) => completion === "file");
+  if (takesFile && ["f", "file", "config"].includes(name)) return usage(message, "name the file without a flag");
+  const sameInMeaning = knownNames.find((known) => known === flagSynonyms.get(name) || known.startsWith(`${name}-`));
+  const nearName = sameInMeaning ?? suggest(name, knownNames);
   const ownHint = nearName === undefined ? seeHelp(command.path) : `did you mean: --${nearName}`;
   return usage(message, habitHint(command.path, word) ?? ownHint);
 }
