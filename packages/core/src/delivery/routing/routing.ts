@@ -2,7 +2,6 @@
 import { entrances } from "../ingress/state.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
-import { floorLevel } from "../../old-data/floor.ts";
 import { instanceChecks } from "./checks.ts";
 import { ReportRouting } from "./commands.ts";
 import { routeClosed, routesUnserved } from "./conditions.ts";
@@ -25,8 +24,6 @@ export const routing = defineNoun({
   view: {
     key: routingsInView,
     to: { agentsIn: entrances.name },
-    // An agent below the floor would ignore a guard.
-    needs: () => floorLevel,
     render: renderRouting,
     receipt: ReportRouting.type,
   },

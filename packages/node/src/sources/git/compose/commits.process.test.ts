@@ -2,6 +2,8 @@
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { ServiceReleased } from "@aether/core/internal/delivery/application/events";
+import { deploymentsOf } from "@aether/core/internal/delivery/deployment/state";
 import { ApproveGitCommit } from "@aether/core/internal/sources/git-source/commands";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
@@ -23,6 +25,12 @@ const specOf = ({ world }: Leader, name = "fleet") => applicationKind.read(world
 const paths = ["compose.yaml"];
 
 const startLeader = (settings: Partial<SourceSpec> = {}): Leader => new Leader(settings);
+
+/** The bench has no controller of services. */
+function makeStable(leader: Leader): void {
+  for (const { row } of deploymentsOf(leader.world, "web", "open"))
+    leader.apply([ServiceReleased.of("web", { release: row.release })]);
+}
 
 describe("a Compose file in git", { timeout: 300_000 }, () => {
   it("is read only if a path names it", async () => {
@@ -153,6 +161,7 @@ ${web(`expose: [80]
     async (then, now, reason) => {
       const leader = startLeader({ paths: ["then/compose.yaml"] });
       await leader.push("first", { "then/compose.yaml": `name: fleet\n${web(then)}`, "compose.yaml": web(now) });
+      makeStable(leader);
       leader.configure({ paths });
       await leader.push("unrelated");
       expect(leader.shown.waiting?.reasons).toEqual([`fleet: ${reason}`]);
@@ -162,6 +171,7 @@ ${web(`expose: [80]
   it("restarts a service for the ulimits that a commit adds", async () => {
     const leader = startLeader({ paths });
     await leader.push("first", { "compose.yaml": web() });
+    makeStable(leader);
     expect(await leader.push("limits", { "compose.yaml": web("ulimits: { nofile: 4096 }") })).toBe("applied limits");
   });
 
