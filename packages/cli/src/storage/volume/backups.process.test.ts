@@ -165,7 +165,7 @@ ${more}`;
   it("keeps its password until the repository has another", async () => {
     writeFileSync(at("other"), "another");
     for (const line of [`secret set backup/password @${at("other")}`, "secret remove backup/password --force"])
-      expect(await aether(line, exit.rejected)).toContain("restic key add");
+      expect(await aether(line, exit.rejected)).toContain("set the new password as another secret");
   });
 
   it("is restored on another node when its own is fenced", async () => {
