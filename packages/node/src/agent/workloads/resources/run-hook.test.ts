@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { fillCommand } from "../runtime/references.ts";
 import type { ExecRequest, Execution } from "../runtime/runtime.ts";
 import { disposeTask, taskOf } from "../runtime/testing/task.ts";
 import { runHook } from "./run-hook.ts";
@@ -23,14 +24,8 @@ it.each([
     return { stdin, stdout, stderr, exited, kill: () => void child.kill("SIGKILL") } as unknown as Execution;
   };
   const hook = { name: "leave", command: ["sh", "-c", script], timeoutMs: fault?.startsWith("took") ? 1_000 : 60_000 };
-  expect(
-    await runHook(
-      { exec, fillCommand: async (_task, command) => command, logFile: () => log },
-      task,
-      hook,
-      new AbortController().signal,
-    ),
-  ).toBe(fault);
+  const node = { exec, fillCommand: async () => fillCommand(task, hook.command, {}), logFile: () => log };
+  expect(await runHook(node, task, hook, new AbortController().signal)).toBe(fault);
   await exited;
   expect(readFileSync(log, "utf8")).toBe(`aether: the hook leave ${logged}\n`);
 });
