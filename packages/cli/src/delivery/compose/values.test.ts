@@ -154,6 +154,7 @@ it("a setting that leaves .env ends, unless the whole file is elsewhere; a passw
   const file = [secret(".env", true, false)];
   expect(standingIn(true, file)).toEqual(["DB_PASS", "BY_HAND"]);
   expect(standingIn(false, file)).toEqual(["DB_PASS", "BY_HAND", "LEVEL"]);
+  expect(standingIn(false, [...file, secret("sealed/web-01234567")])).toEqual(["DB_PASS", "BY_HAND", "LEVEL"]);
   // The project has never had a .env, so LEVEL was the shell's.
   expect(standingIn(false, [])).toEqual(["DB_PASS", "BY_HAND"]);
 });

@@ -13,7 +13,7 @@ import type { World } from "../../kernel/world.ts";
 import { mayHoldClearValues, nameSealedSecret, sealTemplate } from "../../workloads/spec/sealed-values.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { decideSetSecret, secretRoomRefusal } from "../../workloads/secret/decide.ts";
-import { SecretAnnounced } from "../../workloads/secret/events.ts";
+import { SecretAdopted, SecretAnnounced } from "../../workloads/secret/events.ts";
 import { purposeOf, secretBytesMax } from "../../workloads/secret/names.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { jsonBytes, specFaults } from "../../workloads/spec/rules.ts";
@@ -56,10 +56,13 @@ export function planSealing(world: World, owner: string, suffix: string): Sealin
     const next = { when: "to bring its agent to this release", command: "aether cluster upgrade" };
     return { kind: "blocked", cause: `node ${node} runs an earlier release`, next };
   }
+  // As a value of the project, the secret is removed once nothing needs it. A removed service has no application, so its id stands in.
+  const application = places.find((place) => place.application !== undefined)?.application ?? owner;
   let blocked: Sealing | undefined;
   for (const place of unsealed) {
     const sealing = planWording(world, places, place, nameSealedSecret(folderOf(place), owner, suffix));
-    if (sealing.kind === "ready") return sealing;
+    if (sealing.kind === "ready")
+      return { ...sealing, events: [SecretAdopted.of(sealing.path, { application }), ...sealing.events] };
     blocked ??= sealing;
   }
   return blocked ?? { kind: "done" };

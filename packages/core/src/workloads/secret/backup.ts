@@ -26,7 +26,8 @@ export const secretBackup: BackupCodec<SecretRow> = {
     untoldAfter,
     ...(earlier && { earlier }),
     ...(reads && { reads }),
-    ...(project && offered && { project, offered }),
+    ...(project && { project }),
+    ...(project && offered && { offered }),
   }),
   row: (wanted, observed) => ({ sealed: (wanted as typeof Desired.Type).sealed, ...(observed as Omit<SecretRow, "sealed">) }),
   // A restore leaves the data of volumes as it is, and lets nobody back in whose password was taken away. Whoever names only the secret

@@ -1,6 +1,6 @@
 /**
  * Decides when a value of a project is removed (docs/internals/workloads/secrets.md#values-of-a-project): once nothing runs with it, no
- * rollback can return to it, and no data may need it. What somebody has set by hand is no project's, and stays.
+ * rollback can return to it, and no data may need it. What an upgrade has sealed is a project's too. What somebody has set by hand stays.
  */
 import { services } from "../../delivery/application/state.ts";
 import { deploymentsOf } from "../../delivery/deployment/state.ts";
@@ -27,15 +27,16 @@ export function isLeftOver(grants: readonly SecretGrant[], world: World, path: s
   return listHoldingVolumes(world, path).length === 0;
 }
 
-/** Those of deployments under way, and those that a rollback can bring back. */
+/** Those of deployments and restores under way, and those that a rollback can bring back. */
 function listKeptSpecs(world: World, application: string): readonly WorkloadSpec[] {
   const own = [...world.by(services, "application", application), ...listRenamedFrom(world, application)];
   const releases = own.flatMap(({ id, row }) => [
     row.stable,
     row.previous,
+    row.restored,
     ...deploymentsOf(world, id).map((each) => each.row.release),
   ]);
-  const names = new Set(own.map(({ row }) => row.application));
+  const names = new Set([application, ...own.map(({ row }) => row.application)]);
   const jobs = [...names].flatMap((name) => world.by(workloads, "application", name));
   const ofJobs = jobs.flatMap(({ row }) => [row.staged?.spec, row.released?.previous]);
   return [...releases.map((release) => release?.spec), ...ofJobs].filter((spec) => spec != null);

@@ -43,8 +43,9 @@ export function findSecretVariables(
   const ownFolder = secretName(application.name, "");
   const folders = [secretName(application.asWritten, ""), ownFolder];
   const variableOf = (name: string): string => name.slice(name.indexOf("/") + 1);
+  // What an upgrade has sealed lies in a folder of its own.
   const isVariable = (name: string): boolean =>
-    folders.some((folder) => name.startsWith(folder)) && !variableOf(name).startsWith("COMPOSE_");
+    folders.some((folder) => name.startsWith(folder)) && !/^COMPOSE_|\//.test(variableOf(name));
   const isOwn = (name: string): boolean => name.startsWith(ownFolder);
   const unset = ofCluster.filter(({ name }) => isVariable(name) && !heading.variables[variableOf(name)]);
   const { lasting = [], ofProject = [] } = Object.groupBy(unset, ({ name, isOfProject }) =>

@@ -10,20 +10,21 @@ import { AddOperator } from "@aether/core/internal/identity/operator/commands";
 import type { DecideContext } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { byName } from "@aether/core/internal/kernel/world";
-import { registry } from "@aether/core/internal/registry";
+import { registry, secretGrants } from "@aether/core/internal/registry";
 import { SubmitProposal } from "@aether/core/internal/sources/proposal/commands";
 import { proposals } from "@aether/core/internal/sources/proposal/state";
 import { imageLine } from "@aether/core/internal/sources/scope/testing/scope-bench";
 import { StakesBench } from "@aether/core/internal/sources/testing/stakes-bench";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { RemoveSecret, SetSecret } from "@aether/core/internal/workloads/secret/commands";
-import { secretsMax } from "@aether/core/internal/workloads/secret/decide";
+import { secretController, secretsMax } from "@aether/core/internal/workloads/secret/decide";
 import { listHolders } from "@aether/core/internal/workloads/secret/holders";
 import { sealedAt, secrets } from "@aether/core/internal/workloads/secret/state";
 import { listCommands } from "@aether/core/internal/workloads/spec/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { SetTenant } from "@aether/core/internal/workloads/tenant/commands";
 import { StartWorkload } from "@aether/core/internal/workloads/workload/commands";
+import { WorkloadPurged } from "@aether/core/internal/workloads/workload/events";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { withSecrets } from "../../agent/workloads/resources/secrets.ts";
 import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
@@ -84,6 +85,14 @@ class UpgradeBench extends StakesBench {
 
   set(path: string, value: string): void {
     this.must(SetSecret.of(path, { sealed: seal(key, path, Buffer.from(value)) }));
+  }
+
+  /** Returns the paths of the secrets that stay. */
+  removeLeftovers(): readonly string[] {
+    const wakeup = { changed: new Set<string>(), due: [], sweep: true };
+    for (const command of secretController(secretGrants).reconcile(this.world, wakeup, this.now))
+      this.must(command, memberOf("n1"));
+    return Array.from(this.world.all(secrets), ({ id }) => id);
   }
 
   get rows(): string {
@@ -211,6 +220,38 @@ describe("the upgrade to level 9", () => {
     bench.must(RaiseFeatureLevel.of("home", { level: 9 }), memberOf("n1"));
     expect(Array.from(bench.world.all(proposals), ({ row }) => row.state)).toEqual(["rejected"]);
     expect(bench.rows).not.toContain("haddock");
+  });
+});
+
+describe("a sealed secret", () => {
+  it("stays while a rollback can return to it", () => {
+    const bench = earlierCluster(project("haddock"), project("halibut")).finalize();
+    const count = bench.world.count(secrets);
+    expect(bench.removeLeftovers()).toHaveLength(count);
+    bench.must(RevertService.of("web", {}));
+    bench.settle();
+    expect(bench.texts).toContain("--key=haddock");
+  });
+
+  it("is removed when the project's own secrets have taken its place, unless somebody has set it by hand", () => {
+    const bench = earlierCluster(project("haddock")).finalize();
+    const byHand = "wiki/sealed/web-01234567";
+    for (const path of ["wiki/KEY", byHand]) bench.set(path, "haddock");
+    bench.run(project(fromEnv));
+    expect(bench.removeLeftovers().toSorted()).toEqual(["wiki/KEY", byHand]);
+    expect(bench.texts).toContain("--key=haddock");
+  });
+
+  it.each(["before", "after"])("is removed with the last workload of a service that was removed %s the upgrade", (when) => {
+    const bench = earlierCluster(project("haddock", { more: volume }));
+    const listOfWeb = () => bench.removeLeftovers().filter((path) => path.includes("/sealed/web-"));
+    if (when === "after") bench.finalize();
+    bench.must(RemoveService.of("web", { confirmVolumes: ["web.0.data"] }));
+    bench.settle();
+    if (when === "before") bench.finalize();
+    expect(listOfWeb()).toHaveLength(1);
+    bench.apply([WorkloadPurged.of("web", {})]);
+    expect(listOfWeb()).toEqual([]);
   });
 });
 
