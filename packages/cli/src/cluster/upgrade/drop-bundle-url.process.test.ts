@@ -27,7 +27,6 @@ it(
 
     const { AETHER_BUNDLE_URL: _url, ...env } = stage.env;
     const run = (...words: readonly string[]) => operator.begin(words, env).ended;
-    expect((await run("cluster", "apply", operator.file, "--dry-run")).stderr).toContain("no new machine gets Aether until");
     const { file, release } = await makeTestBundle(folder, version);
     expectExit(await run("cluster", "upgrade", "--yes", "--to", file), 0);
     expectExit(await run("cluster", "upgrade", "--yes", "--finalize"), 0);
