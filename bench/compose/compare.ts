@@ -129,7 +129,7 @@ function compareCommand({ compose, written, template }: Pair): readonly string[]
 function compareVariables({ compose, template }: Pair, { imported }: Project): readonly string[] {
   const filled = (text: string | undefined) =>
     text?.replaceAll(/\$\$\{|\$\{secrets:([^}]+)\}/g, (_whole, name?: string) =>
-      name ? (imported.passwords.get(name) ?? "") : "${",
+      name ? (imported.values.get(name) ?? "") : "${",
     );
   const names = new Set([...Object.keys(compose.environment ?? {}), ...Object.keys(template.environment)]);
   return [...names].filter((name) => filled(template.environment[name]) !== (compose.environment?.[name] ?? undefined));

@@ -130,7 +130,7 @@ const nameOf = (dataDir: string): string => `aether-work-${hash("sha256", dataDi
 const serviceCgroup = (dataDir: string): string => join(cgroupMount, "system.slice", `${nameOf(dataDir)}.service`);
 
 /** The properties of the systemd unit that holds the workloads. */
-function workUnitProperties(ownUnit: string | undefined): readonly string[] {
+export function workUnitProperties(ownUnit: string | undefined): readonly string[] {
   return [
     "Description=Aether workloads",
     "Type=exec",

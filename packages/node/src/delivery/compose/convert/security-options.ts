@@ -11,7 +11,10 @@ export function convertSecurityOptions(c: Conversion, take: Take): Table {
   let table: Table = {};
   for (const node of itemsOf(take("security_opt"))) {
     const option = scalarText(node) ?? "";
-    if (noNewPrivileges.test(option)) table = { no_new_privileges: true };
+    const isKnownToCluster = c.network?.supports("noNewPrivileges") !== false;
+    if (noNewPrivileges.test(option) && isKnownToCluster) table = { no_new_privileges: true };
+    else if (noNewPrivileges.test(option))
+      c.note("changed", node.place, `${option} is left out`, "deploy again after: aether cluster upgrade --finalize");
     else if (loosening.test(option)) c.note("changed", node.place, `${option} is left out`, "the engine's usual profiles hold");
     else if (!usual.test(option))
       c.note("refused", node.place, `${option} cannot be carried over`, "remove it, to run with the engine's usual profiles");
