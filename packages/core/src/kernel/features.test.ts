@@ -15,18 +15,8 @@ function featuresOfLevel(level: number) {
 }
 
 describe("the table of features", () => {
-  const released = JSON.parse(readFileSync(join(repository, "fixtures/releases/features.json"), "utf8")) as Record<
-    string,
-    object
-  >;
-
-  it.for(Object.keys(released))("has at level %s what was released with it", (level) => {
-    const { members, agents } = featuresOfLevel(Number(level));
-    expect({ members: members.toSorted(), agents: agents.toSorted() }).toEqual(released[level]);
-  });
-
-  it("has no unreleased level but that of this build", () => {
-    expect(levels.filter((level) => !(level in released) && level !== featureLevel)).toEqual([]);
+  it("has only the level of this build", () => {
+    expect(levels).toEqual([featureLevel]);
   });
 
   it("names each feature's own level in its refusal", () => {
@@ -52,16 +42,16 @@ describe("the table of features", () => {
 });
 
 it("a feature is supported from its level on, and not at an unknown level", () => {
-  expect([undefined, null, 5, 6, 7].filter((level) => levelSupports(level, "rollouts"))).toEqual([6, 7]);
+  expect([undefined, null, 8, 9, 10].filter((level) => levelSupports(level, "secretReads"))).toEqual([9, 10]);
 });
 
-it("a refusal of several keys names those of the lowest level that the cluster lacks", () => {
+it("a refusal of several keys names them all", () => {
   const uses = [
-    { feature: "resourceLimits", name: "cpu_limit" },
-    { feature: "vmHardware", name: "tpm" },
-    { feature: "jobTimeouts", name: "timeout" },
+    { feature: "cloudMetadata", name: "cloud_metadata" },
+    { feature: "sharedMounts", name: "shared_mounts" },
   ] as const;
-  expect(describeUnsupported(5, uses)).toBe("tpm and timeout need feature level 6, and this cluster is below it");
-  expect(describeUnsupported(6, uses)).toBe("cpu_limit needs feature level 7, and this cluster is below it");
-  expect(describeUnsupported(7, uses)).toBeUndefined();
+  expect(describeUnsupported(8, uses)).toBe(
+    "cloud_metadata and shared_mounts need feature level 9, and this cluster is below it",
+  );
+  expect(describeUnsupported(9, uses)).toBeUndefined();
 });

@@ -3,7 +3,7 @@
  * cluster/agent/state.ts.
  */
 import { reject, type Rejection } from "./command.ts";
-import { featureTable, type FeatureDeclaration } from "./feature-table.ts";
+import { featureTable } from "./feature-table.ts";
 
 export type Feature = keyof typeof featureTable;
 /** The features in which an agent takes part. */
@@ -19,10 +19,10 @@ export const isAgentFeature = (feature: Feature): feature is AgentFeature => "ag
 
 /** The answer of a cluster that lacks the feature. `used` names one key or flag in place of the whole feature. */
 export function refuseFeature(feature: Feature, used?: string): Rejection {
-  const { level, title, refusal }: FeatureDeclaration = featureTable[feature];
+  const { level, title } = featureTable[feature];
   const hint = "see: aether cluster upgrade --help";
   if (used !== undefined) return reject("feature_level", `${used} needs feature level ${level}`, hint);
-  return reject("feature_level", refusal ?? `${title} need feature level ${level}`, hint);
+  return reject("feature_level", `${title} need feature level ${level}`, hint);
 }
 
 /** A key, value or flag that needs a feature. `name` is how people write it. */
@@ -31,13 +31,13 @@ export interface FeatureUse {
   readonly name: string;
 }
 
-/** Why a cluster of this level refuses the uses, if it does. The text names those of the lowest level that is missing. */
+/** Why a cluster of this level refuses the uses, if it does. */
 export function describeUnsupported(level: number, uses: readonly FeatureUse[]): string | undefined {
   const unsupported = uses.filter(({ feature }) => !levelSupports(level, feature));
   if (unsupported.length === 0) return undefined;
-  const lowest = Math.min(...unsupported.map(({ feature }) => levelFor(feature)));
-  const names = unsupported.filter(({ feature }) => levelSupports(lowest, feature)).map(({ name }) => name);
-  return `${names.join(" and ")} ${names.length === 1 ? "needs" : "need"} feature level ${lowest}, and this cluster is below it`;
+  const needed = Math.max(...unsupported.map(({ feature }) => levelFor(feature)));
+  const names = unsupported.map(({ name }) => name);
+  return `${names.join(" and ")} ${names.length === 1 ? "needs" : "need"} feature level ${needed}, and this cluster is below it`;
 }
 
 /** For a call for bids. An older agent answers that it does not know the need, and so names what is `used`. */

@@ -15,7 +15,7 @@ import { serviceText, siteAtLevel } from "../../delivery/deployments/testing/sit
 import { Market, memory } from "./testing/market.ts";
 
 const level = levelFor("keptRootDisks");
-const earlierLevel = levelFor("secretsWithData");
+const earlierLevel = levelFor("keptRootDisks") - 1;
 const changed = { ...machineTemplate, environment: { CHANGED: "yes" } };
 const finalize = "aether cluster upgrade --finalize";
 const isRefused = expect.stringMatching(/^conflict: .*root disk of pc.0 .*aether cluster upgrade --finalize/);

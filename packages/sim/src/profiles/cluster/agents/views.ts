@@ -1,7 +1,6 @@
 /** What each agent should see at each index: a scan of the committed rows, without the product's indexes and renderers. */
 import { agentAddressOf, agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { generations } from "@aether/core/internal/cluster/generation/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -49,7 +48,6 @@ export class ExpectedViews {
     for (const { id, row } of world.all(members))
       if (row.address !== null && !row.left)
         common[`node/${id}`] = { address: row.address, agentAddresses: [agentAddressOf(row.address)] };
-    const knowsHandover = supports(world, "agentHandover");
     const allJobs = [...world.all(jobs)];
     for (const { id: name, row: own } of world.all(agents)) {
       const things = { ...common };
@@ -59,7 +57,7 @@ export class ExpectedViews {
         carries: ["joining", "on-duty"].includes(own.duty) || own.evacuating,
         since: own.since.index,
         boot: own.report?.stamp.boot ?? null,
-        ...(knowsHandover && own.handover !== null && { handover: true }),
+        ...(own.handover !== null && { handover: true }),
         ...(knowsHandover &&
           own.report?.state.warnings?.some((each) => each.name === "name-shared") === true && { shared: true }),
         ...(own.report?.state.watchdog && { watchdog: own.report.state.watchdog }),
