@@ -1,13 +1,7 @@
 /** Manual pages in roff: of aether from its command table, of aetherd from its help. */
 import { commands, groups } from "../packages/cli/src/commands.ts";
 import { exitMeanings, variables } from "../packages/cli/src/reference.ts";
-import {
-  formatArgument,
-  globalFlags,
-  listedFlags,
-  type CommandSpec,
-  type Flag,
-} from "../packages/cli/src/base/terminal/command.ts";
+import { formatArgument, globalFlags, type CommandSpec, type Flag } from "../packages/cli/src/base/terminal/command.ts";
 import { listHeadings } from "../packages/cli/src/base/terminal/headings.ts";
 
 /** aether(1). */
@@ -76,7 +70,7 @@ function commandPart(command: CommandSpec): readonly string[] {
     ...(command.about === undefined ? [] : command.about.split("\n").map(text)),
     ".RS",
     ...command.args.flatMap((argument) => item(argument.name.toUpperCase(), argument.about)),
-    ...listedFlags(command).flatMap(flagPart),
+    ...command.flags.flatMap(flagPart),
     ...(command.examples.length === 0 ? [] : [".PP", ".nf"]),
     ...command.examples.map(({ line, about }) => text(about === "" ? line : `${line}   # ${about}`)),
     ...(command.examples.length === 0 ? [] : [".fi"]),

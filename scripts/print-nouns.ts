@@ -5,10 +5,9 @@ import { registry } from "../packages/core/src/registry.ts";
 
 const code = (text: string): string => `\`${text}\``;
 
-function rowOf({ type, formerly, fields = [] }: CommandType | EventType, cells: string): string {
-  const former = formerly === undefined ? "" : ` (below level ${formerly.until}: ${code(formerly.type)})`;
+function rowOf({ type, fields = [] }: CommandType | EventType, cells: string): string {
   const names = fields.map(({ name, isOptional }) => code(isOptional ? `${name}?` : name));
-  return `| ${code(type)}${former} | ${cells} | ${names.join(", ") || "–"} |`;
+  return `| ${code(type)} | ${cells} | ${names.join(", ") || "–"} |`;
 }
 
 function backupFolderOf(backup: Noun["backup"], facts: Noun["facts"]): string {

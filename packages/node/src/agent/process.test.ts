@@ -43,7 +43,7 @@ it.each([
 ])("with the entrance %j, the trial of an agent that takes a lease's time to start is %s", async (entrance, verdict) => {
   // An agent of 0.7.0 hands over that it needs its lease for any entrance.
   const supervisor = new AgentTrialEvaluator(release, { heardAt: 1, hasReported: true, needsLease: true });
-  expect(supervisor.evaluate(await statusWhileOpening({ "entrance/n1": entrance }), leaseMs).v).toBe(verdict);
+  expect(supervisor.evaluate(await statusWhileOpening({ "entrance/n1": entrance }), leaseMs).kind).toBe(verdict);
 });
 
 it.each([
@@ -53,5 +53,5 @@ it.each([
   const supervisor = new AgentTrialEvaluator(release, { heardAt: 1, hasReported: true, needsLease: true });
   supervisor.evaluate(await statusWhileOpening(things), 1_000);
   // A supervisor of 0.7.0 discards slow answers.
-  expect(supervisor.evaluate(null, 9_000).v).toBe("open");
+  expect(supervisor.evaluate(null, 9_000).kind).toBe("open");
 });

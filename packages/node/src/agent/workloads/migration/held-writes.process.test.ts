@@ -46,7 +46,7 @@ it.skipIf(!has(qemu) || !has("qemu-nbd"))(
     const echo = new PassThrough();
     const ignore = () => undefined;
     const control = new Control(echo, "a2");
-    control.send({ t: "ready", drives: ["root"] });
+    control.send({ t: "ready", drives: ["root"], takesSnapshots: true });
     const sending = sendMachine({
       monitor,
       control,

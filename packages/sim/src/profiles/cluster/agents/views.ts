@@ -58,8 +58,7 @@ export class ExpectedViews {
         since: own.since.index,
         boot: own.report?.stamp.boot ?? null,
         ...(own.handover !== null && { handover: true }),
-        ...(knowsHandover &&
-          own.report?.state.warnings?.some((each) => each.name === "name-shared") === true && { shared: true }),
+        ...(own.report?.state.warnings?.some((each) => each.name === "name-shared") === true && { shared: true }),
         ...(own.report?.state.watchdog && { watchdog: own.report.state.watchdog }),
       };
       for (const { id, row } of allJobs)

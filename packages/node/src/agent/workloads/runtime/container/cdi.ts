@@ -21,6 +21,7 @@ interface CdiFault {
 }
 
 /** podman 4.3, the oldest that nodes may have, reads no later one. */
+// oxlint-disable-next-line aether/no-old-releases -- a version of the CDI specification
 const safeVersion = "0.5.0";
 
 export class CdiDevices {
