@@ -7,6 +7,7 @@ import type { Api } from "./api.ts";
 import { chooseContext, readContexts, type Context } from "./contexts.ts";
 import { readCredentials } from "./credentials.ts";
 import { openHttpsApi } from "./https-api.ts";
+import { withoutWritesToOldCluster } from "./old-cluster-writes.ts";
 import { recordResolvedContext } from "./resolved-context.ts";
 import { renewCertificates } from "./certificate-renewal.ts";
 import { followPublicEndpoints } from "./public-endpoints.ts";
@@ -25,7 +26,8 @@ const keptConnections = new WeakMap<Shell, Connection[]>();
 
 /** Opens what the command line means. A missing, unreadable or expired certificate is found here. */
 export async function connect(call: Invocation, shell: Shell): Promise<Connection> {
-  const connection = await connectContext(await resolveContext(call, shell));
+  const opened = await connectContext(await resolveContext(call, shell));
+  const connection = { ...opened, api: withoutWritesToOldCluster(opened.api, call.command.path) };
   const kept = keptConnections.get(shell);
   if (kept === undefined) return connection;
   kept.push(connection);
