@@ -16,11 +16,12 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { outdatedEntranceRefusal } from "../../old-data/outdated-entrances.ts";
 import { dynamicPorts } from "../../workloads/spec/needs.ts";
 import { cloudTlsRefusal } from "./cloud-tls.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
 import { http2Key, usesHttp2 } from "./features.ts";
-import { pageBytesOf } from "./guards.ts";
+import { isAsStrict, isGuarded, pageBytesOf } from "./guards.ts";
 import { isWildcard, wildcardOver, anyHost, isHttp, routeText } from "./plan.ts";
 import { isPortOfMembers, isPortOfOthers } from "../../workloads/tenant/ports.ts";
 import { instancesMax, type HttpRoute, type Route, type Routing } from "./spec.ts";
@@ -88,8 +89,17 @@ export function routesRefusal(world: World, id: string, routing: Pick<Routing, "
     pagesRefusal(world, id, routing) ??
     http2Refusal(world, routing) ??
     cloudTlsRefusal(world, routes) ??
+    newGuardRefusal(world, id, routes) ??
     allowRefusal(world, id, routes)
   );
+}
+
+function newGuardRefusal(world: World, id: string, routes: readonly Route[]): Rejection | undefined {
+  const present = world.get(routings, id)?.row.routing.routes ?? [];
+  const stricter = routes.find(
+    (route) => isGuarded(route) && present.some((before) => routeText(before) === routeText(route) && !isAsStrict(before, route)),
+  );
+  return stricter && outdatedEntranceRefusal(world, `the new guard of ${routeText(stricter)}`);
 }
 
 export const allowRefusal = (world: World, id: string, routes: readonly Route[]): Rejection | undefined =>

@@ -4,6 +4,7 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
+import { outdatedEntranceRefusal } from "../../old-data/outdated-entrances.ts";
 import { removeRouting, setRouting } from "./change.ts";
 import { cloudTlsRequestRefusal } from "./cloud-tls.ts";
 import { RemoveRouting, ReportRouting, SetRouting, SetRoutingMaintenance, SyncRoutingPasswords } from "./commands.ts";
@@ -30,6 +31,7 @@ export const routingRules = [
       return reject("not_found", `no service ${id} has routes`, "see: aether ingress route list");
     const refusal =
       actorRefusal(world, context) ??
+      (maintenance && outdatedEntranceRefusal(world, "the maintenance")) ??
       hiddenVisitorRefusal(theCluster(world)?.row.configuration, [allowedInMaintenance(id, maintenance)]);
     if (refusal != null) return refusal;
     if (isSameJson(row.maintenance ?? null, maintenance)) return { events: [] };

@@ -44,6 +44,20 @@ beforeEach(() => {
   }
 });
 
+it("refuses a new guard and a maintenance while an entrance's agent is outdated, and keeps the guards that there are", () => {
+  const allow = ["192.0.2.0/24"];
+  const maintain = (maintenance: object | null) => told({ type: "SetRoutingMaintenance", id: "a", maintenance });
+  expect([open("old"), routed("a", null, {}), routed("b", null, { path: "/b", allow })]).toEqual(["done", "done", "done"]);
+  report("old", "ReportAgent", { version: "0.7.0", level: 7, running: 0, strays: [], refused: [], obeys: null });
+  const refusal = /^conflict: the entrance old takes no orders/;
+  expect(routed("a", null, { allow })).toMatch(refusal);
+  expect(maintain({ retryAfterMs: 60_000 })).toMatch(refusal);
+  expect([routed("b", null, { path: "/b", allow, stripPrefix: true }), maintain(null)]).toEqual(["done", "done"]);
+
+  report("old", "ReportAgent", { version: "0.8.0", level: 8, running: 0, strays: [], refused: [], obeys: null });
+  expect([routed("a", null, { allow }), maintain({ retryAfterMs: 60_000 })]).toEqual(["done", "done"]);
+});
+
 describe("a wildcard host", () => {
   it("takes no host of another tenant or of the cluster, and loses none to them", () => {
     expect([routed("a", "bank", { host: "pay.shop.test" }), routed("b", null, { host: "www.own.test" })]).toEqual([
