@@ -1,6 +1,6 @@
 /** Which of the artifacts that a workload names it still needs. A machine needs the image of a volume only until that volume has data. */
-import { agents } from "../../cluster/agent/state.ts";
 import type { World } from "../../kernel/world.ts";
+import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { artifactsOfInstances, artifactsStillNeeded } from "../spec/artifacts.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
@@ -15,6 +15,7 @@ export const listArtifactsOfSnapshot = (template: Template) => artifactsStillNee
 function startsWithoutImage(world: World, id: string): boolean {
   const row = world.get(volumes, id)?.row;
   if (row?.used !== true || row.wanted !== "kept") return false;
-  // The data cannot be counted on while its node has never reported, as in a cluster that was made from a backup.
-  return world.get(agents, row.node)?.row.report != null;
+  // The data cannot be counted on while its node has never reported, as in a cluster that was made from a backup. An outdated
+  // agent may wait for the image at the machine's next start.
+  return whyAgentIsUnfit(world, row.node) === null;
 }
