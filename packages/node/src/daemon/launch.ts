@@ -118,7 +118,7 @@ async function supervise(
   const stop = new AbortController();
   process.on("SIGTERM", () => stop.abort()).on("SIGINT", () => stop.abort());
   const monitor = new TrialMonitor(http, cluster.id, address, () => performance.now());
-  await runTrial({ dataDir, folder, args: process.argv.slice(2), monitor: monitor, log, stopped: stop.signal }, selection, trial);
+  await runTrial({ dataDir, folder, args: process.argv.slice(2), monitor, log, stopped: stop.signal }, selection, trial);
   http.close();
   return stop.signal.aborted ? { code: exitCodes.done, errors: [] } : null;
 }

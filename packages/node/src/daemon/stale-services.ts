@@ -75,7 +75,7 @@ export function isServedStale({ route, url }: Call): boolean {
 export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>[] {
   const stale: readonly Handler<StaleServices>[] = [
     ...provide(declaredHandlers(allRoutes), ({ reads }: StaleServices) => reads),
-    ...provide(verdictHandlers, ({ reads, observer }: StaleServices) => ({ store: reads.store, observer: observer })),
+    ...provide(verdictHandlers, ({ reads, observer }: StaleServices) => ({ store: reads.store, observer })),
     ...provide(accessHandlers(), ({ access }: StaleServices) => access),
     ...provide(repositoryHandlers(), ({ repository }: StaleServices) => ({ backups: { home: repository, writes: false } })),
     ...provide([machineLoginHandler], ({ machineLogin }: StaleServices) => machineLogin),

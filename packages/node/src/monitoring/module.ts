@@ -49,7 +49,7 @@ export const monitoringModule = defineModule({
       ...d.configuration,
       secrets,
       gateway,
-      observer: observer,
+      observer,
       agents,
       samples: watching.telemetry.feed,
       onTraffic: watching.telemetry.onTraffic,
@@ -59,7 +59,7 @@ export const monitoringModule = defineModule({
     return {
       // Controllers ask agents through the metrics, which time the auctions.
       gives: {
-        observer: observer,
+        observer,
         watching,
         metrics,
         diskMeter,

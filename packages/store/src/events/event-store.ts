@@ -109,7 +109,7 @@ export class MemberEventStore implements EventStore {
       reader: this.reader,
       applied,
       first: () => log.first(),
-      indexesAbout: indexesAbout,
+      indexesAbout,
       timing,
     });
     const rows = (): number => this.state.rows.size;

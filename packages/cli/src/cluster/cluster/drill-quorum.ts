@@ -26,7 +26,7 @@ export const run: Run = (call, shell) => {
 
 const some = (names: readonly string[]): string => (names.length > 5 ? [...names.slice(0, 5), "…"] : names).join(", ");
 
-export function renderDrill({ stops, schedules, needSecrets, goesOn }: QuorumDrill): string {
+function renderDrill({ stops, schedules, needSecrets, goesOn }: QuorumDrill): string {
   return [
     stops.length === 0 ? "without members nothing would stop" : renderTable(columns, stops, true, Infinity),
     `${counted(goesOn.instances, "instance")} and ${counted(goesOn.entrances, "entrance")} would go on`,

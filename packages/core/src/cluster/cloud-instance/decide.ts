@@ -60,7 +60,7 @@ export const cloudInstanceRules = [
  * Records the intent to make a machine, before the cloud is called. `attempt` numbers the machines ever wanted for the node.
  * With `agent` the machine is an agent's, and also gets the token with which it joins.
  */
-export function decideWant(world: World, command: typeof commands.WantInstance.Type, { at }: DecideContext): Decision {
+function decideWant(world: World, command: typeof commands.WantInstance.Type, { at }: DecideContext): Decision {
   const { id, attempt, zone, size, spec, why, agent, program } = command;
   const cloud = requireCloud(world, id, agent === undefined ? "member" : "agent");
   if ("rejected" in cloud) return cloud;

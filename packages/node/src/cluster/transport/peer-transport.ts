@@ -150,7 +150,7 @@ class MutualTlsTransport implements PeerTransport {
     const tls = clientTls(options.tls, { clusterId: options.clusterId, isRevoked });
     const slots = new DialSlots(limits.dialsAtOnce);
     const now = monotonic;
-    this.#context = { helloContext: helloContext, hello, tls, isRevoked, limits, slots, now, random: Math.random, sockets };
+    this.#context = { helloContext, hello, tls, isRevoked, limits, slots, now, random: Math.random, sockets };
     this.#receiver = new SnapshotReceiver({
       store: options.snapshots,
       backlogMax: limits.snapshotWindow + 2,
@@ -158,7 +158,7 @@ class MutualTlsTransport implements PeerTransport {
       onFailed: (peer, meta, why) => options.onEvent?.({ kind: "snapshotFailed", peer, index: meta.id.index, why }),
     });
     this.#inbound = new Inbound({
-      helloContext: helloContext,
+      helloContext,
       hello,
       limits,
       now,
