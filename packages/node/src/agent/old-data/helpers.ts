@@ -1,6 +1,7 @@
 /** Helpers outlive the agent that started them. Those of old releases are replaced, because they would ignore parts of their tables. */
 import { isHttp, isWildcard } from "@aether/core/internal/delivery/routing/plan";
 import { exchange } from "../delivery/ingress/control-socket.ts";
+import { hasHashes } from "../delivery/ingress/gates.ts";
 import type { ProxyTable } from "../delivery/ingress/ports.ts";
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentFolder } from "../folder.ts";
@@ -20,15 +21,19 @@ export async function endOldKeepalived({ path }: AgentFolder): Promise<void> {
 
 /**
  * Whether the built-in proxy is of a release before 0.8.0, and may serve the table wrongly. No step ends such a proxy: a restart loses
- * requests, so it runs on while its routes are plain.
+ * requests, so it runs on while it knows all of its table.
  */
 export async function isProxyTooOldFor(table: ProxyTable, controlSocket: string): Promise<boolean> {
   if (isPlain(table)) return false;
   const { result = 0 } = JSON.parse(await exchange(controlSocket, JSON.stringify({ t: "level" }))) as {
     readonly result?: number;
   };
-  return result < proxyLevel;
+  return result < (isBeyondLevel7(table) ? proxyLevel : 7);
 }
+
+/** The proxy of 0.7.0 lacks only hashed passwords and preflights. It outlives the upgrade to 0.8.0, so it may well be running still. */
+const isBeyondLevel7 = ({ gates, routings }: ProxyTable): boolean =>
+  hasHashes(gates) || Object.values(routings).some(({ routes }) => routes.some((route) => "preflightOrigins" in route));
 
 const plainRouteKeys = new Set(["host", "path", "tls", "port"]);
 

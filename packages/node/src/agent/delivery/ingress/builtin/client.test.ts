@@ -11,8 +11,9 @@ import { routingOf } from "../testing/instance.ts";
 import { BuiltinProxy } from "./client.ts";
 
 it.each([
-  ["0.5.0", { fault: "this proxy does not know the order" }, [false, true, true, true]],
-  ["today", { result: 8 }, [false, false, false, true]],
+  ["0.5.0", { fault: "this proxy does not know the order" }, [false, true, true, true, true]],
+  ["0.7.0", { result: 7 }, [false, false, false, true, true]],
+  ["today", { result: 8 }, [false, false, false, true, false]],
 ])("a running proxy of %s is replaced only for a table that it may serve wrongly", async (_release, reply, outdated) => {
   const path = mkdtempSync(join(tmpdir(), "control-"));
   const server = createServer((socket) => socket.resume().end(JSON.stringify(reply)));
@@ -25,6 +26,7 @@ it.each([
     { ...plain, routings: { shop: routingOf([], { routes: [{ host: "*", path: "/", redirectHttps: true }] }) } },
     { ...plain, settings: { ...defaultSettings, trustedProxies: [] } },
     { ...plain, settings: { ...defaultSettings, trustedProxies: ["10.0.0.1"], proxyProtocol: true } },
+    { ...plain, routings: { shop: routingOf([], { routes: [{ host: "*", path: "/", preflightOrigins: ["https://a.test"] }] }) } },
   ];
   expect(await Promise.all(tables.map((table) => proxy.isOutdated(table)))).toEqual(outdated);
 });
