@@ -1,7 +1,8 @@
 /** Which feature level the members of a cluster read, by their peer status. */
 import { nextFeatureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { floorLevel, isBelowFloor, isClusterBelowFloor } from "@aether/core/internal/old-data/floor";
+import { floorLevel, isBelowFloor } from "@aether/core/internal/old-data/floor";
+import { isClusterBelowFloor } from "@aether/core/internal/old-data/pause";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "./peer-status.ts";
 
