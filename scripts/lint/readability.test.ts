@@ -196,14 +196,14 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "accepts the use of a member", source: "const { say } = options; wait({ say });" },
     {
       title: "accepts a released name in its file",
-      source: "interface Waiting { say: 1 }",
-      path: "packages/cli/src/base/terminal/wait.ts",
+      source: "interface Shown { trouble: 1 }",
+      path: "packages/core/src/delivery/application/shapes.ts",
     },
     {
       title: "refuses an entry that is not needed",
       source: "interface Wait { report: 1 }",
-      path: "packages/cli/src/base/members/row.ts",
-      complaint: "say is no longer declared",
+      path: "packages/core/src/cluster/backup-job/shapes.ts",
+      complaint: "sound is no longer declared",
     },
   ],
 };

@@ -43,7 +43,8 @@ describe("the grammar", () => {
 
   it("has one verb for one thing", () => {
     const others = /^(?:ls|get|describe|info|view|delete|del|rm|unset|drop|trigger|new|update|edit|put|abort)$/;
-    expect(names(shown.filter(({ path }) => others.test(path.at(-1) ?? "")))).toEqual([]);
+    // `show` describes a thing, and must never print a secret's value.
+    expect(names(shown.filter(({ path }) => others.test(path.at(-1) ?? "")))).toEqual(["secret get"]);
     // Many things are shown by NOUN list. `close-ports` and `rotate-keys` are verbs with their objects, and `known-hosts` is ssh's file.
     const plural = shown.filter(({ path }) => path.length > 1 && isPlural(path.at(-1)) && path.at(-1) !== "logs");
     expect(names(plural)).toEqual([

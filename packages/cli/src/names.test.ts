@@ -19,6 +19,7 @@ const exceptions: Readonly<Record<string, RegExp>> = {
   "a grant holds a name, which no application need have yet": /^app access \w+ name$/,
   "a name of any kind, which the member resolves": /^why thing$/,
   "a volume of a cluster that need not be the current one": /^cluster destroy --confirm-volume$/,
+  "a part of secrets' paths, which outlive their application": /^secret env (?:application|--service)$/,
   "a number": /^tenant set --instances$/,
   "a node": /^(?:volume choose node)$/,
 };

@@ -1,4 +1,4 @@
-/** The budget for disruptions came with level 6. The upgrade of an older cluster relies on the quorum rule alone: its members cannot read the events. */
+/** The budget for disruptions came with level 6. Older members cannot read its events, so their upgrade relies on the quorum rule alone. */
 import { featureLevelOf } from "../cluster/cluster/state.ts";
 import type { World } from "../kernel/world.ts";
 

@@ -25,7 +25,7 @@ interface Workload {
 }
 
 const ofCluster = [
-  "an operator can read a secret's value with aether secret get, and the cluster records each reading",
+  "an operator can read a secret's value with aether secret get NAME, and the cluster records each reading",
   "a changed password of a Compose project gets a release, and a rollback takes it back; a database's first password changes at once",
   "a Compose project's routes follow its proxy's own settings; its next deployment asks before it closes one, and names each new one",
   "from its next deployment, a route with a certificate redirects plain HTTP; to serve both, write redirect_https = false",

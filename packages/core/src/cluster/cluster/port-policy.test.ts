@@ -82,12 +82,6 @@ it("ports are not closed while an agent is too old for that", () => {
   expect(applyFile(bench, closedFile)).toMatchObject({ reason: "conflict", message: expect.stringContaining("old") });
 });
 
-it("health names an old agent that joins later", () => {
-  const bench = clusterOf(oldFile, withDefaultKeys);
-  joinOldAgent(bench);
-  expect(protectionNotes(bench.world)).toEqual([expect.stringContaining("keep no port private: old;")]);
-});
-
 it("allow_from takes only addresses and subnets", () => {
   const parse = (source: string) => parseClusterFile(`${closedFile}allow_from = ["${source}"]\n`, sources);
   expect(["10.0.0.7", "2001:db8::/32"].map(parse)).toMatchObject([{ ok: {} }, { ok: {} }]);

@@ -6,7 +6,7 @@
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
-import { endOldKeepalived, endOldRelay } from "./helpers.ts";
+import { endOldKeepalived, endOldRelay } from "./old-relays-and-proxies.ts";
 import { noteContainerEngines, recordImagesByTenant } from "./tasks.ts";
 
 /** Only append. A folder's version is the number of steps that it has had. */

@@ -30,7 +30,7 @@ export const digestAfter = (before: string, entry: RawEntry): string => entry.wi
 
 /** The signed bytes: the entry that leads from `before` to `after` is this one, but for its private values. */
 export const withheldStatement = (before: string, entry: RawEntry, after: string): Uint8Array =>
-  new TextEncoder().encode(`aether withheld entry v1\n${hashEntry(before, entry)}\n${after}\n`);
+  new TextEncoder().encode(`aether-withheld-entry v1\n${hashEntry(before, entry)}\n${after}\n`);
 
 export const verifyWithheld = (before: string, entry: RawEntry, withheld: Withheld, caPem: string): SignatureVerdict =>
   verify(withheld.certificate, caPem, withheldStatement(before, entry, withheld.after), withheld.signature);

@@ -1,5 +1,5 @@
 /** The agent's side of the built-in proxy: one line of JSON each way on a Unix socket. */
-import { isProxyTooOldFor } from "../../../old-data/helpers.ts";
+import { isProxyTooOldFor } from "../../../old-data/old-relays-and-proxies.ts";
 import { exchange } from "../control-socket.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Proxy, ProxyTable } from "../ports.ts";
