@@ -25,6 +25,19 @@ export const rentedSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "rented-sealing",
+    about: "the upgrade seals the values that 0.8.0 stored in clear, and restarts no container of podman or Docker",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/rented-sealing.process.test.ts"],
+    covers: [
+      "packages/core/src/delivery/application",
+      "packages/core/src/workloads/secret",
+      "packages/node/src/delivery/compose",
+      "packages/node/src/agent/workloads",
+    ],
+  },
+  {
     name: "failover",
     about: "a database leaves a rented server that is cut off, frozen or dead, by itself",
     // Beside other clusters a healthy node may lose its lease.
