@@ -8,7 +8,7 @@ import type { IncomingMessage } from "node:http";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { openHttpsApi } from "@aether/cli/internal/base/context/https-api";
 import { pushBundle } from "@aether/cli/internal/bundles/depot/push-bundle";
-import { roleLabel } from "@aether/core/internal/bundles/catalogue/names";
+import { roleLabel } from "@aether/core/internal/metal/role/names";
 import type { RoleBundleSummary } from "@aether/core/internal/bundles/catalogue/routes";
 import { listBlobs } from "@aether/core/internal/bundles/format/role-index";
 import { SetSigners } from "@aether/core/internal/identity/signature/commands";

@@ -1,6 +1,6 @@
 /** Aether's own lint rules: who may import whom (docs/internals/layers.md), the purity of the rules, and deep imports of effect. */
 import { dirname, join } from "node:path";
-import { domainOrder, isDeclaration, partOf } from "./domains.js";
+import { domainOrder, holdsRowsOrEvents, isDeclaration, partOf } from "./domains.js";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 import { noBareLevelsRule } from "./feature-levels.js";
 import { findManifest, packageNameOf } from "./manifests.js";
@@ -99,7 +99,9 @@ const importRule = (judge) => ({
   },
 });
 
-const domainOrderRule = importRule(({ from, to }) => {
+const domainOrderRule = importRule(({ from, to, node }) => {
+  if (holdsRowsOrEvents(from) && node.type.startsWith("Export"))
+    return `lower domains may import this file, so it may not pass on ${to}: move what they need down`;
   const [name, , here, file] = from.split("/");
   const order = domainOrder[name];
   // Files directly in src put the domains together.
@@ -107,7 +109,7 @@ const domainOrderRule = importRule(({ from, to }) => {
   if (!order.includes(here))
     return `${here} is no domain of packages/${name}: put it into one, or add it to scripts/lint/domains.js`;
   const [other, , there] = to.split("/");
-  if (other !== name || isDeclaration(to) || order.indexOf(there) <= order.indexOf(here)) return null;
+  if (other !== name || holdsRowsOrEvents(to) || order.indexOf(there) <= order.indexOf(here)) return null;
   return `${here} stands below ${there} and may not import ${to}: move what both need down, or have it passed in`;
 });
 

@@ -1,4 +1,4 @@
-/** The folders directly below each package's `src`, lowest first: docs/internals/layers.md. */
+/** The folders and files directly below each package's `src`, lowest first: docs/internals/layers.md. */
 const domains = [
   "identity",
   "workloads",
@@ -17,13 +17,16 @@ const domains = [
 ];
 
 export const domainOrder = {
-  core: ["kernel", "config", "old-data", "cluster", ...domains, "api"],
+  core: ["catalog.ts", "kernel", "config", "old-data", "cluster", ...domains, "registry.ts", "guards.ts", "api"],
   node: ["host", "base", "agent", "cluster", "installer", ...domains, "daemon"],
   // `cluster` is on top here, because its status, drain and destroy read all the others.
   cli: ["base", ...domains, "cluster"],
 };
 
-/** What any noun may import of any other. These files hold data and no rules. */
+/** What a domain may import of a higher one. */
+export const holdsRowsOrEvents = (path) => /^core\/src\/.*\/(row|state|events)\.ts$/.test(path);
+
+/** What the nouns of one domain may import of each other in any order. These files hold data and no rules. */
 export const isDeclaration = (path) => /^core\/src\/.*\/(row|state|events|commands|transitions)\.ts$/.test(path);
 
 /**

@@ -1,6 +1,6 @@
 /** Starts the controllers of a member. The daemon and the simulator both do it here, and differ in the ports that they pass. */
 import type { Registry } from "@aether/core/internal/kernel/registry";
-import { isClusterBelowFloor } from "@aether/core/internal/old-data/pause";
+import { isClusterBelowFloor } from "@aether/core/internal/cluster/old-data/pause";
 import { clusterModule } from "./cluster/module.ts";
 import { fromPure, type NodeController } from "./cluster/runner/controller.ts";
 import { Runner, type RunnerParts } from "./cluster/runner/runner.ts";

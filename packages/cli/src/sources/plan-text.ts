@@ -3,7 +3,7 @@ import type { Change, Fit } from "@aether/core/internal/sources/apply/shapes";
 import type { ChangedKey } from "@aether/core/internal/metal/fleet-file/changed-keys";
 import { changedKeys } from "@aether/core/internal/sources/file/write";
 import { objectText } from "@aether/core/internal/sources/object/object";
-import { noStakes, unconfirmedVolumes } from "@aether/core/internal/storage/consent/shapes";
+import { noStakes, unconfirmedVolumes } from "@aether/core/internal/cluster/consent/shapes";
 import { formatConfirmFlag } from "@aether/core/internal/storage/consent/text";
 import type { Written } from "../base/context/api.ts";
 import { stakesText } from "../base/terminal/confirm-stakes.ts";

@@ -12,7 +12,7 @@ import { fleetKindOf } from "@aether/core/internal/sources/object/kinds";
 import { idOf, objectText, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifactsIn } from "@aether/core/internal/sources/object/artifacts";
 import { OnDrift, OwnerName } from "@aether/core/internal/sources/ownership/events";
-import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import type { Consent } from "@aether/core/internal/cluster/consent/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Written } from "../base/context/api.ts";
 import type { Connection } from "../base/context/connection.ts";

@@ -1,4 +1,4 @@
-/** The lowest feature level at which rules decide; pause.ts has what happens below it. Every command loads this file, so it imports nothing. */
+/** The lowest feature level at which rules decide. Every command loads this file, so it imports nothing. */
 
 export const floorLevel = 8;
 

@@ -1,6 +1,6 @@
 /** The consent to a changed spec that leaves data behind: an annotation of the object that names the volumes. */
-import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
-import { noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
+import { consentTo, type Consent } from "@aether/core/internal/cluster/consent/commands";
+import { noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import { formatVolumeAtStake } from "@aether/core/internal/storage/consent/text";
 import type { KubeObject } from "../kube/objects.ts";
 import { Interruption, stalled } from "../reconcile/outcome.ts";

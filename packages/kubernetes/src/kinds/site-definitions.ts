@@ -2,7 +2,7 @@
 import { reasonCharsMax } from "@aether/core/internal/cluster/member/events";
 import { signatureCharsMax } from "@aether/core/internal/identity/signature/sshsig";
 import { signatureLimits } from "@aether/core/internal/identity/signature/trust";
-import { windowRule } from "@aether/core/internal/maintenance/operation/windows";
+import { windowRule } from "@aether/core/internal/metal/pace/windows";
 import { flipModes } from "@aether/core/internal/sites/bond-flip/protocol";
 import { profileCharsMax } from "@aether/core/internal/sites/profile/file";
 import { volumesMax } from "@aether/core/internal/sites/replication-upgrade/spec";

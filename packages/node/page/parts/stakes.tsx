@@ -1,8 +1,8 @@
 /** What a change puts at stake, in the dialog that makes the change, and the person's consent to it. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Command } from "@aether/core/internal/kernel/command";
-import type { Consent } from "@aether/core/internal/storage/consent/commands";
-import { joinStakes, noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
+import type { Consent } from "@aether/core/internal/cluster/consent/commands";
+import { joinStakes, noStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import { formatStakes } from "@aether/core/internal/storage/consent/text";
 import { useEffect, useState } from "preact/hooks";
 import { call, failure } from "../data/api.ts";

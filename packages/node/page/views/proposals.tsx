@@ -3,7 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FileChange } from "@aether/core/internal/sources/file/routes";
 import type { ProposedChange } from "@aether/core/internal/sources/proposal/events";
 import type { ProposalShown, ProposalSummary, ProposedPlan } from "@aether/core/internal/sources/proposal/routes";
-import { noStakes } from "@aether/core/internal/storage/consent/shapes";
+import { noStakes } from "@aether/core/internal/cluster/consent/shapes";
 import { formatStakes } from "@aether/core/internal/storage/consent/text";
 import { call } from "../data/api.ts";
 import { useRead, useWorld } from "../data/use-read.ts";

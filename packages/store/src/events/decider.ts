@@ -16,7 +16,7 @@ import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { isRewind } from "@aether/core/internal/kernel/time-rewind";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import { isBelowFloor } from "@aether/core/internal/old-data/floor";
-import { refuseBelowFloor } from "@aether/core/internal/old-data/pause";
+import { refuseBelowFloor } from "@aether/core/internal/cluster/old-data/pause";
 import { Broken, invariant } from "@aether/raft/internal/errors";
 import type { Index, Role, Term } from "@aether/raft/internal/types";
 import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../types.ts";

@@ -1,6 +1,6 @@
 /** Asks the cluster what a command would put at stake, and sends the command with the consent to that. */
 import type { Command } from "@aether/core/internal/kernel/command";
-import { joinStakes, noStakes, type Stakes } from "@aether/core/internal/storage/consent/shapes";
+import { joinStakes, noStakes, type Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import { clientOf, type Api } from "../context/api.ts";
 import { Failure } from "../terminal/failure.ts";
 

@@ -5,7 +5,7 @@ import type { InstanceShown, Waiting } from "@aether/core/internal/workloads/wor
 import { printable } from "../terminal/printable.ts";
 import type { Paint } from "../terminal/shell.ts";
 import { humanDuration, type Column } from "../terminal/table.ts";
-import type { ListedFindings } from "@aether/core/internal/monitoring/alert/events";
+import type { ListedFindings } from "@aether/core/internal/kernel/finding-shapes";
 
 export function paintState(state: string, paint: Paint, text = state): string {
   if (["running", "succeeded", "scheduled"].includes(state)) return paint("green", text);

@@ -1,4 +1,4 @@
-import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import type { Stakes, VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { expect, it } from "vitest";
 import { askForConsent, confirmStakes } from "./confirm-stakes.ts";
 import { exit } from "./failure.ts";

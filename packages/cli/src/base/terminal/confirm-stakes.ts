@@ -1,6 +1,6 @@
 /** Shows what a change puts at stake, and gets a person's consent to it (docs/guides/storage/data-protection.md). */
-import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
-import { hasStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { consentTo, type Consent } from "@aether/core/internal/cluster/consent/commands";
+import { hasStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { adviseOn, formatConfirmFlag, formatStakes } from "@aether/core/internal/storage/consent/text";
 import type { Invocation } from "./command.ts";
 import { exit, Failure } from "./failure.ts";

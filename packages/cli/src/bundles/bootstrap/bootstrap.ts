@@ -1,5 +1,5 @@
 /** `aether node bootstrap HOST --role ROLE` (docs/internals/bundles/claim.md#pushing-a-role). */
-import { roleLabel } from "@aether/core/internal/bundles/catalogue/names";
+import { roleLabel } from "@aether/core/internal/metal/role/names";
 import type { NodeRoleAnswer } from "@aether/core/internal/bundles/node-role/routes";
 import { joinAddressesOf } from "@aether/core/internal/cluster/agent-protocol/join-addresses";
 import { loginPattern } from "@aether/core/internal/config/hosts-section";

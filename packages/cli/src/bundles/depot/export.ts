@@ -1,4 +1,4 @@
-import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
+import { bundleText } from "@aether/core/internal/maintenance/rollout/bundle-text";
 import { BadBundle } from "@aether/node/internal/host/role-bundle/verified";
 import { writeToFolder } from "@aether/node/internal/host/role-bundle/write";
 import { errnoOf } from "@aether/system/internal/durable-file";

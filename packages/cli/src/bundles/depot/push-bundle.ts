@@ -1,5 +1,6 @@
 /** Puts a role bundle into the depot: its missing blobs as artifacts, and then its row (docs/internals/bundles/depot.md). */
-import { bundleText, depotLimits } from "@aether/core/internal/bundles/catalogue/names";
+import { depotLimits } from "@aether/core/internal/bundles/catalogue/names";
+import { bundleText } from "@aether/core/internal/maintenance/rollout/bundle-text";
 import { listBlobs, type BlobRef } from "@aether/core/internal/bundles/format/role-index";
 import { blobTag } from "@aether/core/internal/workloads/artifact/names";
 import { inParts } from "@aether/node/internal/agent/workloads/artifacts/folder";

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
+import { bundleText } from "@aether/core/internal/maintenance/rollout/bundle-text";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { indexEntry } from "@aether/node/internal/host/role-bundle/layout";
 import { listFolder } from "@aether/system/internal/durable-file";

@@ -1,4 +1,4 @@
-import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
+import { bundleText } from "@aether/core/internal/maintenance/rollout/bundle-text";
 import { clientOf, once } from "../../base/context/api.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import type { Run } from "../../base/terminal/command.ts";

@@ -1,4 +1,4 @@
-import { roleLabel } from "@aether/core/internal/bundles/catalogue/names";
+import { roleLabel } from "@aether/core/internal/metal/role/names";
 import type { NodeRoleAnswer } from "@aether/core/internal/bundles/node-role/routes";
 
 /** For `aether node show`. */

@@ -1,4 +1,4 @@
-import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
+import { bundleText } from "@aether/core/internal/maintenance/rollout/bundle-text";
 import type { NodeRoleAnswer } from "@aether/core/internal/bundles/node-role/routes";
 import type { RoleRemovalAnswer } from "@aether/core/internal/bundles/role-removal/routes";
 import { clientOf, type Api } from "../../base/context/api.ts";

@@ -1,5 +1,5 @@
 /** `aether agent token create`. The secret is drawn here, and only its hash goes to the cluster. */
-import { roleLabel } from "@aether/core/internal/bundles/catalogue/names";
+import { roleLabel } from "@aether/core/internal/metal/role/names";
 import { joinAddressesOf } from "@aether/core/internal/cluster/agent-protocol/join-addresses";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { makeToken } from "@aether/node/internal/agent/link/keys";

@@ -2,7 +2,7 @@
 import { SettleGeneration } from "@aether/core/internal/cluster/generation/commands";
 import { generationId } from "@aether/core/internal/cluster/generation/state";
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
-import { consentTo } from "@aether/core/internal/storage/consent/commands";
+import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { volumesInDoubt } from "@aether/core/internal/storage/volume/in-doubt";
 import { clientOf, once } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";

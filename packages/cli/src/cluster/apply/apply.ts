@@ -13,7 +13,7 @@ import { refuseWithoutSpare } from "../../base/members/spare-member.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes, stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { readStakes } from "../../base/placement/stakes.ts";
-import type { Stakes } from "@aether/core/internal/storage/consent/shapes";
+import type { Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";

@@ -1,5 +1,5 @@
 /** What one run of `aether cluster apply` works with, and the members that it asks. */
-import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import type { Consent } from "@aether/core/internal/cluster/consent/commands";
 import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import { clientOf, type Api, type MemberAnswer } from "../../base/context/api.ts";

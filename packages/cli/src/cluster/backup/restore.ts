@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
-import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import type { Consent } from "@aether/core/internal/cluster/consent/commands";
 import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
 import { readOutages, awaitServing } from "../../base/placement/await-serving.ts";

@@ -1,6 +1,6 @@
 /** Consent for erasing a host's disk. The host itself says what it has: the cluster may have no record of data that a former node has left. */
 import type { StoredVolume } from "@aether/cloud/internal/hosts/stored-volumes";
-import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import type { VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 

@@ -1,4 +1,4 @@
-import { consentTo } from "@aether/core/internal/storage/consent/commands";
+import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import { clientOf, once, type Api } from "../../base/context/api.ts";

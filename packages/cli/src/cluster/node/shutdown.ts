@@ -1,6 +1,6 @@
 import { seconds } from "effect/Duration";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { consentTo } from "@aether/core/internal/storage/consent/commands";
+import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { readJournal, writeJournal, type Journal } from "../../base/home/journal.ts";
 import { contextFor } from "../provision/identity.ts";

@@ -2,7 +2,7 @@
  * The volumes that `aether cluster destroy` deletes, and the consent to that. A volume needs consent unless it has a backup that outlives
  * the cluster. If the members cannot list the volumes, any disk may hold the only copy of one, so only `--volumes` agrees.
  */
-import { noStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { noStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import { formatConfirmFlag } from "@aether/core/internal/storage/consent/text";

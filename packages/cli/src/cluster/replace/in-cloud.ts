@@ -6,7 +6,7 @@ import { ReplaceInstance, RetryInstance } from "@aether/core/internal/cluster/cl
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { consentTo } from "@aether/core/internal/storage/consent/commands";
+import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { clientOf, once, type Api, type CloudInstanceAnswer, type NodeAnswer } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { clusterFolder } from "../../base/home/home.ts";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
 import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
-import { unconfirmedVolumes, withoutSetAside, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { unconfirmedVolumes, withoutSetAside, type VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { clientOf, once, type Api, type NodeAnswer } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";

@@ -1,6 +1,6 @@
 /** The steps of `aether node replace` that own hosts and clouds share. */
 import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
-import { unconfirmedVolumes, withoutSetAside, type Stakes } from "@aether/core/internal/storage/consent/shapes";
+import { unconfirmedVolumes, withoutSetAside, type Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { viewCluster, type ClusterView } from "../../base/members/members.ts";

@@ -7,8 +7,8 @@ import { declaredService } from "@aether/core/internal/delivery/blueprint/servic
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { artifactsIn } from "@aether/core/internal/sources/object/artifacts";
-import type { Consent } from "@aether/core/internal/storage/consent/commands";
-import { hasStakes } from "@aether/core/internal/storage/consent/shapes";
+import type { Consent } from "@aether/core/internal/cluster/consent/commands";
+import { hasStakes } from "@aether/core/internal/cluster/consent/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
 import { withConnection, type Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";

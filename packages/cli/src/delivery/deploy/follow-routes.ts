@@ -1,7 +1,7 @@
 /** Waits until the entrances serve the routes of services that have no deployment to follow. A new password protects nothing before that. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DeployPlan, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
-import { isForward } from "@aether/core/internal/delivery/deployment/transitions";
+import { isForward } from "@aether/core/internal/delivery/deployment/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { isGuarded, passwordPathsOf } from "@aether/core/internal/delivery/routing/guards";
 import { describeRouteLag } from "@aether/core/internal/delivery/routing/route-lag";

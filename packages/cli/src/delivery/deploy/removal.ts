@@ -1,7 +1,7 @@
 /** What the removal of several services needs besides that of each. */
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
-import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import type { VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";

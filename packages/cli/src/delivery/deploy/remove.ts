@@ -10,7 +10,7 @@ import { followUntil } from "./follow.ts";
 import { readServices, serviceOf, servicesNamed } from "./targets.ts";
 import { RemoveService } from "@aether/core/internal/delivery/application/commands";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
-import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import type { VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 import { listUsersFirst, readSharedStakesOrWarn } from "./removal.ts";
 

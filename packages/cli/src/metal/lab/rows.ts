@@ -1,6 +1,6 @@
 /** The lab's machines as the cluster knows them. */
 import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
-import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
+import { consentTo, type Consent } from "@aether/core/internal/cluster/consent/commands";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { waitFor } from "../../base/terminal/wait.ts";

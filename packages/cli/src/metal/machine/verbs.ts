@@ -1,6 +1,6 @@
 /** The commands that change a machine's phase. */
 import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
-import { consentTo, type Consent } from "@aether/core/internal/storage/consent/commands";
+import { consentTo, type Consent } from "@aether/core/internal/cluster/consent/commands";
 import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";

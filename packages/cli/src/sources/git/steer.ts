@@ -1,6 +1,6 @@
 /** `aether git sync|approve|suspend|resume|patch`. */
 import { putsDataAtStake } from "@aether/core/internal/sources/git-source/volume-reasons";
-import { consentTo } from "@aether/core/internal/storage/consent/commands";
+import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";

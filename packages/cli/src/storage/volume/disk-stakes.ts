@@ -1,6 +1,6 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
 import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
-import { unconfirmedVolumes, withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import { unconfirmedVolumes, withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";

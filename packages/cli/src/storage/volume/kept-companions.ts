@@ -2,7 +2,7 @@
  * Volumes that have migrated together lose their kept copies together. A spare copy would expire by itself, so a warning is enough for it.
  * A copy that may be the last good one needs consent by its volume's name.
  */
-import type { VolumeAtStake } from "@aether/core/internal/storage/consent/shapes";
+import type { VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import type { Api } from "../../base/context/api.ts";

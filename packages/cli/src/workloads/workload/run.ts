@@ -1,6 +1,6 @@
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
-import { hasStakes } from "@aether/core/internal/storage/consent/shapes";
+import { hasStakes } from "@aether/core/internal/cluster/consent/shapes";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import { clientOf, once, type Api } from "../../base/context/api.ts";

@@ -14,7 +14,7 @@ import { artifacts } from "../../workloads/artifact/state.ts";
 import { PushRoleBundle, RemoveRoleBundle } from "./commands.ts";
 import { RoleBundlePushed, RoleBundleRemoved } from "./events.ts";
 import { noBundle } from "./find.ts";
-import { bundleText } from "./names.ts";
+import { bundleText } from "../../maintenance/rollout/bundle-text.ts";
 import { planPush } from "./plan-push.ts";
 import { roleBundles } from "./state.ts";
 

@@ -4,10 +4,10 @@ import { signatureCharsMax } from "../../identity/signature/sshsig.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { digestPattern } from "../../workloads/artifact/names.ts";
-import { depotLimits, roleWord } from "./names.ts";
+import { depotLimits } from "./names.ts";
+import { RoleName } from "../../metal/role/fields.ts";
 
 export const BundleId = matching(digestPattern, "sha256: and 64 hex digits");
-export const RoleName = matching(roleWord.pattern, roleWord.expected);
 export const Signatures = listOf(text(signatureCharsMax), depotLimits.signatures);
 /** The fields of an `OfferedBundle` beside its id. */
 export const offerFields = { role: RoleName, version: text(128), indexBytes: Index, signatures: Signatures };

@@ -9,7 +9,8 @@ import { artifacts, artifactsMax } from "../../workloads/artifact/state.ts";
 import { parseRoleIndex } from "../format/parse-index.ts";
 import { listBlobs, type BlobRef, type RoleIndex } from "../format/role-index.ts";
 import { type RoleBundle } from "./events.ts";
-import { bundleText, depotLimits } from "./names.ts";
+import { depotLimits } from "./names.ts";
+import { bundleText } from "../../maintenance/rollout/bundle-text.ts";
 import { roleBundles, versionsOf } from "./state.ts";
 
 export interface PushPlan {

@@ -5,7 +5,7 @@ import type { BackupCodec } from "../../kernel/noun.ts";
 import { digestPattern, isBlobTag } from "../../workloads/artifact/names.ts";
 import { artifacts } from "../../workloads/artifact/state.ts";
 import { RoleBundle, RoleBundlePushed } from "./events.ts";
-import { bundleText } from "./names.ts";
+import { bundleText } from "../../maintenance/rollout/bundle-text.ts";
 import { sequenceRefusal } from "./plan-push.ts";
 import { roleBundles } from "./state.ts";
 

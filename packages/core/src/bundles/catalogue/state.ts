@@ -3,8 +3,6 @@ import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { CatalogueEvent, RoleBundle } from "./events.ts";
 import type { OfferedBundle } from "./names.ts";
 
-export { bundleLabel, bundleText, roleLabel } from "./names.ts";
-
 /** The keys of `blob` are "ROLE DIGEST", so that a member can admit a download without reading a row. */
 export const roleBundles: Table<RoleBundle, "role" | "blob"> = {
   name: "role-bundle",

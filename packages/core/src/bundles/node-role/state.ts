@@ -7,7 +7,8 @@ import type { Table, World } from "../../kernel/world.ts";
 import { nodeSystems } from "../../maintenance/rollout/state.ts";
 import { hostDeployments, nodeClasses } from "../../metal/objects/state.ts";
 import type { RoleBundle } from "../catalogue/events.ts";
-import { isBlobOf, roleBundles, roleLabel } from "../catalogue/state.ts";
+import { isBlobOf, roleBundles } from "../catalogue/state.ts";
+import { roleLabel } from "../../metal/role/names.ts";
 import { type NodeRoleEvent, type RoleReport, type RoleStep } from "./events.ts";
 
 export interface NodeRoleRow {

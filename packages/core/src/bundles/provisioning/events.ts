@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, matching, NodeName, text } from "../../kernel/fields.ts";
-import { roleWord } from "../catalogue/names.ts";
+import { roleWord } from "../../metal/role/names.ts";
 
 /** Neither begins with a hyphen, so ssh takes neither for an option. */
 export const sshEndpoint = {

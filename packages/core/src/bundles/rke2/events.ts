@@ -3,7 +3,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { listOf, matching, NodeName, text } from "../../kernel/fields.ts";
 import { Labels } from "../../kernel/labels.ts";
 import { Name } from "../../workloads/spec/spec.ts";
-import { RoleName } from "../catalogue/events.ts";
+import { RoleName } from "../../metal/role/fields.ts";
 import { rke2Modes, rke2ServerUrl } from "../components/rke2.ts";
 
 /** Which nodes form an RKE2 cluster: those with one of the roles and all of the labels. */

@@ -10,7 +10,7 @@ import { memberOf, readyCluster } from "../../testing/rules-bench.ts";
 import { SecretSet } from "../../workloads/secret/events.ts";
 import { samples as secretSamples } from "../../workloads/secret/testing/samples.ts";
 import { RoleBundlePushed } from "../catalogue/events.ts";
-import { roleLabel } from "../catalogue/state.ts";
+import { roleLabel } from "../../metal/role/names.ts";
 import { NodeRoleAssigned, NodeRoleReported, type RoleReport } from "../node-role/events.ts";
 import { RemoveRke2Cluster, SetRke2Cluster } from "./commands.ts";
 import { rke2Controller } from "./controller.ts";

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { listOf, matching, NodeName } from "../../kernel/fields.ts";
-import { roleWord } from "../catalogue/names.ts";
+import { roleWord } from "../../metal/role/names.ts";
 import { RemovalReceipt } from "./events.ts";
 
 export const removalFields = { role: matching(roleWord.pattern, roleWord.expected) };

@@ -9,7 +9,7 @@ import { changedProfile, labelsMax } from "../../kernel/labels.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOf } from "../../maintenance/operation/state.ts";
-import { roleLabel } from "../catalogue/state.ts";
+import { roleLabel } from "../../metal/role/names.ts";
 import { roleOf } from "../node-role/state.ts";
 import { RemoveNodeRole, ReportRoleRemoval, ReviewRoleRemovals } from "./commands.ts";
 import { reviewRemoval } from "./controller.ts";

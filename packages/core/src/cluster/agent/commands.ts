@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { receiptsMax } from "../agent-protocol/frames.ts";
 import { Sha256 } from "../agent-token/events.ts";
 import { GroupName, LabelKey, labelsMax, profileChange } from "../../kernel/labels.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../consent/commands.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { between, ClusterName, Index, listOf, NodeName, text } from "../../kernel/fields.ts";
 import { FixSteps, Reason, Report, Stamp } from "./events.ts";

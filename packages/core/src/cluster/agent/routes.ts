@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { between, Index, text } from "../../kernel/fields.ts";
 import { Count, named, wholeNumber, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../consent/commands.ts";
 import { LabelAgent, labelFields, RevokeAgent } from "./commands.ts";
 import { Reason } from "./events.ts";
 import { samplesMax } from "./sample-limit.ts";

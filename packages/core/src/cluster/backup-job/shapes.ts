@@ -4,7 +4,7 @@ import { drill } from "./events.ts";
 import { between, Index, text } from "../../kernel/fields.ts";
 import { privateField, PublicJson } from "../../kernel/private-fields.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { consentFields, StakesShape } from "../../storage/consent/commands.ts";
+import { consentFields, StakesShape } from "../consent/commands.ts";
 
 const Text = Schema.String;
 /** The index and the time of the log entry that recorded something. */

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { Address, between, NodeName, diagnostic, text } from "../../kernel/fields.ts";
 import { adopted, attemptMax, refused, wanted } from "./events.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../consent/commands.ts";
 
 const member = { roles: ["member"], id: NodeName } as const;
 const operator = { roles: ["operator"], id: NodeName } as const;

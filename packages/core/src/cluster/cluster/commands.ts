@@ -13,7 +13,7 @@ import {
   Size,
   Timestamp,
 } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../consent/commands.ts";
 import { sizeMax } from "../../kernel/grammar.ts";
 import { checkpoint, leader, refusal } from "./events.ts";
 

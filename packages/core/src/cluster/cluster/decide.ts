@@ -10,7 +10,7 @@ import { dutyWord } from "../member/transitions.ts";
 import { SettingChanged } from "../setting/events.ts";
 import { settings } from "../setting/state.ts";
 import { thresholds } from "../setting/thresholds.ts";
-import { isClusterBelowFloor } from "../../old-data/pause.ts";
+import { isClusterBelowFloor } from "../old-data/pause.ts";
 import { dropStagedRestorations } from "../restoration/state.ts";
 import { upgradeOf } from "../upgrade/state.ts";
 import * as commands from "./commands.ts";

@@ -1,7 +1,7 @@
 /** What can be asked of the generation. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../consent/commands.ts";
 import { generationId } from "./state.ts";
 
 const id = Schema.Literal(generationId);

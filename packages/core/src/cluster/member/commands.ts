@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { Address, MemberId, NodeName, text } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../consent/commands.ts";
 import { reasonCharsMax, verdictCharsMax } from "./events.ts";
 
 const operator = { roles: ["operator"], id: NodeName } as const;

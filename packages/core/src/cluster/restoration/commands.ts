@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import type { Command } from "../../kernel/command.ts";
 import { defineCommand } from "../../kernel/define.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../consent/commands.ts";
 import { restorePartsMax, whole } from "./events.ts";
 import { desiredThingsFault, type DesiredThing } from "./desired-thing.ts";
 

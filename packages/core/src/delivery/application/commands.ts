@@ -4,7 +4,7 @@ import { copyFields } from "../copies/commands.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex, listOf, matching, text } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { DeclaredJob, jobsMax } from "../release/job.ts";
 import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
 import { SecretPath } from "../../workloads/secret/events.ts";

@@ -12,8 +12,7 @@
  */
 import { planCopy } from "../copies/plan.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
-import { deploymentsOf, isSuspended, type Deployment } from "../deployment/state.ts";
-import { isForward } from "../deployment/transitions.ts";
+import { deploymentsOf, isSuspended, type Deployment, isForward } from "../deployment/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";

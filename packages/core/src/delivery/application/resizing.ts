@@ -2,8 +2,7 @@
  * The instance counts in a blueprint belong to the release that comes with them: the stable side keeps its own, and a rollback returns to
  * those.
  */
-import { deploymentsOf } from "../deployment/state.ts";
-import { isForward } from "../deployment/transitions.ts";
+import { deploymentsOf, isForward } from "../deployment/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";

@@ -10,7 +10,7 @@ import { consistency, Count, listQuery, named, nextPage, Written, writtenWith } 
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
-import { consentTo } from "../../storage/consent/commands.ts";
+import { consentTo } from "../../cluster/consent/commands.ts";
 import * as commands from "./commands.ts";
 import { noService } from "./service-rules.ts";
 import { DeploymentShown, DeploymentSummary, DeployPlan, ServiceShown } from "./shapes.ts";

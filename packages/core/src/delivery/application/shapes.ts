@@ -10,7 +10,7 @@ import { Rollout, Step, Strategy } from "../release/rollout.ts";
 import { Route } from "../routing/spec.ts";
 import { Renamed } from "../rename/commands.ts";
 import { OrderKind } from "./events.ts";
-import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { ListedFindings } from "../../kernel/finding-shapes.ts";
 
 const Text = Schema.String;
 const Texts = Schema.Array(Schema.String);

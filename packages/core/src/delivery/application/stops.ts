@@ -12,9 +12,8 @@ import { findBlockingStop } from "../../workloads/workload/stopped-instances.ts"
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadRestarted, WorkloadSchedulePaused, WorkloadScheduleResumed } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { activeOf, deploymentsOf, type Deployment } from "../deployment/state.ts";
+import { activeOf, deploymentsOf, type Deployment, isForward } from "../deployment/state.ts";
 import { siblingsHoldEnd } from "../deployment/siblings.ts";
-import { isForward } from "../deployment/transitions.ts";
 import { workloadName } from "../release/release.ts";
 import { ServiceOrderBegun, ServiceOrderEnded, type OrderKind } from "./events.ts";
 import { waitsForSiblings } from "./hold.ts";

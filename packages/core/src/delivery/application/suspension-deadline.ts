@@ -4,8 +4,7 @@
  */
 import { DeploymentStandInChanged } from "../deployment/events.ts";
 import { siblingsOf } from "../deployment/siblings.ts";
-import { isSuspended, type Deployment } from "../deployment/state.ts";
-import { isForward } from "../deployment/transitions.ts";
+import { isSuspended, type Deployment, isForward } from "../deployment/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Sides } from "./sides.ts";

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { Index, text } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { DeploymentId } from "../release/release.ts";
 import { Traffic } from "../routing/traffic-shape.ts";
 import { Readings } from "./events.ts";

@@ -100,6 +100,9 @@ export const deploymentsOf = (world: World, service: string, index: "service" | 
 export const activeOf = (world: World, service: string): Deployment | undefined =>
   deploymentsOf(world, service, "open").find(({ row }) => row.state !== "queued");
 
+/** Whether the deployment still heads for its candidate. One that drains or rolls back only has to finish, and the next is queued behind it. */
+export const isForward = (state: State): boolean => !isFinal(state) && state !== "draining" && state !== "rolling-back";
+
 export function stepOf({ rollout, step }: DeploymentRow): Step {
   const found = rollout.steps[step];
   if (found === undefined) throw new Error(`a deployment is at step ${step}, which it does not have`);

@@ -82,6 +82,3 @@ export const allows = (from: State, trigger: Trigger, to?: State): boolean =>
   deploymentTransitions[from][trigger]?.some((each) => each === (to ?? each)) === true;
 
 export const isFinal = (state: State): boolean => Object.keys(deploymentTransitions[state]).length === 0;
-
-/** Whether the deployment still heads for its candidate. One that drains or rolls back only has to finish, and the next is queued behind it. */
-export const isForward = (state: State): boolean => !isFinal(state) && state !== "draining" && state !== "rolling-back";

@@ -12,7 +12,7 @@ import { entrances, mayServe, type EntranceRow } from "./state.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { balancerHostOf, findAddressChange } from "./public-hosts.ts";
 import { listPortFaults } from "../../cluster/cloud-instance-condition/port-faults.ts";
-import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { ListedFindings } from "../../kernel/finding-shapes.ts";
 import { nodeFindingsField } from "../../monitoring/alert/state.ts";
 
 export const EntranceShown = named(

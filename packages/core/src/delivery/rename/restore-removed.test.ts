@@ -5,7 +5,7 @@ import { ApplyRestore, BeginRestore, StageRestorePart } from "../../cluster/rest
 import { byName } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
-import { consentTo } from "../../storage/consent/commands.ts";
+import { consentTo } from "../../cluster/consent/commands.ts";
 import { VolumeBound, VolumeDeleted, VolumeDeletionOrdered, VolumeUsed } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { fullNameOfPart } from "../../workloads/names/resolve.ts";

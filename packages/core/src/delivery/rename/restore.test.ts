@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { ApplyRestore, BeginRestore, StageRestorePart } from "../../cluster/restoration/commands.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
-import { consentTo } from "../../storage/consent/commands.ts";
+import { consentTo } from "../../cluster/consent/commands.ts";
 import { ownerOfVolume } from "../../storage/consent/volume.ts";
 import { VolumeDeleted, VolumeKeptFor, type VolumeEvent } from "../../storage/volume/events.ts";
 import { volumeBackup } from "../../storage/volume/restore.ts";

@@ -8,7 +8,7 @@ import { entrancesBehind } from "./confirmation.ts";
 import { Maintenance, Routing } from "./spec.ts";
 import { routings } from "./state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
-import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { ListedFindings } from "../../kernel/finding-shapes.ts";
 import { findingsField } from "../../monitoring/alert/state.ts";
 import { services } from "../application/state.ts";
 

@@ -5,7 +5,7 @@ import { defineCommand } from "../../kernel/define.ts";
 import { between, listOf, matching, NodeName } from "../../kernel/fields.ts";
 import { digestPattern } from "../../workloads/artifact/names.ts";
 import { OperationId } from "../operation/events.ts";
-import { targetsMax } from "../operation/policy.ts";
+import { targetsMax } from "../../metal/pace/fields.ts";
 
 const Platform = matching(/^[a-z0-9]{1,16}-[a-z0-9]{1,16}$/, "a platform, as linux-x64");
 

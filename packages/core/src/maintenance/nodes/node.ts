@@ -8,7 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { contacts, duties } from "../../cluster/member/transitions.ts";
 import { DeletedMachine } from "../../cluster/member/deleted-machine.ts";
-import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { ListedFindings } from "../../kernel/finding-shapes.ts";
 
 const statusFields = {
   address: Schema.NullOr(Schema.String),

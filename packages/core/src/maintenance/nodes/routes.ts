@@ -6,7 +6,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { text } from "../../kernel/fields.ts";
 import { consistency, Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { DrainNode, ShutDownNode, UndrainNode } from "../../cluster/member/commands.ts";
 import type { World } from "../../kernel/world.ts";
 import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";

@@ -5,7 +5,8 @@ import { Reason, Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text } from "../../kernel/fields.ts";
 import { Digest, OperationId, reportFields, Word } from "./events.ts";
-import { Policy, targetsMax } from "./policy.ts";
+import { Policy } from "./policy.ts";
+import { targetsMax } from "../../metal/pace/fields.ts";
 
 const byPerson = { roles: ["operator"], id: OperationId } as const;
 

@@ -1,15 +1,8 @@
 /** How an operation goes through its targets. It is the same for all kinds. */
 import * as Schema from "effect/Schema";
-import { between, listOf, matching, text } from "../../kernel/fields.ts";
+import { between, listOf } from "../../kernel/fields.ts";
 import { LabelKey } from "../../kernel/labels.ts";
-import { isWindow, windowRule } from "./windows.ts";
-
-export const targetsMax = 5_000;
-
-export const WaveSize = Schema.Union([between(1, targetsMax), matching(/^(?:[1-9]\d?|100)%$/, 'a share such as "25%"')]);
-export const MaintenanceWindow = text(200).check(
-  Schema.makeFilter((window) => (isWindow(window) ? undefined : `Expected ${windowRule}`)),
-);
+import { MaintenanceWindow, WaveSize } from "../../metal/pace/fields.ts";
 
 export const Policy = Schema.Struct({
   /** The sizes of the first waves. The other agents are one more wave, and the members the last. */

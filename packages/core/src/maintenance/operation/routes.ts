@@ -6,7 +6,8 @@ import { consistency, Count, named, wholeNumber, Written } from "../../kernel/ro
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import * as commands from "./commands.ts";
 import { operationEnds } from "./events.ts";
-import { Policy, targetsMax } from "./policy.ts";
+import { Policy } from "./policy.ts";
+import { targetsMax } from "../../metal/pace/fields.ts";
 import { targetStates } from "./state.ts";
 import { privateField, PublicJson } from "../../kernel/private-fields.ts";
 

@@ -24,7 +24,7 @@ import type { Operation } from "./operation.ts";
 import { awaitedFromAdmin } from "./admin-approval.ts";
 import type { TargetRow } from "./state.ts";
 import { approversOf } from "./two-people.ts";
-import { nextOpening } from "./windows.ts";
+import { nextOpening } from "../../metal/pace/windows.ts";
 
 export interface Progress {
   readonly events: readonly DomainEvent[];

@@ -6,7 +6,7 @@ import { isExhausted, listRemainingNodes, noSuchOperation, outdatedRefusal } fro
 import type { Waiting } from "./kind.ts";
 import { beginTarget, continueTarget, type Move, type Pass } from "./move-target.ts";
 import { findOperation, type Catalog, type Operation } from "./operation.ts";
-import { targetsMax } from "./policy.ts";
+import { targetsMax } from "../../metal/pace/fields.ts";
 import { operationRoutes, type OperationAnswer, type OperationSummary, type TargetSummary } from "./routes.ts";
 import { advance } from "./runner.ts";
 import {

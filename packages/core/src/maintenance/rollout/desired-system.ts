@@ -1,5 +1,6 @@
 /** What a node should run, and what it does run. */
-import { bundleLabel, offerOf } from "../../bundles/catalogue/state.ts";
+import { offerOf } from "../../bundles/catalogue/state.ts";
+import { bundleLabel } from "./bundle-text.ts";
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import { machineOfNode } from "../../fencing/levels/state.ts";
 import type { Profile } from "../../kernel/labels.ts";

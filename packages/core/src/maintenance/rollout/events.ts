@@ -6,12 +6,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { digestPattern } from "../../workloads/artifact/names.ts";
 import { Digest, operationEnds, OperationId, outcomes, Why } from "../operation/events.ts";
-import { MaintenanceWindow, WaveSize } from "../operation/policy.ts";
-import { windowFault } from "../operation/windows.ts";
 import { SystemId, SystemReport } from "./protocol.ts";
-
-/** For the keys of host deployments, whose events hold them too. */
-export const policyFields = { waveSize: WaveSize, window: MaintenanceWindow, windowFault };
 
 export const Direction = Schema.Literals(["forward", "back"]);
 export type Direction = typeof Direction.Type;

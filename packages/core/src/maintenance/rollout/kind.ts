@@ -19,7 +19,7 @@ import { Digest } from "../operation/events.ts";
 import { missingAmong, readyInstancesOn } from "../operation/instances.ts";
 import { beginning, done, failed, finished, waiting, type Kind, type Step, type StepContext } from "../operation/kind.ts";
 import { bootOf, dutyOf, findBlocker, isInContact, isMember } from "../operation/node-state.ts";
-import { targetsMax } from "../operation/policy.ts";
+import { targetsMax } from "../../metal/pace/fields.ts";
 import { drainEnded, drainStep, observeReceipt, secondsText, settleStep, undrainStep } from "../operation/steps.ts";
 import { nodeReboots } from "../reboot/state.ts";
 import { countsFor, daemonConflict, deploymentConflict, entranceConflict } from "./conflicts.ts";

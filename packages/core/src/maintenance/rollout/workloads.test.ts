@@ -9,7 +9,8 @@ import { PlacementForgotten, PlacementReported } from "../../workloads/placement
 import { placements } from "../../workloads/placement/state.ts";
 import { samples as placementSamples } from "../../workloads/placement/testing/samples.ts";
 import { samples as auctionSamples } from "../../workloads/auction/testing/samples.ts";
-import { migrationOf, requestMigration } from "../../scheduling/mobility/migratable.ts";
+import { migrationOf } from "../../scheduling/mobility/migratable.ts";
+import { requestMigration } from "../../migration/vm/request.ts";
 import { planWorkload } from "../../scheduling/plan/plan.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";

@@ -1,7 +1,8 @@
 /** What applying the objects of fleet files would change. The route that plans and the command that applies both ask here. */
 import { hash } from "node:crypto";
 import type { Profile } from "../../kernel/labels.ts";
-import { roleLabel, versionsOf } from "../../bundles/catalogue/state.ts";
+import { versionsOf } from "../../bundles/catalogue/state.ts";
+import { roleLabel } from "../role/names.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { tagText } from "../../workloads/artifact/names.ts";
 import { artifacts } from "../../workloads/artifact/state.ts";

@@ -8,7 +8,7 @@ import { MachineIdentity, MachineInventory } from "../hardware/inventory.ts";
 import { DiskId } from "../install-protocol/objects.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { diagnostic, hex, listOf, NodeName, text } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { SecretPath } from "../../workloads/secret/events.ts";
 import { BootId, StepName, SystemReport, testProgressFields, TestResults } from "./events.ts";
 

@@ -7,7 +7,7 @@ import { quorumShortfall } from "../../fencing/fence/guards.ts";
 import { volumesErasedWith } from "../../cluster/member/removal-risks.ts";
 import { members } from "../../cluster/member/state.ts";
 import type { Rejection } from "../../kernel/command.ts";
-import { withDiskKept } from "../../storage/consent/shapes.ts";
+import { withDiskKept } from "../../cluster/consent/shapes.ts";
 import { consentRefusal } from "../../storage/consent/text.ts";
 import { findStakesOfDisk } from "../../storage/consent/volume.ts";
 import { placements } from "../../workloads/placement/state.ts";

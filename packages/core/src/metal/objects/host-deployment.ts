@@ -2,7 +2,8 @@
 import * as Schema from "effect/Schema";
 import { LabelKey } from "../../kernel/labels.ts";
 import { privateField } from "../../kernel/private-fields.ts";
-import { policyFields } from "../../maintenance/rollout/events.ts";
+import { MaintenanceWindow, WaveSize } from "../pace/fields.ts";
+import { windowFault } from "../pace/windows.ts";
 import {
   choice,
   defaulted,
@@ -148,7 +149,7 @@ export const classesKey = (doc: string) => defaulted(list(objectName, 32), [], '
 
 function firstWindowFault(written: unknown): string | undefined {
   for (const text of Array.isArray(written) ? written.slice(0, 16) : []) {
-    const fault = typeof text === "string" ? policyFields.windowFault(text) : undefined;
+    const fault = typeof text === "string" ? windowFault(text) : undefined;
     if (fault !== undefined) return `${JSON.stringify(String(text).slice(0, 60))}: ${fault}`;
   }
   return undefined;
@@ -157,7 +158,7 @@ function firstWindowFault(written: unknown): string | undefined {
 /** They are optional and have no stored default, so that an event without them makes a row without them. */
 const rolloutKeys = {
   waves: optional(
-    list({ schema: policyFields.waveSize, rule: 'a number of nodes, or a share such as "25%"', json: {} }, 16),
+    list({ schema: WaveSize, rule: 'a number of nodes, or a share such as "25%"', json: {} }, 16),
     '[1, "10%"]',
     'The sizes of the first waves. The other nodes are one more, and the members the last. Without it: `[1, "5%", "25%"]`.',
   ),
@@ -169,7 +170,7 @@ const rolloutKeys = {
   ),
   windows: optional(
     {
-      ...list({ schema: policyFields.window, rule: "[DAYS] FROM-TO [TIME ZONE]", json: { type: "string" } }, 16),
+      ...list({ schema: MaintenanceWindow, rule: "[DAYS] FROM-TO [TIME ZONE]", json: { type: "string" } }, 16),
       fault: firstWindowFault,
     },
     '["Sat,Sun 02:00-06:00 Europe/Berlin"]',

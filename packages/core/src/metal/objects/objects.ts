@@ -1,5 +1,5 @@
 /** The objects that say how machines are installed. With those of enrollment.ts and runtime.ts they are the fleet file's Schema. */
-import { RoleName } from "../../bundles/catalogue/events.ts";
+import { RoleName } from "../role/fields.ts";
 import { ipText, isInSubnet, lastOf, parseIp, parseSubnet } from "../../kernel/ip.ts";
 import {
   choice,

@@ -18,11 +18,18 @@ import { isUnheard, tallyText } from "../../workloads/auction/reasons.ts";
 import { operationWaitsForTrial } from "../../workloads/auction/trial-wait.ts";
 import type { ChooseMigrationTarget, MigrateInstance } from "./commands.ts";
 import { MigrationBegun } from "./events.ts";
-import { instanceOf, isOpen, migrations } from "./state.ts";
+import { isOpen, migrations } from "./state.ts";
 import { cutOffChooser } from "../../workloads/placement/cut-off.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { madeFields } from "../../workloads/placement/events.ts";
-import { isServing, placementId, placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
+import {
+  isServing,
+  placementId,
+  placements,
+  type Placement,
+  type PlacementRow,
+  instanceOf,
+} from "../../workloads/placement/state.ts";
 import { WorkloadAuction } from "../../scheduling/auction/auction.ts";
 import { Batch } from "../../scheduling/auction/batch.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";

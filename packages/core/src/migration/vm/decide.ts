@@ -16,7 +16,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { moveAddress } from "../../network/address/state.ts";
+import { moveAddress } from "./address.ts";
 import * as moveEvents from "../volume/events.ts";
 import { VolumeMigrated, VolumeMoved } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";

@@ -8,10 +8,10 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { Cause } from "./commands.ts";
 import { Limits, type Role } from "./events.ts";
-import { instanceOf, isOpen, keepsCopy, migrations, type MigrationRow } from "./state.ts";
+import { isOpen, keepsCopy, migrations, type MigrationRow } from "./state.ts";
 import { findUnsettledDisk } from "../../workloads/placement/disks.ts";
 import { PlacementMigrationFailed } from "../../workloads/placement/events.ts";
-import { isActive, placements } from "../../workloads/placement/state.ts";
+import { isActive, placements, instanceOf } from "../../workloads/placement/state.ts";
 import {
   currentFault,
   hasKeptCopy,

@@ -5,7 +5,8 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { MigrateInstance, migrateFields } from "./commands.ts";
 import { Limits, Progress, Route } from "./events.ts";
 import { migrationPhases, noDisksDigest } from "./protocol.ts";
-import { agreedDigest, instanceOf, migrations } from "./state.ts";
+import { agreedDigest, migrations } from "./state.ts";
+import { instanceOf } from "../../workloads/placement/state.ts";
 import { maySeeOperation } from "../../maintenance/operation/state.ts";
 
 const Text = Schema.String;

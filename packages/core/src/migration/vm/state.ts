@@ -7,7 +7,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { roomSums } from "../../workloads/bid/protocol.ts";
-import { placements, type Placement } from "../../workloads/placement/state.ts";
+import { placements, type Placement, instanceOf } from "../../workloads/placement/state.ts";
 import type { MigrationBegun, MigrationEvent, Receipt, Role } from "./events.ts";
 import { migrationNoun, type MigrationPhase } from "./protocol.ts";
 
@@ -38,9 +38,6 @@ export const keepsCopy = ({ phase, volumes, target }: MigrationRow): boolean =>
 /** The checksum of the disks, if both nodes have reported the same. */
 export const agreedDigest = ({ source, target }: MigrationRow): string | null =>
   source.report?.digest === target.report?.digest ? (source.report?.digest ?? null) : null;
-
-/** "web.0", of a placement's id. */
-export const instanceOf = (placement: string): string => placement.slice(0, placement.lastIndexOf("."));
 
 /** The node that holds a guest and disks for which no placement counts: the target, and after the commit the source. */
 function sparesOf(row: MigrationRow): readonly string[] {

@@ -4,7 +4,7 @@ import { reject, type Command, type DecideContext, type Rejection } from "../../
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { operations } from "../../maintenance/operation/state.ts";
-import { nextOpening } from "../../maintenance/operation/windows.ts";
+import { nextOpening } from "../../metal/pace/windows.ts";
 
 /** The other fields choose nodes and storage, or how long the migration keeps others waiting and its copy takes room. */
 const openToTenants = new Set(["type", "id", "ifVersion", "placement", "volume", "cold", "verify"]);

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex, NodeName, text } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { Selection } from "../../workloads/auction/commands.ts";
 import { VolumeStorage } from "../../workloads/spec/spec.ts";
 import { Bandwidth, KeepMs, Receipt } from "./events.ts";

@@ -3,7 +3,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
-import { consentTo } from "../../storage/consent/commands.ts";
+import { consentTo } from "../../cluster/consent/commands.ts";
 import { DiscardVolumeSource, MigrateVolume, MoveRequest } from "./commands.ts";
 import { Move, Progress } from "./events.ts";
 import { keepsImage, moveModes, movePhases } from "./protocol.ts";

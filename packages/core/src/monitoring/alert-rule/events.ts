@@ -1,5 +1,6 @@
 import * as Schema from "effect/Schema";
-import { RuleName, Severity } from "../alert/events.ts";
+import { RuleName } from "../alert/events.ts";
+import { Severity } from "../../kernel/finding-shapes.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, matching } from "../../kernel/fields.ts";
 import { ruleMeasureNames } from "../telemetry/measures.ts";

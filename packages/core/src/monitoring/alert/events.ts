@@ -1,16 +1,16 @@
 import * as Schema from "effect/Schema";
-import { effects, severities } from "../../kernel/condition.ts";
+import { effects } from "../../kernel/condition.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { costKinds } from "../../kernel/remedy.ts";
 import { Cause } from "./cause.ts";
 import { remediesMax } from "./names.ts";
+import { Severity } from "../../kernel/finding-shapes.ts";
 
 export const summaryCharsMax = 400;
 export const whenCharsMax = 200;
 export const subjectsMax = 20_000;
 
-export const Severity = Schema.Literals(severities).annotate({ expected: "warning or critical" });
 export const RuleName = matching(
   /^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?$/,
   "1 to 40 lower-case letters, digits and inner hyphens, a letter first",
@@ -53,10 +53,6 @@ export const storedStatement = {
   ),
 };
 export type Statement = Schema.Struct<typeof storedStatement>["Type"];
-
-/** What the items of lists say of their findings. */
-export const ListedFindings = Schema.Array(Schema.Struct({ rule: Schema.String, severity: Severity, summary: Schema.String }));
-export type ListedFindings = typeof ListedFindings.Type;
 
 /** For how long the finding had held when its alert was raised. */
 export const HeldMs = Schema.optionalKey(between(0, Number.MAX_SAFE_INTEGER));

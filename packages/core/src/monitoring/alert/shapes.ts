@@ -2,7 +2,8 @@
 import * as Schema from "effect/Schema";
 import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { Effect, Remedy, Resolution, Severity, statement } from "./events.ts";
+import { Effect, Remedy, Resolution, statement } from "./events.ts";
+import { Severity } from "../../kernel/finding-shapes.ts";
 
 /** What it is about. Null for an overflow. */
 export const Thing = NullOr(Struct({ noun: Text, id: Text }));

@@ -2,7 +2,8 @@
 import type { Severity } from "../../kernel/condition.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import type { AlertChanged, AlertEvent, AlertRaised, ListedFindings, Resolution, SilenceEvent, Statement } from "./events.ts";
+import type { AlertChanged, AlertEvent, AlertRaised, Resolution, SilenceEvent, Statement } from "./events.ts";
+import type { ListedFindings } from "../../kernel/finding-shapes.ts";
 import { matches, overflowSubject, ruleOf, subjectOf } from "./names.ts";
 import type { Cause } from "./cause.ts";
 

@@ -3,7 +3,8 @@ import * as Schema from "effect/Schema";
 import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { Cause } from "../alert/cause.ts";
-import { Effect, Severity } from "../alert/events.ts";
+import { Effect } from "../alert/events.ts";
+import { Severity } from "../../kernel/finding-shapes.ts";
 import { RemedyShown, Thing } from "../alert/shapes.ts";
 
 export const FindingShown = named(

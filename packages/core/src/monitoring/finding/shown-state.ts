@@ -1,6 +1,6 @@
 /** The state that commands and the dashboard show in their lists. The field `state` keeps its released values. It loads no schemas. */
 import type { ServiceShown } from "../../delivery/application/shapes.ts";
-import type { ListedFindings } from "../alert/events.ts";
+import type { ListedFindings } from "../../kernel/finding-shapes.ts";
 
 /** Nothing with a critical finding is shown as running. */
 export const shownState = <State extends string>(item: {

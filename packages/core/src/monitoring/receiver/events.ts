@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import { Array as List, String as Text, Struct } from "effect/Schema";
-import { Next, Severity } from "../alert/events.ts";
+import { Next } from "../alert/events.ts";
+import { Severity } from "../../kernel/finding-shapes.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, Index, Timestamp } from "../../kernel/fields.ts";
 import { ReceiverSpec } from "./target.ts";

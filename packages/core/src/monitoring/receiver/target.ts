@@ -1,6 +1,7 @@
 /** Where a receiver's messages go, and which alerts it wants. Everybody who reads the log reads this, so credentials are references. */
 import * as Schema from "effect/Schema";
-import { Pattern, Severity } from "../alert/events.ts";
+import { Pattern } from "../alert/events.ts";
+import { Severity } from "../../kernel/finding-shapes.ts";
 import { between, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
 
 const optional = Schema.optionalKey;

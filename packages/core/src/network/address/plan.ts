@@ -10,8 +10,8 @@ import { currentGeneration, isSettled } from "../../cluster/generation/state.ts"
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { instanceOf, isOpen, migrations } from "../../migration/vm/state.ts";
-import { placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
+import { isOpen, migrations } from "../../migration/vm/state.ts";
+import { placements, type Placement, type PlacementRow, instanceOf } from "../../workloads/placement/state.ts";
 import { isFinal } from "../../workloads/placement/transitions.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { regroupNode } from "../node/groups.ts";

@@ -1,10 +1,10 @@
 /** An instance's address in the private network, from its placement until no node can still know it. The id is the IP address. */
-import { foreignEvent, type DomainEvent, type EventContext } from "../../kernel/event.ts";
+import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { blockOf } from "../addressing/blocks.ts";
 import { admissionsOf, groups, isNodeGroup, type Group } from "../policy/groups.ts";
 import type { NetworkAddressView } from "../protocol/view-key.ts";
-import { NetworkAddressMoved, type Membership, type NetworkAddressEvent } from "./events.ts";
+import type { Membership, NetworkAddressEvent } from "./events.ts";
 
 export interface NetworkAddressRow extends NetworkAddressView {
   /** The workload's id and the index of its creation. */
@@ -52,14 +52,6 @@ export const addressOf = (world: World, placement: string): NetworkAddress | und
 /** Those that admit somebody, and its node's. A service's node need not know the endpoints of the service's users. */
 export const calleeGroupsOf = (row: NetworkAddressRow): readonly Group[] =>
   row.groups.filter((group) => isNodeGroup(group) || admissionsOf([group]).length > 0);
-
-/** For the entry that commits a live migration of a guest on a tap: its address follows it. */
-export function moveAddress(world: World, source: string, { placement, node }: Place): readonly DomainEvent[] {
-  const address = addressOf(world, source);
-  return address === undefined ? [] : [NetworkAddressMoved.of(address.id, { placement, node })];
-}
-
-type Place = Pick<NetworkAddressRow, "placement" | "node">;
 
 /** As the events have it. */
 export const membershipOf = ({ alias, groups: all, routedPorts }: Membership): Membership => ({

@@ -4,8 +4,7 @@
  */
 import type { Instance, Routing } from "../../delivery/routing/spec.ts";
 import type { World } from "../../kernel/world.ts";
-import { instanceOf } from "../../migration/vm/state.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { placements, instanceOf } from "../../workloads/placement/state.ts";
 import { privatePortsOf } from "../../workloads/spec/private-ports.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import { networkAddresses } from "../address/state.ts";

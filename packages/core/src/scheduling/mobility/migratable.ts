@@ -1,8 +1,6 @@
 /** Which instances can migrate live, and which of them a drain moves that way (docs/guides/workloads/migration.md). */
-import { hash } from "node:crypto";
 import { staleRouterTo } from "../../cluster/agent/port-reuse-horizon.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing, operations, targets } from "../../maintenance/operation/state.ts";
@@ -11,13 +9,12 @@ import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { spareCopyHolders } from "../../migration/volume/state.ts";
 import { volumesOf, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { tallyText } from "../../workloads/auction/reasons.ts";
-import { MigrateInstance } from "../../migration/vm/commands.ts";
-import { instanceOf, spareHolders } from "../../migration/vm/state.ts";
+import { spareHolders } from "../../migration/vm/state.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { attachmentNeeds, withDisks } from "../../workloads/placement/disks.ts";
 import { PlacementMigrationFailed } from "../../workloads/placement/events.ts";
 import { machineNeeds, unrecorded } from "../../workloads/placement/machine-record.ts";
-import { isActive, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
+import { isActive, type Placement, type PlacementRow, instanceOf } from "../../workloads/placement/state.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { isReader, isShared, isStandalone, migratesInPlace, roomFor, storageKey } from "../../workloads/spec/storage.ts";
@@ -234,7 +231,3 @@ export function explainColdMove(world: World, { row: { spec } }: Workload, place
   const fault = currentFault(world, row);
   return why === null || why === fault?.why ? [] : [PlacementMigrationFailed.of(id, { why, failures: fault?.failures ?? 0 })];
 }
-
-/** The cluster's own request. Its id follows from the placement's row, so a new leader that repeats it starts no second operation. */
-export const requestMigration = ({ id, index }: Placement, cause: "drain" | "rebalance", to?: string): Command =>
-  MigrateInstance.of(hash("sha256", `${id}/${index}`).slice(0, 8), { placement: id, cause, to });

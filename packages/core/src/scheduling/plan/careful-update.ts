@@ -3,8 +3,7 @@
  * may form a quorum, and a bad release can damage their data, so each new instance has to prove itself before the next one stops.
  * Everything here follows from the rows, so a new leader goes on where the last one was.
  */
-import { activeOf, stepOf, type DeploymentRow } from "../../delivery/deployment/state.ts";
-import { isForward } from "../../delivery/deployment/transitions.ts";
+import { activeOf, stepOf, type DeploymentRow, isForward } from "../../delivery/deployment/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";

@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { compareVersions } from "../../cluster/upgrade/versions.ts";
 import { plainLines } from "../../kernel/text/decode-text.ts";
 import { parseDocument, readDocument, type PlacedFault } from "../../metal/fleet-file/read.ts";
-import { isWindow, windowRule } from "../../maintenance/operation/windows.ts";
+import { isWindow, windowRule } from "../../metal/pace/windows.ts";
 import * as keys from "../../metal/objects/keys.ts";
 import { normaliseSchedule } from "../../workloads/spec/cron.ts";
 import { cronFault, isTimeZone } from "../../workloads/spec/schedule.ts";

@@ -22,7 +22,7 @@ import { agentUpgradeKind, type AgentUpgradeOrder } from "../../maintenance/agen
 import { OperationApproved, OperationRequested } from "../../maintenance/operation/events.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { singleOperatorRefusal, twoPeopleFields } from "../../maintenance/operation/two-people.ts";
-import { nextOpening } from "../../maintenance/operation/windows.ts";
+import { nextOpening } from "../../metal/pace/windows.ts";
 import { RebootRequested } from "../../maintenance/reboot/events.ts";
 import { AdvanceRollout } from "../../maintenance/rollout/commands.ts";
 import { RolloutRequested } from "../../maintenance/rollout/events.ts";

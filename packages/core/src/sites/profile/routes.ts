@@ -4,7 +4,7 @@ import { hex } from "../../kernel/fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { reject } from "../../kernel/command.ts";
-import { nextOpening } from "../../maintenance/operation/windows.ts";
+import { nextOpening } from "../../metal/pace/windows.ts";
 import { fileKeyOf } from "../../metal/objects/keys.ts";
 import { findAdoptedDeviations } from "./deviations.ts";
 import { signedProfileFields } from "./events.ts";

@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { projectValueFields } from "../../delivery/application/commands.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex, listOf } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { DeclaredObject } from "../object/object.ts";
 import { OnDrift, OwnerName } from "../ownership/events.ts";
 

@@ -19,7 +19,7 @@ import { qualified, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
-import { hasStakes } from "../../storage/consent/shapes.ts";
+import { hasStakes } from "../../cluster/consent/shapes.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { ObjectKind } from "../object/kind.ts";

@@ -11,7 +11,7 @@ import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import { reject, type Command, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
-import type { Stakes } from "../../storage/consent/shapes.ts";
+import type { Stakes } from "../../cluster/consent/shapes.ts";
 import { DeleteVolume } from "../../storage/volume/commands.ts";
 import { DeclareWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
 import { Attempt } from "./attempt.ts";

@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { CopyPlan } from "../../delivery/copies/shapes.ts";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { StakesShape } from "../../storage/consent/commands.ts";
+import { StakesShape } from "../../cluster/consent/commands.ts";
 import { AnySpec, idOf } from "../object/object.ts";
 import type { ApplyRequest } from "./commands.ts";
 

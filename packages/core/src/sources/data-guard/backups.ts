@@ -10,7 +10,7 @@ import { jobsOf } from "../../storage/backup/review.ts";
 import { explainShorterRetention, type Retention } from "../../storage/backup/shorter-retention.ts";
 import { catalogOf, catalogs } from "../../storage/backup/state.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
-import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
+import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { applicationOwner, describeVolume, workloadOwner, type NameVolume } from "../../storage/consent/volume.ts";
 import { specOfVolume } from "../../storage/volume/replicas.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";

@@ -7,8 +7,7 @@ import { entryFor, isReader, isStandalone, slotOf, volumeIdOf } from "../../work
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { services } from "../../delivery/application/state.ts";
-import { deploymentsOf } from "../../delivery/deployment/state.ts";
-import { isForward } from "../../delivery/deployment/transitions.ts";
+import { deploymentsOf, isForward } from "../../delivery/deployment/state.ts";
 import { routeText } from "../../delivery/routing/plan.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import { workloadName } from "../../delivery/release/release.ts";

@@ -14,7 +14,7 @@ import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
 import { NodeShutdownStarted } from "../../cluster/member/events.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { joinStakes, withDiskKept, type Stakes } from "../../storage/consent/shapes.ts";
+import { joinStakes, withDiskKept, type Stakes } from "../../cluster/consent/shapes.ts";
 import { describeRootDisksOn } from "../../storage/consent/root-disk.ts";
 import { findStakesOfDisk } from "../../storage/consent/volume.ts";
 import { InstanceReplacementOrdered } from "../../cluster/cloud-instance/events.ts";

@@ -9,7 +9,7 @@ import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
-import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../storage/consent/shapes.ts";
+import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { describeVolume, nameOfStake, ownerOfVolume, type NameVolume } from "../../storage/consent/volume.ts";
 import { typableVolumeNames } from "../../workloads/names/resolve.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";

@@ -1,7 +1,7 @@
 /** Renames as the list of stakes sees them: those that a change makes, and those that it seems to have forgotten to state. */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
+import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { applicationOwner } from "../../storage/consent/volume.ts";
 import { VolumeKeptFor } from "../../storage/volume/events.ts";
 import { listApplicationNames } from "../../workloads/names/application-names.ts";

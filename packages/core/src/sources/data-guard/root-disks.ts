@@ -1,7 +1,7 @@
 /** The root disks that a change deletes although they are no volumes. Such a disk belongs to its workload, and so ends with that. */
 import type { World } from "../../kernel/world.ts";
 import { describeRootDisk } from "../../storage/consent/root-disk.ts";
-import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
+import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { listLastingRootDisks, takesRootDisk } from "../../workloads/placement/own-files.ts";
 import { templateAt, wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import { services } from "../../delivery/application/state.ts";

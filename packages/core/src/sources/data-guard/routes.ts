@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { listOf } from "../../kernel/fields.ts";
 import { consistency } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { StakesShape } from "../../storage/consent/commands.ts";
+import { StakesShape } from "../../cluster/consent/commands.ts";
 import { findStakesOfDisk } from "../../storage/consent/volume.ts";
 import { Digest } from "../../workloads/spec/spec.ts";
 import { objectsMax } from "../apply/commands.ts";

@@ -5,7 +5,7 @@ import { matching, text } from "../../kernel/fields.ts";
 import { publicField, PublicJson } from "../../kernel/private-fields.ts";
 import { consistency, Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { StakesShape } from "../../storage/consent/commands.ts";
+import { StakesShape } from "../../cluster/consent/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { Fit } from "../apply/shapes.ts";
 import { DeclaredObject } from "../object/object.ts";

@@ -10,7 +10,7 @@ import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { confirmedVolumesMax } from "../../storage/consent/commands.ts";
+import { confirmedVolumesMax } from "../../cluster/consent/commands.ts";
 import { chooseReaction } from "../../workloads/secret/restart-on-change.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";

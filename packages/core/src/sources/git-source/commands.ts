@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
 import { projectSecretsMax } from "../../workloads/secret/names.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";

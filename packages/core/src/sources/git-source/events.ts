@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { diagnostic, hex, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
-import { confirmedVolumesMax } from "../../storage/consent/commands.ts";
+import { confirmedVolumesMax } from "../../cluster/consent/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { SourceSpec } from "./spec.ts";
 

@@ -4,7 +4,7 @@ import { planRestore, chosenBy } from "../../cluster/backup-format/plan.ts";
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { registry } from "../../registry.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
-import { consentTo, type Consent } from "../../storage/consent/commands.ts";
+import { consentTo, type Consent } from "../../cluster/consent/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { blueprintText, workloadText } from "../testing/apply-bench.ts";
 import type { Texts } from "../testing/files.ts";

@@ -4,7 +4,7 @@ import { ServiceRemovalOrdered } from "../../delivery/application/events.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
-import { noStakes, unconfirmedVolumes, type Stakes } from "../../storage/consent/shapes.ts";
+import { noStakes, unconfirmedVolumes, type Stakes } from "../../cluster/consent/shapes.ts";
 import { formatServingAtStake, formatStakes } from "../../storage/consent/text.ts";
 import type { Planned } from "../apply/plan.ts";
 import { idOf } from "../object/object.ts";

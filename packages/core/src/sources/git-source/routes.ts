@@ -4,7 +4,7 @@ import { listOf } from "../../kernel/fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { DeclaredObject } from "../object/object.ts";
 import { ApproveGitCommit, RemoveGitSource, ResumeGitSource, SetGitSource, suspendFields, SuspendGitSource } from "./commands.ts";
 import { findSource } from "./decide.ts";

@@ -1,5 +1,5 @@
 /** The volumes among the reasons of a commit that waits. A reason is a line of text, also in the log, so their number and length are limited. */
-import type { VolumeAtStake } from "../../storage/consent/shapes.ts";
+import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { formatVolumeAtStake } from "../../storage/consent/text.ts";
 
 interface Wait {

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex } from "../../kernel/fields.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { ApplyRequest } from "../apply/commands.ts";
 import { ProposalReason } from "./events.ts";
 

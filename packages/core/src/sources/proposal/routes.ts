@@ -6,7 +6,7 @@ import { reasons, type Reason } from "../../kernel/command.ts";
 import { privateField } from "../../kernel/private-fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { consentFields, StakesShape } from "../../storage/consent/commands.ts";
+import { consentFields, StakesShape } from "../../cluster/consent/commands.ts";
 import { Fit } from "../apply/shapes.ts";
 import { FileChange, FilePlan, FileRequest } from "../file/routes.ts";
 import { ApproveProposal, rejectionFields, RejectProposal, submissionFields, SubmitProposal } from "./commands.ts";

@@ -4,7 +4,7 @@ import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
 import { registry } from "../../registry.ts";
-import type { Consent } from "../../storage/consent/commands.ts";
+import type { Consent } from "../../cluster/consent/commands.ts";
 import { operator, type Done } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { ApplyObjects } from "../apply/commands.ts";

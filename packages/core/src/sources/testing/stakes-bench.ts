@@ -7,7 +7,7 @@ import { ReconcileService } from "../../delivery/application/commands.ts";
 import { ServiceReleased } from "../../delivery/application/events.ts";
 import { services } from "../../delivery/application/state.ts";
 import { advance, deploymentsOf } from "../../delivery/deployment/state.ts";
-import { unconfirmedVolumes, noStakes } from "../../storage/consent/shapes.ts";
+import { unconfirmedVolumes, noStakes } from "../../cluster/consent/shapes.ts";
 import { formatStakes } from "../../storage/consent/text.ts";
 import { VolumeUsed } from "../../storage/volume/events.ts";
 import { clusterId, memberOf } from "../../testing/rules-bench.ts";

@@ -9,7 +9,7 @@ import { isResponding } from "../failover/volume-failover.ts";
 import { volumeIdOf } from "../../workloads/spec/storage.ts";
 import { VolumeJobCancelOrdered, VolumeJobRequested } from "../job/events.ts";
 import { parentOf } from "../job/state.ts";
-import type { VolumeAtStake } from "../consent/shapes.ts";
+import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { describeVolume } from "../consent/volume.ts";
 import { volumes, writerOf, type Volume } from "../volume/state.ts";
 import { findJobsInTheWay } from "./decide.ts";

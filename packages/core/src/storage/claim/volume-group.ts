@@ -7,8 +7,7 @@
  * while that service has no workload yet.
  */
 import { services } from "../../delivery/application/state.ts";
-import { deploymentsOf } from "../../delivery/deployment/state.ts";
-import { isForward } from "../../delivery/deployment/transitions.ts";
+import { deploymentsOf, isForward } from "../../delivery/deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { asMigrated, volumes, type Volume } from "../volume/state.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";

@@ -4,7 +4,7 @@ import { artifacts } from "../../workloads/artifact/state.ts";
 import { hasLastingRootDisk } from "../../workloads/placement/own-files.ts";
 import { placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import type { VolumeAtStake } from "./shapes.ts";
+import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { adviseOnUnkeptRootDisk, hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
 
 export const describeRootDisk = (world: World, { row }: Placement): VolumeAtStake => ({

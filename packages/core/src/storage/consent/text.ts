@@ -2,7 +2,7 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { minuteText } from "../../kernel/text/day-text.ts";
-import { unconfirmedVolumes, type ServingAtStake, type Stakes, type VolumeAtStake } from "./shapes.ts";
+import { unconfirmedVolumes, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../cluster/consent/shapes.ts";
 
 /** A refusal lists so many volumes, and counts the rest. */
 const refusalLinesMax = 10;

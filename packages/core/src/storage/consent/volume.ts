@@ -12,7 +12,7 @@ import { isCurrent, peersOf } from "../drbd/state.ts";
 import { VolumeKeptFor } from "../volume/events.ts";
 import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
 import { usedBytesOf } from "../volume/usage.ts";
-import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
+import type { Stakes, VolumeAtStake, VolumeEffect } from "../../cluster/consent/shapes.ts";
 import { typableVolumeNames } from "../../workloads/names/resolve.ts";
 import { describeRootDisksOn } from "./root-disk.ts";
 

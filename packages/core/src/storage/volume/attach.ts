@@ -10,11 +10,10 @@ import { nothing, reject, type DecideContext, type Decision, type Rejection } fr
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { holderOfThing } from "../../maintenance/operation/state.ts";
-import { instanceOf } from "../../migration/vm/state.ts";
 import { specWithDisks, whyNoDisks } from "../../workloads/placement/disks.ts";
 import { PlacementDiskOrdered } from "../../workloads/placement/events.ts";
 import { pluggedDisksMax } from "../../workloads/placement/machine-record.ts";
-import { isActive, placements, workloadOf, type Placement } from "../../workloads/placement/state.ts";
+import { isActive, placements, workloadOf, type Placement, instanceOf } from "../../workloads/placement/state.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { noWorkload, visibleWorkload, noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { userOfVolume } from "../failover/volume-failover.ts";

@@ -6,7 +6,7 @@ import { agents, reportedIn } from "../../cluster/agent/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import type { Consent } from "../consent/commands.ts";
+import type { Consent } from "../../cluster/consent/commands.ts";
 import { volumesInDoubt } from "./in-doubt.ts";
 import { showVolume } from "./show.ts";
 import { volumes } from "./state.ts";

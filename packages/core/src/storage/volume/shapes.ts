@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { volumeFields } from "../../workloads/workload/shapes.ts";
 import { copyStates, linkStates } from "../drbd/order.ts";
-import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { ListedFindings } from "../../kernel/finding-shapes.ts";
 
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);

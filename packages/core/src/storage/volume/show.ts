@@ -4,10 +4,9 @@ import { estimateLossMs, isResponding, promotionRefusal, usersOfVolume } from ".
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { findRival } from "../failover/volume-rival.ts";
 import { readersOf } from "../claim/volume-claims.ts";
-import { instanceOf } from "../../migration/vm/state.ts";
 import { answerTo } from "../../workloads/placement/disks.ts";
 import { serialOf } from "../../workloads/placement/machine-record.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { placements, instanceOf } from "../../workloads/placement/state.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { activePlacementsOf } from "./attach.ts";
 import { listLeftovers } from "./leftovers.ts";

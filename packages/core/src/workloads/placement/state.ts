@@ -140,6 +140,9 @@ export const placementId = (workload: string, slot: string, bits: string): strin
 /** The workload's name in a placement's or a volume's id. */
 export const workloadOf = (id: string): string => id.slice(0, id.indexOf("."));
 
+/** "web.0", of a placement's id. */
+export const instanceOf = (placement: string): string => placement.slice(0, placement.lastIndexOf("."));
+
 /** Whether its node last reported it running in the current run, and healthy or without a check. */
 export function isServing({ report, run }: PlacementRow): boolean {
   if (report?.state.phase !== "running" || report.state.run !== run || report.state.isPaused === true) return false;

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
-import { consentFields } from "../../storage/consent/commands.ts";
+import { consentFields } from "../../cluster/consent/commands.ts";
 import { Name, WorkloadSpec } from "../spec/spec.ts";
 
 const operator = { roles: ["operator"], tenants: "own", id: Name } as const;

@@ -6,7 +6,7 @@ import { Exit, Health, PowerCuts } from "../placement/report.ts";
 import { phases } from "../placement/transitions.ts";
 import { Kind, WorkloadSpec, WorkloadType } from "../spec/spec.ts";
 import { NicShown } from "../network/show.ts";
-import { ListedFindings } from "../../monitoring/alert/events.ts";
+import { ListedFindings } from "../../kernel/finding-shapes.ts";
 
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);

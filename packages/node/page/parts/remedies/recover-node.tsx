@@ -1,7 +1,7 @@
 /** What `aether node recover` does. Each run plans from what is still on the node, so a tab that is closed halfway loses nothing. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
-import type { Stakes } from "@aether/core/internal/storage/consent/shapes";
+import type { Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import {
   formatRecovery,
   hasReadyPeerBesides,

@@ -16,7 +16,7 @@ import { partThingsMax, restorePartsMax, restoreThingsMax } from "@aether/core/i
 import { PlannedWorld } from "@aether/core/internal/cluster/restoration/planned-world";
 import { partId, restorations, type RestoreSource } from "@aether/core/internal/cluster/restoration/state";
 import type { DesiredThing } from "@aether/core/internal/cluster/restoration/desired-thing";
-import type { Consent } from "@aether/core/internal/storage/consent/commands";
+import type { Consent } from "@aether/core/internal/cluster/consent/commands";
 
 export interface CheckedPlan extends Plan {
   /** Why the rules would not let it happen as a whole; null when they would. */

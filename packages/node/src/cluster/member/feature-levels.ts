@@ -2,7 +2,7 @@
 import { nextFeatureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { floorLevel, isBelowFloor } from "@aether/core/internal/old-data/floor";
-import { isClusterBelowFloor } from "@aether/core/internal/old-data/pause";
+import { isClusterBelowFloor } from "@aether/core/internal/cluster/old-data/pause";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerStatus } from "./peer-status.ts";
 

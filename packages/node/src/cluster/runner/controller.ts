@@ -11,7 +11,7 @@ export interface NodeController {
   readonly watches?: readonly string[] | "log";
   /** Default "leader": started for each leadership. "member": started once on every member, and swept at each change of role. */
   readonly runsOn?: "leader" | "member";
-  /** It runs also on the leader of a paused cluster (core's old-data/pause.ts), where the others wait for the raise of the level. */
+  /** It runs also on the leader of a paused cluster (core's cluster/old-data/pause.ts), where the others wait for the raise of the level. */
   readonly runsBelowFloor?: true;
   /** Least time from the start of one pass to the next. Default: none. */
   readonly gapMs?: number;

@@ -4,7 +4,7 @@ import { BeginDisruption, disruptionMsMax, EndDisruption } from "@aether/core/in
 import { budgetId, disruptionOf } from "@aether/core/internal/cluster/disruption/state";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import { isClusterBelowFloor } from "@aether/core/internal/old-data/pause";
+import { isClusterBelowFloor } from "@aether/core/internal/cluster/old-data/pause";
 import type { Gateway } from "../gateway/gateway.ts";
 import { submitCommand, type OperationDeps } from "../gateway/operations.ts";
 import { startedAt } from "../../base/process/usage.ts";

@@ -23,7 +23,7 @@ import {
 import type { Table, World } from "@aether/core/internal/kernel/world";
 import { isOpen, migrations } from "@aether/core/internal/migration/vm/state";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
-import { requestMigration } from "@aether/core/internal/scheduling/mobility/migratable";
+import { requestMigration } from "@aether/core/internal/migration/vm/request";
 import { planWorkload } from "@aether/core/internal/scheduling/plan/plan";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";

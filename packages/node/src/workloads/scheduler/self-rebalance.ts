@@ -4,7 +4,7 @@ import { operations } from "@aether/core/internal/maintenance/operation/state";
 import { reboots } from "@aether/core/internal/maintenance/reboot/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { pools, rebalanceRules } from "@aether/core/internal/workloads/pool/state";
-import { requestMigration } from "@aether/core/internal/scheduling/mobility/migratable";
+import { requestMigration } from "@aether/core/internal/migration/vm/request";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import type { AuctionPorts } from "./controller.ts";
 import { planRebalance } from "./rebalance.ts";

@@ -14,7 +14,7 @@ import { bidVersion } from "../../../workloads/bid/protocol.ts";
 import { migrations } from "../state.ts";
 import { imageUploaded, machineRecord, disklessTemplate } from "./machine.ts";
 import { isActive, placements } from "../../../workloads/placement/state.ts";
-import { requestMigration } from "../../../scheduling/mobility/migratable.ts";
+import { requestMigration } from "../request.ts";
 import { planWorkload } from "../../../scheduling/plan/plan.ts";
 import { needsIn } from "../../../workloads/secret/needs.ts";
 import type { Template } from "../../../workloads/spec/spec.ts";

@@ -4,7 +4,7 @@
  */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { bundleText } from "@aether/core/internal/bundles/catalogue/names";
+import { bundleText } from "@aether/core/internal/maintenance/rollout/bundle-text";
 import { blobOf } from "@aether/core/internal/bundles/format/role-index";
 import type { SystemName } from "@aether/core/internal/maintenance/rollout/protocol";
 import { readIfThere, syncFolder, writePrivateFile } from "@aether/system/internal/durable-file";

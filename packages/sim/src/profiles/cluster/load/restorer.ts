@@ -7,7 +7,7 @@ import { parseThing } from "@aether/core/internal/cluster/backup-format/thing-fi
 import { ApplyRestore } from "@aether/core/internal/cluster/restoration/commands";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
-import { consentTo } from "@aether/core/internal/storage/consent/commands";
+import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { RestoreRunner, type Restored, type Submitted } from "@aether/node/internal/cluster/backup/restore-runner";
 import type { Answer } from "@aether/store/internal/types";

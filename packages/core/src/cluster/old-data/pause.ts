@@ -2,13 +2,13 @@
  * No rule decides at a feature level below 8. A member applies the log of such a cluster, but as its leader it pauses the cluster: it takes
  * only the commands of an upgrade, and raises the level as soon as every member reads it (docs/internals/cluster/upgrades.md).
  */
-import { RaiseFeatureLevel } from "../cluster/cluster/commands.ts";
-import { theCluster } from "../cluster/cluster/state.ts";
-import { BeginDisruption, EndDisruption } from "../cluster/disruption/commands.ts";
-import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "../cluster/upgrade/commands.ts";
-import { reject, type Rejection } from "../kernel/command.ts";
-import type { World } from "../kernel/world.ts";
-import { isBelowFloor } from "./floor.ts";
+import { RaiseFeatureLevel } from "../cluster/commands.ts";
+import { theCluster } from "../cluster/state.ts";
+import { BeginDisruption, EndDisruption } from "../disruption/commands.ts";
+import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "../upgrade/commands.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { isBelowFloor } from "../../old-data/floor.ts";
 
 export const isClusterBelowFloor = (world: World): boolean => isBelowFloor(theCluster(world)?.row.featureLevel);
 
