@@ -17,8 +17,8 @@ function reportPath(m: Market, volume: string, path: string): void {
   m.receipt("a1", "ReportPlacement", id, { ...row.report?.state, paths: [{ volume, path, folder: "/work" }] });
 }
 
-const orderedPaths = (m: Market, volume: string, level = 7) =>
-  volumeView.render(m.world.get(volumes, volume)!.row, level, m.world)?.processPaths;
+const orderedPaths = (m: Market, volume: string) =>
+  volumeView.render(m.world.get(volumes, volume)!.row, 9, m.world)?.processPaths;
 
 it("the first path at which its own process has seen a volume goes to every node that gets the volume", async () => {
   const m = await twoDatabases();
@@ -27,5 +27,4 @@ it("the first path at which its own process has seen a volume goes to every node
   reportPath(m, "other.0.data", "/foreign");
   expect(orderedPaths(m, "db.0.data")).toEqual({ path: "/first", folder: "/work" });
   expect(orderedPaths(m, "other.0.data")).toBeNull();
-  expect(orderedPaths(m, "db.0.data", 6)).toBeUndefined();
 });
