@@ -29,6 +29,8 @@ export const settledViewFile = "settled-view.json";
 
 /** The release that an upgrade has selected (cluster/upgrade/folder.ts). It is deleted on leaving: the next cluster may be older than that. */
 const selectionFile = "releases/selected.json";
+/** How many migrations the folder has had (old-data/migrations.ts). It is deleted with the selection. */
+export const versionFile = "version.json";
 const format = 1;
 /** Of an observer's identity. A release that does not know observers refuses it, where it would otherwise manage the host. */
 const observerFormat = 2;
@@ -106,7 +108,7 @@ export class AgentFolder {
   /** Deletes what belongs to the cluster. The identity is deleted last, so that a new identity never meets the old key or view. */
   async clear(): Promise<void> {
     await this.reserve.remove();
-    for (const file of [...clusterFiles, selectionFile, files.key, files.identity])
+    for (const file of [...clusterFiles, selectionFile, versionFile, files.key, files.identity])
       await rm(join(this.path, file), { force: true });
   }
 

@@ -9,7 +9,7 @@ import { clusters, featureLevelOf, theCluster } from "@aether/core/internal/clus
 import { isRejection, reject } from "@aether/core/internal/kernel/command";
 import type { Command, CommandType, Rejection } from "@aether/core/internal/kernel/command";
 import { isClusterItself, type DomainEvent, type EntryPayload, type RecordedRequest } from "@aether/core/internal/kernel/event";
-import { rewrittenRows } from "@aether/core/internal/kernel/migration";
+import { raiseEventType, rewrittenRows } from "@aether/core/internal/kernel/migration";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
@@ -227,9 +227,9 @@ export class Decider {
     }
     const clock = this.parts.options.now();
     const at = Math.max(clock, this.at, this.parts.state().at);
-    const context = { actor, at, clock, bits: this.parts.options.drawBits() };
-    const unseal = this.parts.options.unsealFor?.(this.overlay, context);
-    const decision = type.decide(this.overlay, command, { ...context, unseal });
+    const bits = this.parts.options.drawBits();
+    const unseal = this.parts.options.unsealFor?.(this.overlay, { actor, at, clock, bits });
+    const decision = type.decide(this.overlay, command, { actor, at, clock, bits, unseal });
     if (isRejection(decision)) {
       if (decision.gate !== undefined) this.parts.options.onDenied?.(s, decision);
       this.observe(this.refused(decision), done);
@@ -309,7 +309,9 @@ export class Decider {
   private expandsToOthers(event: DomainEvent): boolean {
     if (isRewind(event)) return true;
     const { registry } = this.parts;
-    const [first] = nounOf(registry, event).expand?.(event, this.overlay) ?? rewrittenRows(event, this.overlay, registry);
+    const { expand } = nounOf(registry, event);
+    if (expand === undefined && event.type !== raiseEventType) return false;
+    const [first] = expand?.(event, this.overlay) ?? rewrittenRows(event, this.overlay, registry);
     return first !== undefined;
   }
 

@@ -74,9 +74,14 @@ export const runKey = ({ workload, revision, run }: PlacementRow): string => `${
 export const hostKey = (node: string, incarnation: number): string => `${node}/${incarnation}`;
 
 /** The attached volumes that its machine may have open. The report counts too, since a recovery can lose an order. */
-const openDisksOf = ({ disks = [], report }: PlacementRow): readonly string[] => [
-  ...new Set([...disks, ...(report?.state.disks ?? []).filter(({ state }) => state !== "unplugged")].map(({ volume }) => volume)),
-];
+function openDisksOf({ disks = [], report }: PlacementRow): readonly string[] {
+  const reported = report?.state.disks ?? [];
+  // This runs at each change of each placement, and few of them have disks.
+  if (disks.length + reported.length === 0) return [];
+  return [...new Set([...disks, ...reported.filter(({ state }) => state !== "unplugged")].map(({ volume }) => volume))];
+}
+
+const hasOpenNics = (row: PlacementRow): boolean => row.ended === null && (row.nic ?? row.furtherNics) !== undefined;
 
 /** All its bridged NICs. */
 export const nicsOf = ({ nic, furtherNics = [] }: Pick<PlacementRow, "nic" | "furtherNics">): readonly Nic[] =>
@@ -119,17 +124,20 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
     exclusive: (row) => (row.ended === null && row.exclusive === true && row.workloadType !== "daemon" ? [row.node] : []),
     port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
     nic: (row) =>
-      row.ended === null ? nicsOf(row).flatMap((nic) => [nic.mac, nic.address ?? nic.found?.address ?? []].flat()) : [],
+      hasOpenNics(row) ? nicsOf(row).flatMap((nic) => [nic.mac, nic.address ?? nic.found?.address ?? []].flat()) : [],
     lastAddress: ({ ended, nic }) => (ended !== null && nic?.found !== undefined ? [nic.found.address] : []),
     disk: (row) => (row.ended === null ? openDisksOf(row) : []),
-    network: (row) => (row.ended === null ? [...new Set(nicsOf(row).map(({ network }) => network))] : []),
+    network: (row) => (hasOpenNics(row) ? [...new Set(nicsOf(row).map(({ network }) => network))] : []),
     tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),
     movable: (row) => (endsByFence(row) ? [hostKey(row.node, row.incarnation)] : []),
     singleton: (row) => (endsByFence(row) && row.singleton === true ? [hostKey(row.node, row.incarnation)] : []),
     staying: (row) => (row.stay === true && isActive(row) ? [row.node] : []),
     lastLines: (row) => (row.lastLines === undefined ? [] : [runKey(row)]),
     ownFiles: (row) => (keptFilesOf(row) === "root-disk" ? ["root-disk"] : []),
-    userId: (row) => [ownUserIdOf(row) ?? []].flat().map(String),
+    userId(row) {
+      const id = ownUserIdOf(row);
+      return id === undefined ? [] : [String(id)];
+    },
     state: (row) => (row.ended === null ? [placementState(row)] : []),
   },
   sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },

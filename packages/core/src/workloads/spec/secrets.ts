@@ -11,12 +11,14 @@ export const inTenant = (path: string, tenant: string | null | undefined): strin
 export const secretPieces = /\$\$\{|\$\{secrets:([^{}]*)\}/g;
 
 export const referencesIn = (texts: readonly string[], tenant: string | null | undefined): readonly SecretReference[] =>
-  texts.flatMap((text) =>
-    [...text.matchAll(secretPieces)].flatMap(([, inner = ""]) => {
-      const reference = parseSecretReference(inner);
-      return reference === null ? [] : { ...reference, path: inTenant(reference.path, tenant) };
-    }),
-  );
+  texts
+    .filter((text) => text.includes("${secrets:"))
+    .flatMap((text) =>
+      [...text.matchAll(secretPieces)].flatMap(([, inner = ""]) => {
+        const reference = parseSecretReference(inner);
+        return reference === null ? [] : { ...reference, path: inTenant(reference.path, tenant) };
+      }),
+    );
 
 /** The texts whose secrets are fixed when an instance starts. Unlike files, they cannot be updated while it runs. */
 export function startTextsOf(template: Template): readonly string[] {

@@ -4,7 +4,7 @@
  * A step only adds what the previous release reads too, because an upgrade may return to it.
  */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { AgentFolder } from "../folder.ts";
+import { versionFile, type AgentFolder } from "../folder.ts";
 import type { AgentPorts } from "../ports.ts";
 import { endOldKeepalived, endOldRelay } from "./old-relays-and-proxies.ts";
 import { noteContainerEngines, recordImagesByTenant } from "./tasks.ts";
@@ -16,8 +16,6 @@ const steps: readonly ((folder: AgentFolder) => Promise<void>)[] = [
   endOldRelay,
   endOldKeepalived,
 ];
-
-const versionFile = "version.json";
 
 /**
  * On trial the version is not written: the old release may return, and write its own forms again. The version of a later release is
