@@ -29,13 +29,15 @@ export function chooseProcessUser(world: World, workload: Workload): ProcessUser
   const owners = listOwners(world, writer ?? workload);
   const readers = owners.flatMap((each) => listReaders(world, each));
   const mounters = owners.filter(({ row }) => mountsApplicationVolume(row.spec.template));
-  if ([mounters, readers, writer ?? []].flat().some((each) => runsAsNobody(world, each))) return undefined;
+  const sharers = [...mounters, ...readers, ...(writer === undefined ? [] : [writer])];
+  if (sharers.some((each) => runsAsNobody(world, each))) return undefined;
   if (writer !== undefined && takesOwnUser(writer.row.spec.template)) return { id: findId(world, writer), isBorrowed: true };
   const application = applicationOfSpec(world, workload.row.spec);
   return { id: findId(world, workload), ...(application !== undefined && { application }) };
 }
 
-const isNobody = (account = ""): boolean => account.split(":").some((name) => ["nobody", "nogroup", "65534"].includes(name));
+const isNobody = (account: string | undefined): boolean =>
+  account?.split(":").some((name) => ["nobody", "nogroup", "65534"].includes(name)) === true;
 
 const namesNobody = ({ user, volumes }: Template): boolean => isNobody(user) || volumes.some(({ owner }) => isNobody(owner));
 
@@ -54,8 +56,8 @@ function findWriter(world: World, { id, row }: Workload): Workload | undefined {
 /** The workloads that have one id with this one, oldest first. */
 function listOwners(world: World, workload: Workload): readonly Workload[] {
   const application = applicationOfSpec(world, workload.row.spec);
-  const names = application === undefined ? [] : scopedNamesIn(world, application);
-  const parts = names.flatMap(({ kind, id }) =>
+  if (application === undefined) return [workload];
+  const parts = scopedNamesIn(world, application).flatMap(({ kind, id }) =>
     kind === "job" ? (world.get(workloads, id) ?? []) : world.by(workloads, "service", id),
   );
   const others = parts.filter(({ id, row }) => id !== workload.id && row.spec.tenant === workload.row.spec.tenant);
@@ -96,6 +98,7 @@ function findId(world: World, workload: Workload): number {
 /** The names that its application has and had. */
 function listApplicationNames(world: World, workload: Workload): readonly (string | undefined)[] {
   const application = applicationOfSpec(world, workload.row.spec);
-  const parts = application === undefined ? [] : world.by(services, "application", application);
+  if (application === undefined) return [undefined];
+  const parts = world.by(services, "application", application);
   return [application, ...parts.flatMap(({ row }) => (row.formerNames ?? []).flatMap((name) => name.split("/", 1)))];
 }
