@@ -81,8 +81,7 @@ export class Bidders {
 
 /** `room` is the node's score by its room alone. */
 export function buildBid({ name, offer, account, neighbours }: Bidder, room: number, siblings: number, busy?: BusyRange): Bid {
-  // This runs for each node and instance, and only a blade has neighbours.
-  const around = neighbours.length === 0 ? 0 : neighbours.reduce((sum, { instances }) => sum + instances, 0);
+  const around = neighbours.reduce((sum, { instances }) => sum + instances, 0);
   const margin = known(offer.thermalMargin);
   const wear = known(offer.wear);
   if (busy === undefined) return [name, room, siblings, margin, around, wear];

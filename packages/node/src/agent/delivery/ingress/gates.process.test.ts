@@ -189,7 +189,7 @@ for (const proxy of proxyKinds)
       rig.isCutOff = false;
       rig.secrets.set("staff", "ann:$2y$05$hash");
       await serveRevision(4);
-      await expect.poll(() => rig.report?.message).toContain("line 1 has a hash");
+      await expect.poll(() => rig.report?.message).toContain("line 1 has what looks like a hash");
       expect(await site.status("/", login("ann:$2y$05$hash"))).toBe(503);
     });
 
