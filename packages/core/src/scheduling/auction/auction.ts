@@ -372,7 +372,9 @@ export class WorkloadAuction {
     // An instance avoids, among others, the nodes that have just refused it, and the node that it was asked to leave.
     if (contender.avoid.includes(bidder.name)) return { reason: "avoided" };
     if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };
-    return this.#findPortBar(bidder.name, contender) ?? findGroupBar(this.#batch, contender.group, bidder.name);
+    const portBar = this.#findPortBar(bidder.name, contender);
+    if (portBar !== null || contender.group === undefined) return portBar;
+    return findGroupBar(this.#batch, contender.group, bidder.name);
   }
 
   #findPortBar(node: string, contender: Contender): Reason | null {

@@ -8,9 +8,9 @@ import { findMismatch, portsOfGroup, type Group } from "../../storage/claim/volu
 import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
 
 /** Why a member of the group could not run on this node, whatever room it has, or null. */
-export function findGroupBar({ world, ledger }: Batch, group: Group | undefined, name: string): Reason | null {
-  const node = group && findCandidate(world, name);
-  if (group === undefined || node === undefined) return null;
+export function findGroupBar({ world, ledger }: Batch, group: Group, name: string): Reason | null {
+  const node = findCandidate(world, name);
+  if (node === undefined) return null;
   const unmet = findMismatch(group, node);
   if (unmet !== undefined)
     return { reason: unmet.reason, detail: `${unmet.member.id} shares ${sharedBy(group)}, and cannot run on ${name}` };
