@@ -49,7 +49,8 @@ export const secretBackup: BackupCodec<SecretRow> = {
     if (wanted === undefined && isSealedSecret(id)) return [];
     if (wanted === undefined) return keyId === undefined ? [] : (locksBackups(null) ?? [SecretRemoved.of(id, {})]);
     return decoded(Desired, wanted, ({ sealed, followsProject }) => {
-      if (isSameJson(sealed, now?.sealed)) return [];
+      // A new cluster gets the row of a removed secret too, as the backup has it.
+      if (now !== undefined && isSameJson(sealed, now.sealed)) return [];
       const refusal = locksBackups(sealed);
       if (refusal !== undefined) return refusal;
       if (sealed === null) return [SecretRemoved.of(id, {})];
