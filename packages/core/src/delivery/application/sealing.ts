@@ -82,7 +82,12 @@ function planWording(world: World, places: readonly OwnedPlace[], { spec }: Owne
     return { kind: "blocked", cause: "they are too many or too large for one secret", next };
   }
   let bytes = 0;
-  const events = rewordPlaces(places, spec, template).filter((event) => (bytes += jsonBytes(event)) <= rewordedBytesMax);
+  const events: DomainEvent[] = [];
+  for (const event of rewordPlaces(places, spec, template)) {
+    bytes += jsonBytes(event);
+    if (bytes > rewordedBytesMax) break;
+    events.push(event);
+  }
   return { kind: "ready", path: inTenant(name, spec.tenant), values, events };
 }
 

@@ -8,10 +8,10 @@ const usual = /^(?:no-new-privileges[:=](?:false|0)|apparmor[:=]docker-default|s
 const loosening = /^(?:(?:apparmor|seccomp|systempaths)[:=]unconfined|label[:=](?:disable|type:(?:spc_t|container_runtime_t)))$/;
 
 export function convertSecurityOptions(c: Conversion, take: Take): Table {
+  const isKnownToCluster = c.network?.supports("noNewPrivileges") !== false;
   let table: Table = {};
   for (const node of itemsOf(take("security_opt"))) {
     const option = scalarText(node) ?? "";
-    const isKnownToCluster = c.network?.supports("noNewPrivileges") !== false;
     if (noNewPrivileges.test(option) && isKnownToCluster) table = { no_new_privileges: true };
     else if (noNewPrivileges.test(option))
       c.note("changed", node.place, `${option} is left out`, "deploy again after: aether cluster upgrade --finalize");
