@@ -5,6 +5,7 @@ import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 import { noBareLevelsRule } from "./feature-levels.js";
 import { findManifest, packageNameOf } from "./manifests.js";
 import { neutralSitesRule } from "./neutral-sites.js";
+import { noDriverNamesRule } from "./driver-names.js";
 import { noOldReleasesRule } from "./old-releases.js";
 import { noProgramsInStringsRule, scriptValuesRule } from "./programs.js";
 import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
@@ -329,6 +330,7 @@ export default {
     "one-http-client": oneHttpClientRule,
     "no-copies": noCopiesRule,
     "no-bare-levels": noBareLevelsRule,
+    "no-driver-names": noDriverNamesRule,
     "no-old-releases": noOldReleasesRule,
     "no-programs-in-strings": noProgramsInStringsRule,
     "script-values": scriptValuesRule,

@@ -57,6 +57,11 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "accepts a later release, and addresses", source: 'hint("0.99.0 at level 99, on 10.0.1.0/24 or 0.0.0.0");' },
     { title: "accepts a migration", source: "step(); // Until 0.7.0.", path: "packages/core/src/old-data/step.ts" },
   ],
+  "aether(no-driver-names)": [
+    { title: "refuses a disk driver's name", source: 'use(row?.driver === "drbd");', complaint: "what the driver can do" },
+    { title: "accepts the driver of a host's system", source: 'use(system.driver === "nixos");' },
+    { title: "accepts a driver", source: 'use(driver === "zfs");', path: "packages/node/src/agent/storage/drivers/one.ts" },
+  ],
   "aether(no-programs-in-strings)": [
     { title: "refuses a loop", source: "run(`until [ -e ${file} ]; do sleep 1; done`);", complaint: "a file of its own" },
     { title: "refuses three lines of shell", source: "run(`set -e\ncd /\nrm x`);", complaint: "a file of its own" },

@@ -7,6 +7,7 @@ import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { ifFound, readPages, type Aether } from "../aether/client.ts";
 import { Interruption, ready } from "../reconcile/outcome.ts";
 import { failed } from "./operation.ts";
+import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 /** The request without the volumes that have their copies. Throws the object's end if no volume is left. */
 export async function narrowUpgrade(aether: Aether, request: UpgradeRequest): Promise<UpgradeRequest> {
@@ -21,7 +22,7 @@ export async function narrowUpgrade(aether: Aether, request: UpgradeRequest): Pr
 const listDrbdVolumes = (aether: Aether): Promise<readonly VolumeShown[]> =>
   readPages(
     (after) => aether.workloads.volumes({ query: { after } }),
-    ({ volumes }) => volumes.filter(({ driver, deleting }) => driver === "drbd" && !deleting),
+    ({ volumes }) => volumes.filter(({ driver, deleting }) => isMirrored(driver) && !deleting),
   );
 
 const readNamed = (aether: Aether, ids: readonly string[]): Promise<readonly VolumeShown[]> =>

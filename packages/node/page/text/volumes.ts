@@ -4,6 +4,7 @@ import type { Consistency, JobTask } from "@aether/core/internal/storage/job/sha
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Tone } from "./tones.ts";
 import { durationText, sizeText } from "./words.ts";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
 
 /** What is gone for good if the disk of the volume's node fails now. */
 export interface Loss {
@@ -16,7 +17,7 @@ export interface Loss {
 /** The better of the replica and the newest backup counts. Snapshots do not: they are on the same disk. */
 export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefined, now: number): Loss {
   const { driver, node, copies = [], replication } = volume;
-  if (driver === "shared" || driver === "nfs") return { tone: "idle", text: "nothing", why: "its data is on shared storage" };
+  if (isShared(driver)) return { tone: "idle", text: "nothing", why: "its data is on shared storage" };
   const copy = copies.find((each) => each.node !== node && each.state === "current" && !each.onTrial);
   if (copy !== undefined) return { tone: "good", text: "nothing", why: `${copy.node} has a synchronous copy` };
   const backup = catalog?.backups.at(-1);

@@ -7,6 +7,7 @@ import type { Api } from "../../base/context/api.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 /**
  * Fails if the node's host lacks rsync, or the hosts of all other nodes do. A node that cannot be asked counts as having it: the migration's
@@ -34,7 +35,7 @@ export async function requireRsync(
 
 /** A machine's disks go with its live migration, or block by block. */
 const needsRsync = ({ mode, volumes }: MovePlanShown): boolean =>
-  mode !== "live" && volumes.some(({ isMachine, from }) => !isMachine || from.driver === "qcow2");
+  mode !== "live" && volumes.some(({ isMachine, from }) => !isMachine || isImage(from.driver));
 
 /** The hosts' names, by the names of their nodes. */
 async function findHostsWithoutRsync(instances: HostInstances): Promise<ReadonlyMap<string, string>> {

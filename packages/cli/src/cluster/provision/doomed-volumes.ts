@@ -21,6 +21,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { isExport } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface DoomedVolumes {
   readonly stakes: Stakes;
@@ -73,7 +74,7 @@ export async function findDoomedVolumes(home: string, destruction: Destruction):
 async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, stale: boolean): Promise<DoomedVolumes> {
   const { items: volumes } = await allItems(api, volumesRoute, { stale, timeoutMs });
   const doomed = volumes.filter(
-    ({ driver, deleting }) => !deleting && (!isShared(driver) || (driver === "shared" && erasesShared === true)),
+    ({ driver, deleting }) => !deleting && (!isShared(driver) || (!isExport(driver) && erasesShared === true)),
   );
   const catalogs = doomed.length === 0 ? [] : (await allItems(api, catalogsRoute, { stale, timeoutMs })).items;
   const erased = new Set(catalogs.flatMap(({ repository }) => (repository?.startsWith(erasedPath) === true ? repository : [])));

@@ -2,7 +2,7 @@
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { impliesKeepAll } from "@aether/core/internal/old-data/backup-retention";
 import { takesOwnUser } from "@aether/core/internal/workloads/placement/process-user";
-import { isReader, mountsApplicationVolume } from "@aether/core/internal/workloads/spec/storage";
+import { isShared, isReader, mountsApplicationVolume } from "@aether/core/internal/workloads/spec/storage";
 import { findDataFolder } from "@aether/core/internal/workloads/spec/node-folders";
 import { hasScratchRoot } from "@aether/core/internal/workloads/spec/scratch-root";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -12,6 +12,7 @@ import { allItems } from "../../base/context/list-items.ts";
 import { nullIfNotFound, readWorkload, workloadsRoute } from "../../base/placement/read.ts";
 import { mayHoldClearValues } from "@aether/core/internal/workloads/spec/sealed-values";
 import { hasAgentsAndWorkloads } from "../old-data/old-cluster.ts";
+import { isExport } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface ChangedDefault {
   readonly change: string;
@@ -63,7 +64,7 @@ const ofWorkloads: readonly { readonly change: string; readonly appliesTo: (spec
   {
     change: 'with several writers on shared storage, the next deployment needs method = "live" in [backup]',
     appliesTo: ({ backup, template }) =>
-      backup?.method === undefined && template.volumes.some(({ driver }) => driver === "shared"),
+      backup?.method === undefined && template.volumes.some(({ driver }) => isShared(driver) && !isExport(driver)),
   },
   {
     change:

@@ -17,8 +17,7 @@ import { watchProgress } from "../../workloads/migration/follow.ts";
 import { confirmLeftBehind, leftBehindLines } from "../../workloads/migration/left-behind.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 import { withConnection } from "../../base/context/connection.ts";
-
-const drivers = ["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"] as const;
+import { driverNames } from "@aether/core/internal/workloads/spec/drivers";
 
 export const run: Run = async (call, shell) => {
   const volume = call.arg("volume");
@@ -51,8 +50,9 @@ function parseStorage(call: Invocation): Storage | undefined {
   const location = call.text("location");
   const options = call.text("options");
   if (named === undefined && (location ?? options) === undefined) return undefined;
-  const driver = drivers.find((each) => each === named);
-  if (driver === undefined) throw usage(`--driver takes one of ${drivers.join(", ")}`, "--location and --options need it too");
+  const driver = driverNames.find((each) => each === named);
+  if (driver === undefined)
+    throw usage(`--driver takes one of ${driverNames.join(", ")}`, "--location and --options need it too");
   return { driver, ...(location !== undefined && { location }), ...(options !== undefined && { options }) };
 }
 

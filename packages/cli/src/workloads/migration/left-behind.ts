@@ -4,6 +4,7 @@ import type { KeptData } from "@aether/core/internal/workloads/workload/shapes";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 export const leftBehindLines = (leftBehind: readonly KeptData[] = []): readonly string[] =>
   leftBehind.map(
@@ -28,7 +29,7 @@ export async function listStayingSnapshots(
   readSnapshots: (volume: string) => Promise<Pick<CatalogShown, "snapshots">>,
 ): Promise<readonly string[]> {
   const lines: string[] = [];
-  for (const { id } of volumes.filter((each) => each.driver === "drbd" && each.id.startsWith(`${instance}.`))) {
+  for (const { id } of volumes.filter((each) => isMirrored(each.driver) && each.id.startsWith(`${instance}.`))) {
     const { snapshots } = await readSnapshots(id);
     const names = snapshots.flatMap(({ name, keptUntil }) => (keptUntil === undefined ? name : []));
     if (names.length > 0)

@@ -23,6 +23,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { sharingFault, type Mount } from "../release/application-volume.ts";
 import type { BoundBlueprint } from "./bind-blueprint.ts";
 import { services } from "./state.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 type Deploy = BoundBlueprint;
 type Entry = Template["volumes"][number];
@@ -168,7 +169,7 @@ function usersRefusal(world: World, { name, entry, users }: Declaration, id: str
   const fault = sharingFault(mounts);
   if (fault !== null) return reject("invalid", fault.message, fault.hint);
   const row = world.get(volumes, id)?.row;
-  if (row?.driver === "drbd")
+  if (row !== undefined && isMirrored(row.driver))
     return reject("conflict", `${id} is on DRBD, which serves one instance`, `first: aether volume migrate ${id} --driver lvm`);
   if (isShared(asMigrated(entry, row).driver)) return snapshotRefusal(world, name, users);
   const why = whyNotOnOneNode(users);

@@ -47,6 +47,7 @@ import { decideChoice, decideMigrate, noPlacement } from "./choose.ts";
 import { tenantChoiceRefusal } from "./tenants.ts";
 import { promotion } from "../../storage/drbd/review.ts";
 import { copyOn, isCurrent } from "../../storage/drbd/state.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 export const migrationRules = [
   MigrateInstance.decidedBy((world, command, context) => {
@@ -160,7 +161,7 @@ function placementFault(world: World, { source, placement, target }: MigrationRo
       volume.node !== source.node ||
       volume.replica?.node === target.node ||
       volume.promotion !== null ||
-      (volume.driver === "drbd" && !isCurrent(world, copyOn(volume, target.node))),
+      (isMirrored(volume.driver) && !isCurrent(world, copyOn(volume, target.node))),
   );
   return changed === undefined ? whyVolumesStay(world, row) : `the volume ${changed.id} has changed`;
 }

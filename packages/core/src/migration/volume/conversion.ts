@@ -5,10 +5,11 @@ import type { Volume } from "../../storage/volume/state.ts";
 import { firmwarePath, rootWithoutFiles } from "../../workloads/spec/firmware.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isShared, withStorage, type Storage } from "../../workloads/spec/storage.ts";
+import { isImage } from "../../workloads/spec/drivers.ts";
 
 /** `spec` is that of the instance which wants the volume, if any does. */
 export function validateConversion({ id }: Volume, spec: WorkloadSpec | undefined, to: Storage): Rejection | null {
-  if (to.driver !== "qcow2" || spec?.template.vm?.engine === "qemu") return null;
+  if (!isImage(to.driver) || spec?.template.vm?.engine === "qemu") return null;
   // Nothing else shows that the volume holds only a disk, and an image has no room for other files.
   if (spec === undefined) return reject("conflict", `no machine has ${id}`, "attach it to its machine, and stop that");
   return reject("conflict", "only a virtual machine under QEMU can use qcow2", "name another driver");
@@ -42,7 +43,7 @@ export function validateFirmware(
 /** Why `node` cannot take the content of this volume from `source`, or null. The two may be the same. */
 export function whyNotReceiver(move: VolumeMove, source: string, node: string): string | null {
   // The folder's own snapshots and backups would include the image that the source keeps in it.
-  if (node === source && convertsInFolder(move) && move.from.driver === "qcow2")
+  if (node === source && convertsInFolder(move) && isImage(move.from.driver))
     return "the raw disk would lie in the folder of the image; name another node, or another --location";
   return null;
 }

@@ -62,6 +62,7 @@ import { validateConversion, validateFirmware, whyNotReceiver } from "./conversi
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { rootDiskRefusal } from "./root-disk.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
+import { isImage, isMirrored } from "../../workloads/spec/drivers.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -273,7 +274,7 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
   const firmwareRefusal = spec === undefined || entry === undefined ? null : validateFirmware(volume, spec, entry, storage);
   if (firmwareRefusal !== null) return firmwareRefusal;
   // DRBD and shared storage need a workload that can move, and is a singleton. DRBD also needs a workload's file that names the volume.
-  if (storage.driver === "drbd" && row.driver !== "drbd") {
+  if (isMirrored(storage.driver) && !isMirrored(row.driver)) {
     const lack = spec === undefined || entry === undefined ? "no workload's file names it" : whyNotDrbd(spec, entry);
     if (lack !== null) return reject("conflict", `${id} cannot be on DRBD: ${lack}`, "run the file again with that change");
   }
@@ -424,7 +425,7 @@ function whyNoMirror(world: World, { from, to }: Omit<MovePlan, "mode">, { row }
   if (row.report?.state.phase !== "running") return "it is not running";
   if (to !== from) return "a running machine changes its node and a driver in two steps";
   if (templateOf(world, row)?.vm?.engine !== "qemu") return "only QEMU mirrors a disk";
-  if (move.to.driver === "qcow2") return "a qcow2 image cannot be compared while a mirror writes to it";
+  if (isImage(move.to.driver)) return "a qcow2 image cannot be compared while a mirror writes to it";
   if (listTravelling(world, move.id).length > 0) return "its snapshots get another driver only while it is stopped";
   if (row.disks?.some(({ volume }) => volume === move.id))
     return "an attached disk cannot be mirrored, but it can be detached meanwhile";

@@ -7,6 +7,7 @@
  */
 import type { Epoch } from "../../kernel/view.ts";
 import type { Storage } from "../../workloads/spec/storage.ts";
+import { isImage } from "../../workloads/spec/drivers.ts";
 
 export const volumeMigrationNoun = "volume-migration";
 
@@ -59,9 +60,9 @@ export interface VolumeMove {
 type Change = Pick<VolumeMove, "from" | "to">;
 
 /** A qcow2 image that stays one is copied as a file, with all snapshots in it. */
-export const keepsImage = ({ from, to }: Change): boolean => from.driver === "qcow2" && to.driver === "qcow2";
+export const keepsImage = ({ from, to }: Change): boolean => isImage(from.driver) && isImage(to.driver);
 
-export const convertsImage = ({ from, to }: Change): boolean => (from.driver === "qcow2") !== (to.driver === "qcow2");
+export const convertsImage = ({ from, to }: Change): boolean => isImage(from.driver) !== isImage(to.driver);
 
 /** On one node both drivers use the same folder, so the image and the raw disk lie side by side. */
 export const convertsInFolder = (change: Change): boolean =>

@@ -57,6 +57,7 @@ import { absenceRules, explainNode, failedOperation, fullDisk, fullDiskAround } 
 import { isFailure, readCourse, steadyMs, type Course } from "./runs.ts";
 import { findCause } from "./suspects.ts";
 import { fullVolume } from "./volume-rules.ts";
+import { isPlainFolder } from "../../workloads/spec/drivers.ts";
 
 interface Failure {
   readonly workload: Workload;
@@ -149,7 +150,7 @@ const wordsOf = ({ message, placement }: Failure): string => [message, ...(place
 
 const listFullVolumes = ({ workload, placement }: Failure, inquiry: Inquiry, withFolders: boolean): readonly Explanation[] =>
   volumesOfWorkload(inquiry.world, workload.id)
-    .filter(({ row }) => row.node === placement.row.node && (withFolders || row.driver !== "folder"))
+    .filter(({ row }) => row.node === placement.row.node && (withFolders || !isPlainFolder(row.driver)))
     .flatMap((volume) => fullVolume(volume, inquiry) ?? [])
     .filter((explanation) => !isMild(explanation));
 

@@ -13,6 +13,7 @@ import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { because, change, fault, link, startOfStreak, type Inquiry, type Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
+import { isInNodeFolder } from "../../workloads/spec/drivers.ts";
 
 export const volumeName = ({ world }: Inquiry, id: string): string => fullNameOfPart(world, id) ?? id;
 
@@ -50,7 +51,7 @@ export const fullVolume: Rule<Volume> = (volume, inquiry) => {
 };
 
 const fullNode: Rule<Volume> = ({ id, row }, inquiry) => {
-  const node = row.driver === "folder" || row.driver === "qcow2" ? explainNode(row.node, inquiry, [fullDisk]) : undefined;
+  const node = isInNodeFolder(row.driver) ? explainNode(row.node, inquiry, [fullDisk]) : undefined;
   return node && because(link(`volume/${id}`, `volume ${volumeName(inquiry, id)} has no room to grow`), node);
 };
 

@@ -1,5 +1,6 @@
 /** The machines that `on_drain = "auto"` lets a drain stop, by their keys (docs/guides/workloads/migration.md). */
 import type { Template } from "../../workloads/spec/spec.ts";
+import { abilitiesOf, isMirrored } from "../../workloads/spec/drivers.ts";
 
 /** `template` includes the attached disks. */
 export const isBasicMachine = (template: Template): boolean =>
@@ -11,8 +12,8 @@ function hasBasicHardware({ vm, image }: Template): boolean {
 }
 
 function isBasicVolume({ driver, path, volume, replication }: Template["volumes"][number]): boolean {
-  if (driver === "drbd" || volume !== undefined || path === "") return false;
-  return replication === undefined || (driver !== "qcow2" && driver !== "lvm");
+  if (isMirrored(driver) || volume !== undefined || path === "") return false;
+  return replication === undefined || abilitiesOf(driver).replicatesBy !== "qemu";
 }
 
 function hasBasicSettings(template: Template): boolean {

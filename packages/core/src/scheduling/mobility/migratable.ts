@@ -28,6 +28,7 @@ import { findCopyBehind } from "../../storage/failover/volume-failover.ts";
 import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isUnguarded } from "../../old-data/unguarded-workloads.ts";
 import { isBasicMachine } from "./basic-machine.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 export const migrationKind = "vm-migration";
 
@@ -85,7 +86,7 @@ function whyVolumeStays(world: World, volume: Volume): string | null {
   if (isShared(row.driver)) return null;
   const reader = readersOf(world, volume).find((each) => each.row.workload !== writerOf(volume));
   if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${id}`;
-  if (row.driver !== "drbd") return null;
+  if (!isMirrored(row.driver)) return null;
   // Two kernels must never mount one ext4.
   if (row.drbd?.type === "folder") return `its DRBD volume ${id} is a file system, and no device`;
   // DRBD 9 lets a primary go on without a peer that it reaches through a third copy, so the target could lack writes.
@@ -126,7 +127,7 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   if (kept !== undefined)
     return `${node} keeps a former copy of a volume (to remove it: aether volume remove ${kept.id} --kept-copy)`;
   const absent = volumesOfPlacement(world, source.row).find(
-    ({ row }) => row.driver === "drbd" && !isCurrent(world, copyOn(row, node)),
+    ({ row }) => isMirrored(row.driver) && !isCurrent(world, copyOn(row, node)),
   );
   if (absent !== undefined) return `${node} has no current copy of the volume ${absent.id}`;
   // Such a node would set the arriving data aside.
@@ -139,7 +140,7 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
 /** What its volumes take of a node. A DRBD volume has its room there already. */
 export const volumeRoomOf = (world: World, source: PlacementRow): Reservation =>
   volumesOfPlacement(world, source).reduce(
-    (sum, { row }) => plus(sum, roomFor(row, row.driver === "drbd" ? 0 : row.sizeBytes)),
+    (sum, { row }) => plus(sum, roomFor(row, isMirrored(row.driver) ? 0 : row.sizeBytes)),
     noReservation,
   );
 

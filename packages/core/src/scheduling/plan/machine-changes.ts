@@ -17,6 +17,7 @@ import type { Workload } from "../../workloads/placement/instances.ts";
 import { migrationOf, volumesOfPlacement } from "../mobility/migratable.ts";
 import { countOwedRestarts } from "./succession.ts";
 import { volumeDemand } from "../../storage/claim/volume-claims.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 /** Whether the placement's node can give it this template without a restart. */
 export function takesWhileRunning(world: World, workload: Workload, placement: Placement, wanted: Template): boolean {
@@ -24,7 +25,7 @@ export function takesWhileRunning(world: World, workload: Workload, placement: P
   if (workloadType === "job" || report?.state.phase !== "running" || countOwedRestarts(workload, placement) !== 0) return false;
   const running = templateAt(workload.row, revision);
   if (running === undefined || !isLiveChange(running, wanted)) return false;
-  return volumesOfPlacement(world, placement.row).every(({ row }) => row.driver !== "drbd");
+  return volumesOfPlacement(world, placement.row).every(({ row }) => !isMirrored(row.driver));
 }
 
 export const growsDisks = (world: World, { id, row }: Workload, slot: string): boolean =>

@@ -10,6 +10,7 @@ import { isUnknown } from "./protocol.ts";
 import { resourcePrefix } from "../../storage/drbd/order.ts";
 import { peersOf } from "../../storage/drbd/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 export const unknownFacts = (unknown: string): Facts => ({ bonds: { unknown }, drbd: { unknown }, tools: { unknown } });
 
@@ -30,7 +31,11 @@ export function factsOf(world: World, node: string): Facts {
 function withoutAbsentPeers(world: World, facts: Facts): Facts {
   const isAlone = (resource: string): boolean => {
     const row = resource.startsWith(resourcePrefix) ? world.get(volumes, resource.slice(resourcePrefix.length))?.row : undefined;
-    return row?.driver === "drbd" && peersOf(row).every(({ state, trial }) => state === "preparing" && trial !== undefined);
+    return (
+      row !== undefined &&
+      isMirrored(row.driver) &&
+      peersOf(row).every(({ state, trial }) => state === "preparing" && trial !== undefined)
+    );
   };
   if (isUnknown(facts.drbd) || !facts.drbd.some(({ resource }) => isAlone(resource))) return facts;
   return { ...facts, drbd: facts.drbd.map((device) => (isAlone(device.resource) ? { ...device, peers: [] } : device)) };

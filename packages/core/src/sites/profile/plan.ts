@@ -13,6 +13,7 @@ import { digestOfProfile, plainProfile, profileFile, readProfile, type EdgeProfi
 import type { ProfilePlan } from "./routes.ts";
 import { checkSigners } from "./signers.ts";
 import { profileId, siteProfiles } from "./state.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
 
 type Signed = Pick<Adoption, "text" | "signatures">;
 
@@ -64,7 +65,7 @@ function siteRefusal(
 /** What only the nodes can tell, as the needs of a bid. Shared storage cannot be probed without a location. */
 export const needsOf = ({ topology, storage }: EdgeProfile): readonly string[] => [
   ...(topology.runtimes ?? []),
-  ...(storage.drivers ?? []).flatMap((driver) => (driver === "shared" || driver === "nfs" ? [] : `driver:${driver}`)),
+  ...(storage.drivers ?? []).flatMap((driver) => (isShared(driver) ? [] : `driver:${driver}`)),
 ];
 
 /** By the keys as a file writes them, with values in TOML. */

@@ -24,6 +24,7 @@ import { auditGate } from "../audit-sink/state.ts";
 import { drbdOfNode, whyNotPeer, whyOverQuota } from "./plan.ts";
 import { UpgradeSpec, type PlannedVolume } from "./spec.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 type Context = StepContext<UpgradeSpec>;
 /** The volume whose turn it is. */
@@ -54,7 +55,7 @@ function findTurn(context: Context): Turn | string {
   const stop = world.get(operations, target.operation)?.row.stopped;
   if (stop != null) return stop.why || `it was ${stop.as}`;
   if (planned === undefined) return "its volumes have their copies already";
-  if (volume?.row.wanted !== "kept" || volume.row.driver !== "drbd") return `${planned.id} was deleted`;
+  if (volume?.row.wanted !== "kept" || !isMirrored(volume.row.driver)) return `${planned.id} was deleted`;
   if (volume.row.node !== planned.from) return `${planned.id} has moved to ${volume.row.node}`;
   // The snapshot proves that the host has the data. One that has joined since must not be recorded as having a current copy.
   const snapshotAt = world.get(volumeJobs, jobId(planned.id, target.operation))?.row.requested.index ?? Infinity;

@@ -18,6 +18,7 @@ import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { thresholdsOf } from "../profile/state.ts";
 import { volumesMax, type PlannedVolume, type UpgradeRequest, type UpgradeSpec } from "./spec.ts";
 import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 export interface UpgradePlan {
   readonly spec: UpgradeSpec;
@@ -100,7 +101,7 @@ const listBackupNotes = (world: World, { id, to }: PlannedVolume): readonly stri
 function volumeRefusal(world: World, volume: Volume, copies: number): Rejection | null {
   const { id, row } = volume;
   const refusal = (why: string, hint = `see: aether volume show ${id}`) => reject("conflict", `volume ${id} ${why}`, hint);
-  if (row.driver !== "drbd") return refusal(`has the driver ${row.driver}`, `first: aether volume migrate ${id} --driver drbd`);
+  if (!isMirrored(row.driver)) return refusal(`has the driver ${row.driver}`, `first: aether volume migrate ${id} --driver drbd`);
   if (row.wanted !== "kept") return refusal("is being deleted");
   if (!row.used) return refusal("has no data yet", "wait until its instance runs");
   if (copiesOf(row) >= copies) return refusal(`has ${copiesOf(row)} copies already`);

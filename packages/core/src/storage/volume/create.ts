@@ -31,6 +31,7 @@ import { VolumeCreated, VolumeLocated, VolumeOriginSet } from "./events.ts";
 import { findSnapshot } from "./origin.ts";
 import { unbound, volumes, type Volume } from "./state.ts";
 import { beginEvents } from "../claim/new-volume.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 /**
  * The command with its defaults. `Storage` is the driver, the location and the options; `storageKey` joins the three for comparing. `from`
@@ -83,7 +84,7 @@ function requestRefusal(actor: Identity, request: VolumeRequest): Rejection | nu
   // The site's operators may act for any tenant, and a tenant's people only for their own.
   if (!sees(actor, request.tenant))
     return reject("forbidden", `${actor.name} may not act for tenant ${request.tenant}`, "leave the tenant out");
-  if (request.driver === "drbd")
+  if (isMirrored(request.driver))
     return reject("invalid", "a standalone volume cannot be on DRBD", "declare it in its workload's [[volumes]]");
 
   // The location and the options must suit the driver. For example, an NFS volume needs an export, and only an NFS volume has options.

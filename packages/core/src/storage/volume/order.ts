@@ -1,6 +1,7 @@
 import type { Epoch } from "../../kernel/view.ts";
 import { isOnNodeDisk, type Storage } from "../../workloads/spec/storage.ts";
 import type { DrbdOrder } from "../drbd/order.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 /** A volume as a node's view has it, under "volume/ID". The node deletes data only on `deleted`, and then reports `{deleted: index}`. */
 export interface VolumeOrder extends Storage {
@@ -71,7 +72,7 @@ export const isHeldBy = ({ holders, drbd }: VolumeOrder, node: string): boolean 
 
 /** Whether the node copies it at intervals, or has leftovers of it. A DRBD copy is live on a secondary too, and must never be set aside. */
 export const needsReplicator = (order: VolumeOrder, node: string): boolean =>
-  order.holders !== undefined && !(order.driver === "drbd" && isHeldBy(order, node));
+  order.holders !== undefined && !(isMirrored(order.driver) && isHeldBy(order, node));
 
 /** Whether its size counts against this node's disk. */
 export const takesRoomOn = (order: VolumeOrder, node: string): boolean => isOnNodeDisk(order) && isHeldBy(order, node);

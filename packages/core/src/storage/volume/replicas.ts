@@ -16,6 +16,7 @@ import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped 
 import { type Volume } from "./state.ts";
 import { findMismatch, hasReleaseOnTrial } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
+import { abilitiesOf, isPooled } from "../../workloads/spec/drivers.ts";
 
 /** A lost replica is replaced when a copy is overdue by so much. */
 const overdueMs = 600_000;
@@ -38,7 +39,8 @@ export const replicationOf = (world: World, id: string): Replication | undefined
 /** The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion. */
 export function replicaRoom({ row }: Volume, bytes: number): Reservation {
   const room = plus(noReservation, roomFor(row, bytes));
-  return row.driver === "lvm" ? plus(room, { diskBytes: bytes }) : room;
+  const liesInDataFolder = isPooled(row.driver) && abilitiesOf(row.driver).replicatesBy === "qemu";
+  return liesInDataFolder ? plus(room, { diskBytes: bytes }) : room;
 }
 
 export const promotionOrder = (world: World, { id }: Volume, lossMs: number): DomainEvent =>

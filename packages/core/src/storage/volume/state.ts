@@ -23,6 +23,7 @@ import type { DrbdEvent } from "../drbd/events.ts";
 import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot } from "../drbd/state.ts";
 import type { DrbdSet, VolumeRow } from "./row.ts";
 import { asideTimeOf } from "../job/limits.ts";
+import { isMirrored } from "../../workloads/spec/drivers.ts";
 
 export type Volume = Stored<VolumeRow>;
 
@@ -101,7 +102,7 @@ export const volumes: Table<
     attached: ({ attachedTo }) => (attachedTo === undefined ? [] : [attachedTo]),
     is: ({ tenant, driver, drbd }, id) => [
       ...(isStandalone(id) ? ["standalone", `standalone/${tenant ?? ""}`] : []),
-      ...(driver === "drbd" ? ["driver/drbd"] : []),
+      ...(isMirrored(driver) ? ["driver/drbd"] : []),
       ...(drbd === undefined ? [] : drbdKeys(drbd)),
     ],
     name: (_row, id) => id.split(".", 1),

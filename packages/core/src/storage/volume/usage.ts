@@ -9,6 +9,7 @@ import { fullnessOf } from "./fullness.ts";
 import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
+import { isPlainFolder } from "../../workloads/spec/drivers.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
 export function usedBytesOf(world: World, { id, row }: Pick<Volume, "id" | "row">): number | null {
@@ -43,7 +44,7 @@ export const volumeFull: Condition<VolumeRow> = {
     const size = bytesText(row.sizeBytes);
     const next = { when: "to see what it holds; then raise its size or delete files", command: `aether volume show ${id}` };
     if (fullness === "nearly-full") return { summary: `volume ${id} has nearly filled its ${size}`, next };
-    if (row.driver !== "folder")
+    if (!isPlainFolder(row.driver))
       return { summary: `volume ${id} has filled its ${size}, so writes fail`, next, severity: "critical" };
     const fact = fullness === "full" ? "has filled" : "holds more than";
     return { summary: `volume ${id} ${fact} its ${size}, and may go on to fill the disk of ${row.node}`, next };

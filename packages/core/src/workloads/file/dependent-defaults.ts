@@ -11,6 +11,7 @@ import type { Template } from "../spec/spec.ts";
 import { sections, type WorkloadFile } from "./schema.ts";
 import { copyIntervalFor } from "../spec/failover.ts";
 import { isReader, isShared } from "../spec/storage.ts";
+import { isMirrored } from "../spec/drivers.ts";
 
 /** A key that is undefined here counts as left out. */
 type FilledFile = { readonly [Name in keyof WorkloadFile]?: unknown };
@@ -98,7 +99,7 @@ function machineDefaults(file: WorkloadFile): FilledFile {
 function withFailoverDefaults(volume: Volume, failoverMs: number | undefined): Volume {
   if (failoverMs === undefined) return volume;
   const entry = toEntry(volume);
-  if (isReader(entry) || isShared(entry.driver) || entry.driver === "drbd" || entry.volume !== undefined) return volume;
+  if (isReader(entry) || isShared(entry.driver) || isMirrored(entry.driver) || entry.volume !== undefined) return volume;
   const everyMs = volume.replicate_every ?? copyIntervalFor(failoverMs);
   return { ...volume, replicate_every: everyMs, max_loss: volume.max_loss ?? failoverMs };
 }

@@ -16,6 +16,7 @@ import type { WorkloadFile } from "./schema.ts";
 import { inferKind, toSpec } from "./to-spec.ts";
 import { hasScratchRoot } from "../spec/scratch-root.ts";
 import { isShared } from "../spec/storage.ts";
+import { isImage, isPlainFolder } from "../spec/drivers.ts";
 
 export interface ClusterFacts {
   readonly featureLevel: number;
@@ -96,7 +97,7 @@ function withKeptFirmware(file: WorkloadFile, { existing }: ClusterFacts): Workl
   const kept = present.find(({ path }) => path === firmwarePath);
   const { volumes = [] } = file;
   const root = volumes.find(({ path }) => path === "/");
-  if (kept === undefined || root === undefined || (root.driver ?? "folder") !== "folder") return file;
+  if (kept === undefined || root === undefined || !isPlainFolder(root.driver ?? "folder")) return file;
   const { vm } = toSpec(file, {}).template;
   const isSameRoot = present.some(({ name, path }) => path === "/" && name === root.name);
   if (!isSameRoot || (vm?.firmware ?? vm?.tpm) === undefined || volumes.some(({ path }) => path === firmwarePath)) return file;
@@ -122,7 +123,7 @@ function withDiskDrivers(file: WorkloadFile, { existing }: ClusterFacts, mounted
   const volumes = (file.volumes ?? []).map((entry) => {
     if ((entry.driver ?? entry.from ?? entry.volume) !== undefined || mounted.includes(entry.name ?? "")) return entry;
     const same = present.find(({ name }) => name === entry.name);
-    const isQcow2 = same === undefined ? present.every(({ driver }) => driver === "qcow2") : same.driver === "qcow2";
+    const isQcow2 = same === undefined ? present.every(({ driver }) => isImage(driver)) : isImage(same.driver);
     return isQcow2 ? { ...entry, driver: "qcow2" as const } : entry;
   });
   // Firecracker reads no qcow2, and the volume for UEFI's variables does not fit every machine.

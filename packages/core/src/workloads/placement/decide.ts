@@ -22,6 +22,7 @@ import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
 import { hasLastingRootDisk, keepsRootDisk } from "./own-files.ts";
+import { isMirrored } from "../spec/drivers.ts";
 
 export const placementReportRule = ReportPlacement.decidedBy(
   (world, { id, stamp, state: { paths = [], lastLines = [], ...state } }, { actor }) => {
@@ -67,7 +68,7 @@ export function isTiedByData(world: World, row: PlacementRow): boolean {
     world,
     row.workload,
     row.slot,
-    template.volumes.filter(({ driver }) => driver === "drbd"),
+    template.volumes.filter(({ driver }) => isMirrored(driver)),
   );
   if (keepsRootDisk(world, row) && !template.volumes.some(isPortable)) return true;
   return isTiedToNode(template) || onDrbd.some((volume) => !peersOf(volume.row).some((copy) => isCurrent(world, copy)));

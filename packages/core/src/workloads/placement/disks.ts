@@ -10,6 +10,7 @@ import type { PluggedDisk } from "./events.ts";
 import { pluggedDrive } from "./machine-record.ts";
 import type { DiskReport } from "./report.ts";
 import type { PlacementRow } from "./state.ts";
+import { isMirrored } from "../spec/drivers.ts";
 
 export function withDisks(world: World, template: Template, disks: readonly PluggedDisk[] = []): Template {
   const entries = disks.flatMap(({ volume, slot, generation, index }) => {
@@ -40,7 +41,7 @@ export function whyNoDisks({ type, template }: Pick<WorkloadSpec, "type" | "temp
   if (template.vm?.engine !== "qemu") return "is no virtual machine under QEMU";
   if (template.vm.machine !== "q35") return "is a microvm, which takes no volume while it runs";
   if (type !== "service") return `is a ${type}, and only services take volumes while they run`;
-  if (!isShared(driver) && template.volumes.some((entry) => entry.driver === "drbd"))
+  if (!isShared(driver) && template.volumes.some((entry) => isMirrored(entry.driver)))
     return "has a DRBD volume, and could not go on at another copy with a local disk";
   // Any other placement is given up without a proof when its node is gone, and may go on writing.
   return isShared(driver) && !template.singleton ? "is no singleton, as the writer of shared storage must be" : null;

@@ -2,6 +2,7 @@
 import type { Fault } from "../../config/toml/file.ts";
 import { firmwarePath, rootWithoutFiles } from "./firmware.ts";
 import type { Template } from "./spec.ts";
+import { isMirrored, isPlainFolder } from "./drivers.ts";
 
 /** The fields that need QEMU's q35, with their keys in the file. */
 const deviceKeys = {
@@ -29,7 +30,7 @@ export function* deviceFaults(template: Template): Iterable<Fault> {
       message: `on ${root.driver}, UEFI's variables and the TPM take a further volume, which this machine cannot have`,
       hint: noRoomHint(root),
     };
-  if (vm !== undefined && kept !== undefined && kept.driver !== "folder")
+  if (vm !== undefined && kept !== undefined && !isPlainFolder(kept.driver))
     yield {
       path: ["volumes", volumes.indexOf(kept), "driver"],
       message: "the firmware's volume is a folder",
@@ -63,4 +64,4 @@ export function* deviceFaults(template: Template): Iterable<Fault> {
 
 /** The remedy for each reason for which `firmwareVolumes` adds no volume. */
 const noRoomHint = ({ driver }: Template["volumes"][number]): string =>
-  driver === "drbd" ? "boot it by BIOS, or use shared storage" : 'to replicate the root disk, write driver = "qcow2"';
+  isMirrored(driver) ? "boot it by BIOS, or use shared storage" : 'to replicate the root disk, write driver = "qcow2"';

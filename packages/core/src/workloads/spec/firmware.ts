@@ -1,5 +1,6 @@
 /** Where a machine keeps UEFI's variables and its TPM's state. Agents load this file, so it imports nothing of Effect. */
 import type { Template } from "./spec.ts";
+import { abilitiesOf, isImage, isMirrored, isPooled } from "./drivers.ts";
 
 type Volume = Template["volumes"][number];
 type Machine = Pick<Template, "vm" | "volumes">;
@@ -16,7 +17,7 @@ export const firmwarePath = "firmware";
 /** The root volume, if the files are needed and it cannot hold them: it is a device, or its snapshots hold only the image. */
 export function rootWithoutFiles({ vm, volumes }: Machine): Volume | undefined {
   if ((vm?.firmware ?? vm?.tpm) === undefined) return undefined;
-  return volumes.find(({ path, driver }) => path === "/" && ["zfs", "lvm", "qcow2", "drbd"].includes(driver));
+  return volumes.find(({ path, driver }) => path === "/" && (isPooled(driver) || isImage(driver)));
 }
 
 /**
@@ -26,8 +27,9 @@ export function rootWithoutFiles({ vm, volumes }: Machine): Volume | undefined {
 export function firmwareVolumes(machine: Machine): readonly Volume[] {
   if (machine.volumes.some(({ path }) => path === firmwarePath)) return [];
   const root = rootWithoutFiles(machine);
-  if (root === undefined || root.driver === "drbd" || (root.driver === "zfs" && root.replication !== undefined)) return [];
+  if (root === undefined || isMirrored(root.driver)) return [];
   const { from, replication } = root;
+  if (replication !== undefined && abilitiesOf(root.driver).replicatesBy === "snapshots") return [];
   return [
     {
       name: "firmware",

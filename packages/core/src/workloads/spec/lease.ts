@@ -1,5 +1,6 @@
 import { isReader, isShared } from "./storage.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
+import { isMirrored } from "./drivers.ts";
 
 export type WhenCutOff = NonNullable<Template["whenCutOff"]>;
 
@@ -11,7 +12,7 @@ export const needsLease = ({ singleton, stay, whenCutOff }: LeaseKeys): boolean 
 
 /** It has a volume that is neither shared nor replicated, so no other node could run it. */
 export const isTiedToNode = ({ volumes }: Pick<Template, "volumes">): boolean =>
-  volumes.some(({ driver, replication }) => !isShared(driver) && driver !== "drbd" && replication === undefined);
+  volumes.some(({ driver, replication }) => !isShared(driver) && !isMirrored(driver) && replication === undefined);
 
 /** A job that promises one run for each due time, or for each release. */
 export const runsOnce = ({ schedule, before }: WorkloadSpec): boolean => (schedule ?? before) !== undefined;
@@ -25,7 +26,7 @@ export const isSingleton = (spec: WorkloadSpec): boolean =>
 
 /** The volume's instance can go on at another node, so it must be a singleton. */
 export const isPortable = (volume: Template["volumes"][number]): boolean =>
-  !isReader(volume) && (isShared(volume.driver) || volume.driver === "drbd" || volume.replication !== undefined);
+  !isReader(volume) && (isShared(volume.driver) || isMirrored(volume.driver) || volume.replication !== undefined);
 
 /**
  * The default grace of a singleton that needs its lease. A longer one does not touch the proof: an agent cuts any grace short when

@@ -1,8 +1,9 @@
 /** Where a volume's data is kept, and which volume an entry of a template means. */
 import type { Room } from "../bid/protocol.ts";
+import { abilitiesOf, isMirrored, type DriverName } from "./drivers.ts";
 
 export interface Storage {
-  readonly driver: "folder" | "zfs" | "lvm" | "shared" | "nfs" | "qcow2" | "drbd";
+  readonly driver: DriverName;
   /** A folder of the node, or SERVER:/EXPORT. */
   readonly location?: string;
   /** Of an NFS mount. */
@@ -38,19 +39,17 @@ export const isPlugged = <V extends VolumeUse>(entry: V): entry is V & { readonl
   entry.plug !== undefined;
 
 /** Every node can reach it, so it moves with its instance. */
-export const isShared = (driver: string): boolean => driver === "shared" || driver === "nfs";
+export const isShared = (driver: string): boolean => abilitiesOf(driver).reach === "shared";
 
 /** A live migration does not copy it: both nodes open the same data. */
-export const migratesInPlace = (driver: string): boolean => isShared(driver) || driver === "drbd";
+export const migratesInPlace = (driver: string): boolean => isShared(driver) || isMirrored(driver);
 
 /** Whether its size counts as the node's reserved disk. */
 export const isOnNodeDisk = ({ driver, location }: Storage): boolean => !isShared(driver) && location === undefined;
 
 /** Its storage pool, if it is neither shared nor in the agent's data folder: "zfs", "lvm", or its location. */
 export function storagePoolOf({ driver, location }: Storage): string | undefined {
-  if (driver === "zfs") return "zfs";
-  if (driver === "lvm" || driver === "drbd") return "lvm";
-  return isShared(driver) ? undefined : location;
+  return isShared(driver) ? undefined : (abilitiesOf(driver).pool ?? location);
 }
 
 /** What so many bytes of a volume take of a node. */
@@ -61,7 +60,7 @@ export function roomFor(storage: Storage, bytes: number): Room {
 
 /** The pool that its snapshots fill as the volume changes. "data" is the disk of the data folder. Other drivers copy a snapshot at once. */
 export const snapshotPoolOf = (storage: Storage): string | undefined =>
-  storage.driver === "folder" ? undefined : (storagePoolOf(storage) ?? (storage.driver === "qcow2" ? "data" : undefined));
+  abilitiesOf(storage.driver).form === "folder" ? undefined : (storagePoolOf(storage) ?? "data");
 
 /** "DRIVER LOCATION OPTIONS", as far as given. Neither has a space. */
 export const storageKey = ({ driver, location, options }: Storage): string =>

@@ -14,6 +14,7 @@ import { isPortable } from "./lease.ts";
 import type { SpecFault } from "./fault.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 import { isReader, isShared, machineDisksMax, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
+import { abilitiesOf, isExport, isImage, isInNodeFolder, isMirrored, isPlainFolder, isPooled } from "./drivers.ts";
 
 type Entry = Template["volumes"][number];
 /** `path` starts at the entry. */
@@ -90,10 +91,10 @@ const canMove = ({ type, template }: WorkloadSpec): boolean => type !== "daemon"
 const runsUnderQemu = ({ template }: WorkloadSpec): boolean => template.vm?.engine === "qemu";
 /** With `failover`, the folders of a process or container are copied at one moment. */
 const isFolderSet = ({ template: { failoverMs, kind, volumes } }: WorkloadSpec): boolean =>
-  failoverMs !== undefined && kind !== "vm" && volumes.every((entry) => entry.driver === "folder" && !isReader(entry));
+  failoverMs !== undefined && kind !== "vm" && volumes.every((entry) => isPlainFolder(entry.driver) && !isReader(entry));
 
 function* storageFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
-  if (entry.driver === "qcow2" && !runsUnderQemu(spec))
+  if (isImage(entry.driver) && !runsUnderQemu(spec))
     yield [["driver"], "only a virtual machine under QEMU can use qcow2", "leave the driver out"];
   yield* locationFaults(entry);
 }
@@ -101,10 +102,10 @@ function* storageFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> 
 /** NFS needs a location and may have options. `folder` and `qcow2` may have a location. Other drivers take neither. */
 export function* locationFaults(storage: Storage): Iterable<EntryFault> {
   const { driver, location, options } = storage;
-  if (driver === "nfs") return yield* nfsFaults(storage);
+  if (isExport(driver)) return yield* nfsFaults(storage);
   if (options !== undefined) yield [["options"], "only an NFS volume has options", 'leave them out, or write driver = "nfs"'];
   if (location === undefined) return;
-  if (driver !== "folder" && driver !== "qcow2")
+  if (!isInNodeFolder(driver))
     yield [["location"], `the agent's settings say where ${driver} volumes are`, "leave the location out"];
   else if (!folderPath.test(location))
     yield [["location"], "the location is no absolute path", 'name a folder of the node, or write driver = "nfs"'];
@@ -146,7 +147,7 @@ function* fillingFaults(entry: Entry, { template }: WorkloadSpec): Iterable<Entr
 function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
   if (replication === undefined) return;
   if (isShared(driver)) yield [["driver"], "a volume on shared storage cannot be replicated", "leave the driver out"];
-  if (driver === "lvm" && !runsUnderQemu(spec))
+  if (isPooled(driver) && abilitiesOf(driver).replicatesBy === "qemu" && !runsUnderQemu(spec))
     yield [["driver"], "of LVM volumes, only the disk of a machine under QEMU can be replicated", "use a folder or ZFS"];
   // Any further entry counts, also a shared volume or a reader's.
   if (spec.template.volumes.length > 1 && !runsUnderQemu(spec) && !isFolderSet(spec)) {
@@ -172,12 +173,13 @@ function* diskSetFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> 
   const { everyMs, maxLossMs } = entry.replication ?? {};
   if (everyMs !== first.replication?.everyMs || maxLossMs !== first.replication?.maxLossMs)
     yield [wholeEntry, `${subject} are replicated together`, `give it the replicate_every and max_loss of ${first.name}`];
-  else if (entry.driver === "zfs") yield [["driver"], "ZFS replicates only a machine with one disk", 'write driver = "qcow2"'];
+  else if (abilitiesOf(entry.driver).replicatesBy === "snapshots")
+    yield [["driver"], "ZFS replicates only a machine with one disk", 'write driver = "qcow2"'];
 }
 
 /** These rules bind only the writer of a DRBD volume. */
 function* drbdFaults(entry: Entry, { template }: WorkloadSpec): Iterable<EntryFault> {
-  if (entry.driver !== "drbd" || isReader(entry)) return;
+  if (!isMirrored(entry.driver) || isReader(entry)) return;
   // Two volumes could be current on different nodes, and the instance could then start on neither. A shared one is current everywhere.
   if (template.volumes.some((other) => other !== entry && !isShared(other.driver))) {
     const hint = "use folders or partitions in one volume";
@@ -210,7 +212,7 @@ export function* applicationVolumeFaults(entry: Entry, { template }: WorkloadSpe
   if (entry.ofApplication === undefined) return;
   if (template.kind === "vm")
     yield [wholeEntry, "a machine gets a disk, which a second user would corrupt", "declare it in the machine's own volumes"];
-  if (entry.driver === "drbd")
+  if (isMirrored(entry.driver))
     yield [
       ["driver"],
       "a DRBD volume follows one instance, so it cannot be the application's",

@@ -12,6 +12,7 @@ import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import type { Storage } from "../spec/storage.ts";
 import type { Policy } from "./events.ts";
 import { noTenant, tenants } from "./state.ts";
+import { isExport } from "../spec/drivers.ts";
 
 /** No processes: they share their node's network, and only a root agent confines them. */
 export const defaultPolicy: Policy = { kinds: ["container", "vm"], pools: ["default"], priorityMax: 50 };
@@ -21,7 +22,7 @@ export function specRefusal(world: World, caller: Identity, spec: WorkloadSpec):
   return refusal(world, caller, (policy) => [
     ...isolationFaults(policy, template),
     ...(template.resources.cpuMillis > 0 && template.resources.memoryBytes > 0 ? [] : ["0 cpu or memory, which no quota counts"]),
-    ...(template.volumes.some(({ driver, location }) => driver !== "nfs" && location) ? ["a volume's location"] : []),
+    ...(template.volumes.some(({ driver, location }) => !isExport(driver) && location) ? ["a volume's location"] : []),
     ...(policy.pools.includes(constraints.pool) ? [] : [`the pool ${constraints.pool}`]),
     ...(priority <= policy.priorityMax ? [] : [`a priority above ${policy.priorityMax}`]),
     ...operatorKeysBesideTemplate(spec),
@@ -55,7 +56,7 @@ const isolationFaults = (policy: Policy, template: Template): readonly string[] 
   ...privilegeFaults(policy, template),
   ...(policy.kinds.includes(template.kind) ? [] : [`the kind ${template.kind}`]),
   ...operatorKeysInTemplate(template),
-  ...(template.volumes.some(({ driver }) => driver === "nfs") ? ["a volume that names an NFS server"] : []),
+  ...(template.volumes.some(({ driver }) => isExport(driver)) ? ["a volume that names an NFS server"] : []),
   ...(template.kind === "process" && template.user !== undefined ? ["a process that names its user"] : []),
 ];
 

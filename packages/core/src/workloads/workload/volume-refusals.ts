@@ -10,6 +10,7 @@ import { whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
 import { workloads } from "./state.ts";
 import { mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
 import { isRemoved } from "./transitions.ts";
+import { isMirrored } from "../spec/drivers.ts";
 
 export type Entry = Template["volumes"][number];
 
@@ -106,7 +107,7 @@ function migratedRefusal({ id, row }: Volume, entry: Entry, spec: WorkloadSpec):
 
 /** DRBD and shared storage both need a singleton that can move, so no daemon and no `stay`. */
 function whyUnsuitedTo(driver: string, entry: Entry, spec: WorkloadSpec): string | null {
-  if (driver === "drbd") return whyNotDrbd(spec, entry);
+  if (isMirrored(driver)) return whyNotDrbd(spec, entry);
   if (entry.replication !== undefined) return "a replica needs its driver in the file";
   return isShared(driver) ? whyNotShared(spec) : null;
 }

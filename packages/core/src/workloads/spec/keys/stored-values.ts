@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { between, listOf, matching, text } from "../../../kernel/fields.ts";
 import { privateField } from "../../../kernel/private-fields.ts";
+import { driverNames } from "../drivers.ts";
 
 export const dayMs = 86_400_000;
 export const replicasMax = 5_000;
@@ -15,7 +16,7 @@ export const Digest = matching(/^sha256:[0-9a-f]{64}$/, "sha256: and 64 hex digi
 export const Kind = Schema.Literals(["process", "container", "vm"]);
 export const WorkloadType = Schema.Literals(["service", "daemon", "job"]);
 export const Bytes = between(0, 2 ** 50);
-export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"]);
+export const VolumeDriver = Schema.Literals(driverNames);
 export const VolumeLocation = matching(/^[^\s\p{Cc}]{1,512}$/u, "a path or SERVER:/EXPORT, without spaces");
 export const MountOptions = matching(/^[\w.:=,+-]{1,256}$/, "mount options, with commas between them");
 

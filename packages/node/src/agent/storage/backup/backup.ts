@@ -25,6 +25,7 @@ import { isIncomplete, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
 import { afterRestoreTags } from "./after-restore.ts";
 import { takeSnapshot } from "./snapshots.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { takeSnapshotInStep } from "./set-snapshot.ts";
 
@@ -90,7 +91,7 @@ export async function refuseOverEarlier(job: Job, stored: readonly Stored[], vol
 async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
   const writer = job.writer();
   const isFolderDriver = driver instanceof FolderContent;
-  if (writer?.template.vm?.engine === "qemu" && (isFolderDriver || job.order.driver === "qcow2"))
+  if (writer?.template.vm?.engine === "qemu" && (isFolderDriver || isImage(job.order.driver)))
     return withMachineCopy(job, writer, (copy) => store(job, restic, { disk: copy, consistency: "snapshot", rereadsAll: true }));
   const mayReadLive = job.order.policy.method !== "snapshot" && writer?.template.kind !== "vm";
   const isInStep = job.order.set?.inStep === true;
@@ -125,7 +126,7 @@ async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Prom
   const storeOne = async (rereadsAll: boolean): Promise<void> => {
     const consistency = await (job.order.set?.inStep === true ? takeSnapshotInStep : takeSnapshot)(job, backupSnapshot);
     // The snapshot of a qcow2 image lies inside the file that a machine would open.
-    const stopWatching = job.order.driver === "qcow2" ? job.restartOnWriter() : undefined;
+    const stopWatching = isImage(job.order.driver) ? job.restartOnWriter() : undefined;
     const opened = await driver.openSnapshot(volume, backupSnapshot, job.withRoom).finally(stopWatching);
     try {
       await store(job, restic, { disk: opened, consistency, rereadsAll });

@@ -10,6 +10,7 @@ import type { DiskDriver, ExecRequest, Execution, Task } from "../../workloads/r
 import type { Reader } from "./reader.ts";
 import type { Repositories } from "./repositories/repositories.ts";
 import type { Restic } from "./restic.ts";
+import { abilitiesOf } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface Instances {
   readonly launcher: Pick<Launcher, "locate">;
@@ -84,7 +85,7 @@ export const arrivingBy = (order: JobOrder): readonly JobVolume[] =>
   ["restore", "reclaim"].includes(order.task.kind) ? writtenBy(order) : [];
 
 /** These take a snapshot, and roll back to one, without a copy that could be made ahead. */
-export const isPooled = ({ driver }: JobVolume): boolean => ["zfs", "lvm", "drbd"].includes(driver);
+export const isPooled = ({ driver }: JobVolume): boolean => abilitiesOf(driver).form === "pooled";
 
 /** restic's name for the origin of a backup. */
 export const hostOf = (volume: string, tenant: string | null): string => (tenant === null ? volume : `${volume}@${tenant}`);

@@ -6,6 +6,7 @@
  *   restic has read them.
  */
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
 import { mayBeInMemory } from "../drivers/in-memory.ts";
@@ -53,7 +54,7 @@ async function touchWrittenSince(job: Job, since: number): Promise<void> {
 
 /** None for a device, and for a DRBD volume that nothing has mounted. */
 async function findFolder(job: Job): Promise<string | undefined> {
-  if (job.order.driver === "drbd" && job.writer() === undefined) return undefined;
+  if (isMirrored(job.order.driver) && job.writer() === undefined) return undefined;
   const { type, path } = await (await job.driver()).attachReader(job.order.volume);
   return type === "folder" ? path : undefined;
 }

@@ -7,6 +7,7 @@ import { hasSnapshot, refuseOverfill, slow } from "../drivers/content.ts";
 import { FolderContent, scratchFolder } from "../drivers/folder-content.ts";
 import { imageIn } from "../drivers/qcow2.ts";
 import { writtenBy, type Job, type JobVolume } from "./job.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 /** qemu-img check's exit code for an image that only wastes room. */
 const leakedClustersCode = 3;
@@ -20,7 +21,7 @@ export async function keepReplacedData(job: Job, disk: JobVolume): Promise<void>
     // The snapshot of an earlier attempt stays: the volume may have the new data by now.
     if (!(await driver.has(disk.volume)) || (await hasSnapshot(driver, disk.volume, name))) return;
     if (driver instanceof FolderContent) return await driver.keepAtNextSwap(disk.volume, name);
-    if (disk.driver === "qcow2") await refuseDamagedImage(await job.on(disk).place());
+    if (isImage(disk.driver)) await refuseDamagedImage(await job.on(disk).place());
     await driver.takeSnapshot(disk.volume, name);
     await giveWayToSwap(job, driver, disk);
   } catch (error) {
@@ -51,7 +52,7 @@ async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume): Pro
 /** The bytes that the swap still takes of the pool. An image or a dataset that has snapshots is overwritten with a copy of its stage. */
 async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume): Promise<number> {
   const { task } = job.order;
-  if (disk.driver === "qcow2") return measureFolder(scratchFolder(await job.on(disk).place()));
+  if (isImage(disk.driver)) return measureFolder(scratchFolder(await job.on(disk).place()));
   if (task.kind === "rollback") return (await driver.measureRollBack?.(disk.volume, task.name)) ?? 0;
   return (await driver.measureSwap?.(disk.volume)) ?? 0;
 }

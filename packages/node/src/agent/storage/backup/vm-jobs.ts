@@ -16,6 +16,7 @@ import { betweenHooks } from "./hooks.ts";
 import { isPooled, writtenBy, type Job, type JobVolume } from "./job.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import { noteOriginal } from "../volumes/originals.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 type Work = (over: AbortSignal) => Promise<void>;
 
@@ -65,7 +66,7 @@ export async function snapshotMachine(job: Job, disks: readonly JobVolume[], nam
     const { withRoom } = job.on(disk);
     const driver = await job.on(disk).driver();
     await withRoom(() => refuseIfLow(driver, disk));
-    if (isPooled(disk) || disk.driver === "qcow2") captures.push(() => driver.takeSnapshot(disk.volume, name));
+    if (isPooled(disk) || isImage(disk.driver)) captures.push(() => driver.takeSnapshot(disk.volume, name));
     else
       steps.push((meet) =>
         driver.takeSnapshot(disk.volume, name, (copy) => {

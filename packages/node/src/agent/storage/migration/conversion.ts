@@ -12,6 +12,7 @@ import { isFile, snapshotsFolder } from "../drivers/folder-content.ts";
 import { exportImage, imageIn, importImage } from "../drivers/qcow2.ts";
 import type { Move } from "./ports.ts";
 import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 export class Conversion {
   /** This side has the image, and the other a raw disk. */
@@ -24,7 +25,7 @@ export class Conversion {
   readonly #disks: DiskDriver;
 
   constructor(move: Move, role: MoveRole, volume: VolumeMove, disks: DiskDriver) {
-    this.isImage = (role === "source" ? volume.from : volume.to).driver === "qcow2" && !keepsImage(volume);
+    this.isImage = isImage((role === "source" ? volume.from : volume.to).driver) && !keepsImage(volume);
     this.sharesFolder = move.source.node === move.target.node && convertsInFolder(volume);
     this.#migration = move.id;
     this.#role = role;

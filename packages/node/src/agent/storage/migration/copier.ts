@@ -21,6 +21,7 @@ import type { Copier, Move, Pass } from "./ports.ts";
 import { Receiver, type Answer, type Request } from "./receiver.ts";
 import { Site, syncContent, type Content } from "./site.ts";
 import { measureTree, sendContent } from "./transfer.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface CopierPorts extends VolumeSources, LinkPorts {
   readonly launcher: Pick<Launcher, "runFolder" | "runs">;
@@ -161,7 +162,7 @@ export class NodeCopier implements Copier {
     const runFolder = this.#ports.launcher.runFolder(task);
     const volume = task.template.volumes.find((entry) => volumeIdOf(task.workload, task.slot, entry) === target.volume.id);
     const at = { runFolder, drive: driveOf(task, volume?.name), bytesPerSecond: move.bytesPerSecond };
-    const from = source.volume.from.driver === "qcow2" ? await findOpenImage(at, signal) : await source.content();
+    const from = isImage(source.volume.from.driver) ? await findOpenImage(at, signal) : await source.content();
     if (from.shape === "tree") throw new Error("the volume holds more than the machine's disk; add --cold");
     const [snapshot] = await source.listSnapshots();
     if (snapshot !== undefined) throw new Error(`a mirror would lose the snapshot ${snapshot}; add --cold`);

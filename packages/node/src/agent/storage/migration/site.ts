@@ -16,6 +16,7 @@ import { Conversion } from "./conversion.ts";
 import type { Move } from "./ports.ts";
 import { askWorker } from "./programs.ts";
 import { syncPaths } from "../../workloads/runtime/host-files.ts";
+import { abilitiesOf, isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 /** A machine's raw disk, which is a device or the only file of a folder; or a tree of files, whose `bytes` are 0. */
 export interface Content {
@@ -198,8 +199,9 @@ export class Site {
 
   /** Elsewhere a snapshot is a copy, or takes the room of one. */
   get #hasBookend(): boolean {
-    const { driver } = this.#storage;
-    return driver === "zfs" || (driver === "lvm" && process.env["AETHER_LVM"]?.includes("/") === true);
+    const { reach, pool } = abilitiesOf(this.#storage.driver);
+    const isThin = pool === "zfs" || (pool === "lvm" && process.env["AETHER_LVM"]?.includes("/") === true);
+    return reach === "node" && isThin;
   }
 
   get #cache(): string {
@@ -215,7 +217,7 @@ export class Site {
   async #contentOf({ type, path }: Disk): Promise<Content> {
     if (type === "device") return { shape: "disk", path, bytes: Number(await runTool("blockdev", ["--getsize64", path])) };
     // An image holds only the disk. The folder may also hold the image that is being made.
-    if (this.volume.to.driver === "qcow2" && !keepsImage(this.volume)) return readRawFile(join(path, "disk.raw"));
+    if (isImage(this.volume.to.driver) && !keepsImage(this.volume)) return readRawFile(join(path, "disk.raw"));
     const listing = "-mindepth 1 -maxdepth 1 ( -name disk.raw -type f -printf %s -o -printf x -quit )".split(" ");
     const found = this.volume.isMachine ? await runTool("find", [`${path}/`, ...listing]) : "";
     return /^\d+$/.test(found)

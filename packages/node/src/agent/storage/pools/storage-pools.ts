@@ -16,6 +16,7 @@ import { measureFolders } from "../../workloads/bid/meter.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Pool, VolumeContent } from "../drivers/content.ts";
 import { replicaFolder } from "../drivers/folder.ts";
+import { abilitiesOf, isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface PoolPorts extends Pick<AgentPorts, "clock" | "log"> {
   readonly node: string;
@@ -80,7 +81,7 @@ export class StoragePools {
 
   /** What a ZFS volume, or a volume at a location, held when it was last measured. */
   volumeBytes(id: string, order: VolumeOrder): number | undefined {
-    if (order.driver === "zfs") return this.#readings.get("zfs")?.pool?.usedBy.get(id);
+    if (abilitiesOf(order.driver).pool === "zfs") return this.#readings.get("zfs")?.pool?.usedBy.get(id);
     return this.#folderBytes.get(foldersOf(id, order)[0] ?? "");
   }
 
@@ -187,7 +188,7 @@ export class StoragePools {
 }
 
 const bytesIn = ({ usedBy }: Pool, id: string, { driver }: VolumeOrder): number | undefined =>
-  usedBy.get(driver === "drbd" ? `drbd_${id}` : id);
+  usedBy.get(isMirrored(driver) ? `drbd_${id}` : id);
 
 const storageIn = (key: string): Storage =>
   key === "zfs" || key === "lvm" ? { driver: key } : { driver: "folder", ...(key !== "data" && { location: key }) };

@@ -38,6 +38,7 @@ import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/v
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import type { VolumeFaults } from "../volumes/faults.ts";
 import { volumeFolder } from "../drivers/folder.ts";
+import { isImage, isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
@@ -222,9 +223,9 @@ export class Replicator {
   async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
     const { disks, place } = await locateVolume({ runtimes: this.#options, dataDir: this.#options.dataDir }, id, storage);
     if (disks instanceof ZfsDriver) return new ZfsMirror(place, id, disks);
-    if (storage.driver === "drbd") return lvmLeftovers(place, id, disks as DrbdDriver);
+    if (isMirrored(storage.driver)) return lvmLeftovers(place, id, disks as DrbdDriver);
     if (disks instanceof LvmDriver) return lvmMirror(place, id, disks);
-    return storage.driver === "qcow2" ? qcow2Mirror(place) : fileMirror(place);
+    return isImage(storage.driver) ? qcow2Mirror(place) : fileMirror(place);
   }
 
   /**

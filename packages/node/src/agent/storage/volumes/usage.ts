@@ -9,6 +9,7 @@ import { isHeldBy, type VolumeOrder } from "@aether/core/internal/storage/volume
 import { volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentClock } from "../../ports.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
+import { abilitiesOf } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface UsagePorts {
   readonly node: string;
@@ -74,7 +75,7 @@ export class VolumeUsage {
     const mounts = this.#listMounts();
     const changes: Change[] = [];
     for (const [id, order] of held) {
-      const hasOwnFileSystem = order.driver === "lvm" || order.driver === "drbd";
+      const hasOwnFileSystem = abilitiesOf(order.driver).hasOwnFileSystem === true;
       const usedBytes = hasOwnFileSystem
         ? await measureMount(mounts.get(id), order.sizeBytes)
         : this.#ports.measuredBytes(id, order);

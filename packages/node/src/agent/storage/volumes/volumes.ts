@@ -46,6 +46,7 @@ import type { VolumeFaults } from "./faults.ts";
 import { findOriginals } from "./originals.ts";
 import { handOverFiles, ownerText, parseOwner, readOwner, takeOverFiles } from "../../workloads/runtime/owners.ts";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 type Entry = Assignment["template"]["volumes"][number];
 
@@ -278,7 +279,7 @@ async function attachIncoming(sources: VolumeSources, assignment: NodeAssignment
   if (isShared(entry.driver)) {
     if (!hasData) throw new Error(`the data of volume ${id} is missing`);
     await refuseForeignData(notes, id, tenant, false);
-  } else if (entry.driver === "drbd") {
+  } else if (isMirrored(entry.driver)) {
     // Its copy is here already, and the driver waits until the order lets it be a second primary.
     if (!hasData || volumesInView.get(sources.view(), id)?.drbd === undefined)
       throw new Error(`the node has no copy of the volume ${id}`);

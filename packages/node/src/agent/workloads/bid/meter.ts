@@ -22,6 +22,7 @@ import { decimal, unknown } from "../../monitoring/telemetry/reading.ts";
 import { volumesOf } from "../tasks/view.ts";
 import { bytesIn, cpuSupply, diskSupply, memorySupply, readLoad, settleReservation } from "./offer.ts";
 import { parseAllMounts } from "../../monitoring/telemetry/disks.ts";
+import { isInNodeFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 /**
  * `wait`: how long `usageOf` waits for the sizes of folders. `restMin`: the least pause between two measurements of them.
@@ -199,7 +200,7 @@ export class Meter {
       if (resources.diskBytes > 0 && hasOwnUser(task)) folders.set(tmpFolderOf(task), 0);
     }
     for (const [id, { driver, location, sizeBytes, holders }] of volumesOf(view)) {
-      if (location !== undefined || (driver !== "folder" && driver !== "qcow2")) continue;
+      if (location !== undefined || !isInNodeFolder(driver)) continue;
       folders.set(volumeFolder(this.#dataDir, id), sizeBytes);
       if (holders !== undefined) folders.set(replicaFolder(volumeFolder(this.#dataDir, id)), sizeBytes);
     }

@@ -19,6 +19,7 @@ import { staysInPlace } from "../runtime/vm/incoming.ts";
 import { NbdClient } from "./nbd.ts";
 import type { FirmwareState, SnapshotVolume } from "./snapshots.ts";
 import { syncPaths } from "../runtime/host-files.ts";
+import { isImage, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 export function listSnapshotVolumes(
   { runtimes }: Pick<VolumeSources, "runtimes">,
@@ -31,8 +32,8 @@ export function listSnapshotVolumes(
       const id = volumeIdOf(task.workload, task.slot, entry);
       const driver = await runtimes.driver(entry);
       // Only this driver's snapshots hold the firmware's files (firmware.ts).
-      const hasFirmware = entry.driver === "folder";
-      const readRaw = entry.driver === "qcow2" ? readInImage : readOpened;
+      const hasFirmware = isPlainFolder(entry.driver);
+      const readRaw = isImage(entry.driver) ? readInImage : readOpened;
       return {
         id,
         drive: driveOf(task, entry.name),

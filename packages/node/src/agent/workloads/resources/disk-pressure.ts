@@ -12,6 +12,7 @@ import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/stora
 import { volumeFolder } from "../../storage/drivers/folder.ts";
 import { measureFolders } from "../bid/meter.ts";
 import type { Task } from "../runtime/runtime.ts";
+import { isInNodeFolder, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 /** Shares of the file system: it is under pressure with less than `free`, and a tenant is to blame from `excess` on. */
 const share = { free: 0.05, excess: 0.01 };
@@ -145,7 +146,7 @@ export class DiskPressure {
 
   #volumesOf({ workload, slot, template }: Assignment): readonly VolumeAllowance[] {
     return template.volumes
-      .filter((volume) => volume.driver === "folder" && !isReader(volume))
+      .filter((volume) => isPlainFolder(volume.driver) && !isReader(volume))
       .map((volume) => ({ id: volumeIdOf(workload, slot, volume), bytes: volume.sizeBytes }))
       .map((volume) => ({ ...volume, folders: [volumeFolder(this.#dataDir, volume.id)] }));
   }
@@ -161,9 +162,7 @@ const hasNeighbour = ({ workload, slot }: Assignment, running: readonly Task[]):
   running
     .filter((other) => other.workload !== workload || other.slot !== slot)
     .flatMap(({ template }) => template.volumes)
-    .some(
-      (volume) => (volume.driver === "folder" || volume.driver === "qcow2") && volume.location === undefined && !isReader(volume),
-    );
+    .some((volume) => isInNodeFolder(volume.driver) && volume.location === undefined && !isReader(volume));
 
 const describe = (subject: string, bytes: number): string =>
   `the node's disk is nearly full, and ${subject} ${Math.ceil(bytes / 2 ** 20)} MiB more than`;

@@ -10,6 +10,7 @@ import { readHostState, trialMsMax, Trials, type Feature } from "./trials/trials
 import type { CdiDevices } from "./container/cdi.ts";
 import { keptFolder, type Place } from "./kept-files.ts";
 import { removeTree } from "./remove-tree.ts";
+import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 type Maker<T> = (dataDir: string, launcher: Launcher, readLogin: ReadLogin, keptImages: KeptImages) => T | Promise<T>;
 type Makers<T> = Readonly<Record<string, Maker<T>>>;
@@ -83,7 +84,7 @@ export class Runtimes {
   cdiDevices = (): Promise<CdiDevices> => this.#get(devices, "cdi");
   /** `storage` is a volume's order, or its entry in a template. */
   driver = (storage: Storage): Promise<DiskDriver> =>
-    storage.driver === "drbd" ? this.drbd() : loadDriver(this.#dataDir, storage);
+    isMirrored(storage.driver) ? this.drbd() : loadDriver(this.#dataDir, storage);
   probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
 
   /** Deletes the own files that an ended task has set aside. */

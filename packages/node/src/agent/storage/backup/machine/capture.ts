@@ -34,6 +34,7 @@ import { diskFile, isPooled, type Job, type JobVolume } from "../job.ts";
 import { answers, awaitMonitor } from "../machine-copy.ts";
 import { guestOf, snapshotMachine } from "../vm-jobs.ts";
 import { diskFolder, firmwareNames } from "./format.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 export type NamedVolume = JobVolume & { readonly name: string };
 
@@ -167,7 +168,7 @@ async function exportAtRest(
   if (holdsOnlyFirmware(job, volume)) return;
 
   const socket = join(job.runFolder(), `disk-${exports.size}`);
-  if (volume.driver !== "qcow2" || hasSnapshot) {
+  if (!isImage(volume.driver) || hasSnapshot) {
     const file = disk.type === "device" ? disk.path : join(disk.path, diskFile);
     return void exports.set(name, await serveImage(file, "raw", { socket, name, bitmap: undefined }, cleanups));
   }

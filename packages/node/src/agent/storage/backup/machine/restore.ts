@@ -12,6 +12,7 @@ import { together, type Step } from "../vm-jobs.ts";
 import { listNamedVolumes, type NamedVolume } from "./capture.ts";
 import type { StoredDisk } from "./format.ts";
 import { countChunks, readManifest, restoreDisk } from "./restore-disks.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 export async function restoreMachine(job: Job, from: string, named: string): Promise<void> {
   const { tenant, node } = job.order;
@@ -60,7 +61,7 @@ export async function restoreMachine(job: Job, from: string, named: string): Pro
 function findStored(disks: readonly StoredDisk[], { name, driver }: NamedVolume): StoredDisk {
   const disk = disks.find((each) => each.name === name);
   if (disk === undefined) throw new Error(`the backup has no disk ${name}, only ${disks.map((each) => each.name).join(", ")}`);
-  if (driver === "qcow2" && disk.firmware.length > 0)
+  if (isImage(driver) && disk.firmware.length > 0)
     throw new Error(
       `the backup of ${name} has the state of the firmware, which its present driver cannot hold; restore it with --as`,
     );

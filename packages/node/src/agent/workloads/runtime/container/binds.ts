@@ -5,6 +5,7 @@ import type { Inputs, Task } from "../runtime.ts";
 import { assetPath } from "./assets.ts";
 import { partPathOf } from "./filling/parts.ts";
 import type { MountedPaths } from "@aether/core/internal/workloads/spec/required-volumes";
+import { isExport } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface Bind {
   readonly source: string;
@@ -44,7 +45,7 @@ function listVolumeBinds(task: Task, volume: Task["template"]["volumes"][number]
     isReadOnly: readOnly || volume.readOnly === true,
     // Any volume may get a reader while its writer runs, and a private label would lock that out. NFS has one label for all.
     isPrivate: false,
-    isCommon: volume.driver !== "nfs",
+    isCommon: !isExport(volume.driver),
     // Once it holds data, the container has chosen the owners.
     isGiven: !readOnly && !(isOwned ?? !isEmpty(top)),
   }));

@@ -19,6 +19,7 @@ import type { Disk, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 import { artifactPath, MiB } from "./hardware.ts";
 import { copyKeptFirmware, findKeptRoot, type KeptRoot } from "./kept-root.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface DiskFile {
   readonly file: string;
@@ -38,7 +39,7 @@ const otherFormats = {
 
 function fileOfDisk(disk: Disk, driver: string): string {
   if (disk.type === "device") return disk.path;
-  return driver === "qcow2" ? imageIn(disk.path) : join(disk.path, "disk.raw");
+  return isImage(driver) ? imageIn(disk.path) : join(disk.path, "disk.raw");
 }
 
 const listVolumes = ({ template, volumes }: Task) =>
@@ -52,7 +53,7 @@ const listVolumes = ({ template, volumes }: Task) =>
         isDevice: disk.type === "device",
         isUsed: disk.isUsed === true,
         file: fileOfDisk(disk, volume.driver),
-        format: volume.driver === "qcow2" ? ("qcow2" as const) : ("raw" as const),
+        format: isImage(volume.driver) ? ("qcow2" as const) : ("raw" as const),
       };
     });
 type Volume = ReturnType<typeof listVolumes>[number];

@@ -15,6 +15,7 @@ import type { Inputs, Task } from "../runtime.ts";
 import { failureMessage, runTool } from "../tool.ts";
 import { asUser, type EngineUser } from "./engine-user.ts";
 import { syncPaths } from "../host-files.ts";
+import { isImage } from "@aether/core/internal/workloads/spec/drivers";
 
 const startSwtpmSource = embed(import.meta.url, "./start-swtpm.sh");
 
@@ -103,7 +104,7 @@ export async function prepareUefi(task: Task): Promise<Uefi | undefined> {
 async function adoptRestoredState(task: Task): Promise<void> {
   const root = task.template.volumes.find(({ path }) => path === "/");
   const folder = task.volumes[root?.name ?? ""]?.path;
-  if (root?.driver !== "qcow2" || folder === undefined || stateVolume(task)?.path !== firmwarePath) return;
+  if (root === undefined || !isImage(root.driver) || folder === undefined || stateVolume(task)?.path !== firmwarePath) return;
   for (const name of Object.values(firmwareFiles))
     if (await isFile(join(folder, name))) await move(join(folder, name), join(stateFolder(task), name));
 }

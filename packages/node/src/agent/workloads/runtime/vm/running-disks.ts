@@ -9,6 +9,7 @@ import { heldMarker } from "./hold.ts";
 import { wholeSectors } from "./hot-plug.ts";
 import { listDrives, withMonitor, type Monitor } from "./monitor.ts";
 import { askMonitor } from "./qmp.ts";
+import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 /** QEMU's state of a guest whose write has found no room. */
 export const fullDiskState = "io-error";
@@ -20,7 +21,7 @@ const timesMs = { grow: 30_000, status: 2_000, retry: 300 };
 export async function growDisks(task: Task, runFolder: string, growDevices: () => Promise<unknown>): Promise<void> {
   const drives = await withMonitor(runFolder, "qmp", AbortSignal.timeout(timesMs.status), listDrives);
   const growths = task.template.volumes.flatMap((entry) => {
-    if (entry.path === firmwarePath || entry.driver === "drbd" || isPlugged(entry) || isReader(entry)) return [];
+    if (entry.path === firmwarePath || isMirrored(entry.driver) || isPlugged(entry) || isReader(entry)) return [];
     const drive = drives.find(({ id }) => id === driveOf(task, entry.name));
     const size = wholeSectors(entry.sizeBytes);
     return drive !== undefined && drive.bytes < size ? { "node-name": drive.node, size } : [];
