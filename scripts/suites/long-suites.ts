@@ -103,8 +103,8 @@ export const longSuites: readonly Suite[] = [
     name: "machine-templates",
     about: "a machine without its first image, whose snapshots migrate, and its linked clone",
     cost: "core",
-    process: ["packages/cli/src/storage/vm-snapshot/template.process.test.ts"],
-    covers: ["packages/cli/src/storage/vm-snapshot", "packages/node/src/agent/workloads/migration", ...domains("storage")],
+    process: ["packages/cli/src/storage/backup/machine/template.process.test.ts"],
+    covers: ["packages/cli/src/storage/backup", "packages/node/src/agent/workloads/migration", ...domains("storage")],
   },
   {
     name: "lab",
@@ -185,11 +185,12 @@ export const longSuites: readonly Suite[] = [
     cost: "core",
     process: [
       "packages/cli/src/journey/machine.process.test.ts",
-      "packages/cli/src/storage/vm-backup",
+      "packages/cli/src/storage/backup/machine/drills.process.test.ts",
+      "packages/cli/src/storage/backup/machine/undo.process.test.ts",
       "packages/node/src/agent/storage/backup/machine",
     ],
     covers: [
-      ...["core/src/storage/backup", "core/src/storage/vm-backup", "cli/src/storage/vm-backup"].map((at) => `packages/${at}`),
+      ...["core/src/storage/backup", "cli/src/storage/backup"].map((at) => `packages/${at}`),
       ...["storage/backup", "workloads/migration", "workloads/runtime/vm"].map((at) => `packages/node/src/agent/${at}`),
     ],
   },

@@ -7,11 +7,11 @@ import { restoreApplication } from "./delivery/backup/restore.ts";
 import { printSet } from "./delivery/backup/show.ts";
 import type { Target } from "./delivery/backup/target.ts";
 import { verifyRepositories } from "./delivery/backup/verify.ts";
-import { run as restoreMachine } from "./storage/vm-backup/restore.ts";
-import { undoRestore } from "./storage/vm-backup/undo.ts";
-import type { MachineSession } from "./storage/vm-snapshot/api.ts";
-import { restoreVolume } from "./storage/volume/restore.ts";
-import { printSnapshots } from "./storage/volume/snapshot-list.ts";
+import { run as restoreMachine } from "./storage/backup/machine/restore.ts";
+import { undoRestore } from "./storage/backup/machine/undo.ts";
+import type { MachineSession } from "./storage/backup/machine/api.ts";
+import { restoreVolume } from "./storage/backup/restore.ts";
+import { printSnapshots } from "./storage/backup/snapshot-list.ts";
 
 const quietShell = processShell(true);
 const disks = ["db.0.data", "db.0.wal"];

@@ -1,6 +1,6 @@
 import type { Domain } from "../base/terminal/command.ts";
-import { vmBackupCommands } from "./vm-backup/commands.ts";
-import { vmSnapshotCommands } from "./vm-snapshot/commands.ts";
+import { vmBackupCommands } from "./backup/machine/commands.ts";
+import { vmSnapshotCommands } from "./backup/machine/snapshot-commands.ts";
 import { volumeCommands } from "./volume/commands.ts";
 
 export const storage: Domain = {

@@ -698,7 +698,7 @@ export interface DeclaredGroups {
   tenants: typeof import("../workloads/tenant/routes.ts").tenantRoutes;
   workloads: typeof import("../scheduling/workload/routes.ts").workloadRoutes &
     typeof import("../storage/volume/routes.ts").volumeRoutes;
-  vmBackups: typeof import("../storage/vm-backup/routes.ts").vmBackupRoutes;
+  vmBackups: typeof import("../storage/backup/sets/machine/routes.ts").vmBackupRoutes;
   volumeBackups: typeof import("../storage/backup/routes.ts").volumeBackupRoutes;
   applicationBackups: typeof import("../storage/backup/sets/routes.ts").backupSetRoutes;
   power: typeof import("../fencing/power/routes.ts").powerRoutes;
@@ -740,7 +740,7 @@ export interface DeclaredGroups {
   siteHub: typeof import("../sites/hub/routes.ts").hubRoutes;
   siteProfile: typeof import("../sites/profile/routes.ts").siteProfileRoutes;
   vmNetworks: typeof import("../workloads/network/routes.ts").vmNetworkRoutes;
-  vmSnapshots: typeof import("../storage/vm-snapshot/routes.ts").vmSnapshotRoutes;
+  vmSnapshots: typeof import("../storage/backup/sets/machine/snapshot-routes.ts").vmSnapshotRoutes;
   volumeMigrations: typeof import("../migration/volume/routes.ts").volumeMigrationRoutes;
   hostGrants: typeof import("../workloads/host-grant/routes.ts").hostGrantRoutes;
   hostKeys: typeof import("../metal/host-key/routes.ts").hostKeyRoutes;

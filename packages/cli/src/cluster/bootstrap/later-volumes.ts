@@ -22,7 +22,7 @@ import * as Schema from "effect/Schema";
 import { type Api, clientOf, once } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
-import { requestJob, pollJob } from "../../storage/volume/backup-api.ts";
+import { requestJob, pollJob } from "../../storage/backup/api.ts";
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 
 const placeholderNode = "old-cluster";

@@ -12,7 +12,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { readEntrances } from "../../delivery/ingress/entrances.ts";
-import type { Session } from "../../storage/volume/backup-api.ts";
+import type { Session } from "../../storage/backup/api.ts";
 
 const waitMs = 180_000;
 

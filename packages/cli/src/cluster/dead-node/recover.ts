@@ -24,7 +24,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { withFlags } from "../../base/terminal/with-flags.ts";
 import { confirmOff } from "../../fencing/fence/confirm.ts";
 import { bringBack, describeServing, requireAllBack } from "../../storage/recovery/bring-back.ts";
-import { readCatalog, withBackups } from "../../storage/volume/backup-api.ts";
+import { readCatalog, withBackups } from "../../storage/backup/api.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Outage } from "@aether/core/internal/delivery/application/outage";

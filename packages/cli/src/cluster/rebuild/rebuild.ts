@@ -27,7 +27,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
 import { describeServing, requireAllBack } from "../../storage/recovery/bring-back.ts";
 import { restoreLostVolumes } from "../../storage/recovery/restore-lost.ts";
-import type { Session } from "../../storage/volume/backup-api.ts";
+import type { Session } from "../../storage/backup/api.ts";
 import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
 import { releaseLaterVolumes } from "../bootstrap/later-volumes.ts";
 import { noteInheritedAgents } from "../node/inherited-agents.ts";

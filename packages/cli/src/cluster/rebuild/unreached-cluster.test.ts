@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it, vi } from "vitest";
-import type { Session } from "../../storage/volume/backup-api.ts";
+import type { Session } from "../../storage/backup/api.ts";
 import type { BackedUpCluster } from "../recovery-file/read.ts";
 import { checkRemote, keepFirstSeen, refuseLaterPush, type Origin } from "./unreached-cluster.ts";
 

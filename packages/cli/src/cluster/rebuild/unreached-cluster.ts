@@ -14,7 +14,7 @@ import { shortCommit } from "../../base/repository/commit-text.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import type { Session } from "../../storage/volume/backup-api.ts";
+import type { Session } from "../../storage/backup/api.ts";
 import type { Recovery } from "../recovery-file/format.ts";
 import { choosePlace, fetchBackedUpCluster, type BackedUpCluster } from "../recovery-file/read.ts";
 

@@ -16,7 +16,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { makeFirstBackups } from "../../storage/recovery/first-backups.ts";
-import { withBackups, type Session } from "../../storage/volume/backup-api.ts";
+import { withBackups, type Session } from "../../storage/backup/api.ts";
 import { sealRecovery, type Recovery } from "./format.ts";
 import { choosePassphrase } from "./passphrase.ts";
 import { choosePlace, fetchBackedUpCluster } from "./read.ts";

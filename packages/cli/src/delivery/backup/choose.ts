@@ -5,7 +5,7 @@ import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/s
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { newerForeignText } from "../../storage/volume/backup-text.ts";
+import { newerForeignText } from "../../storage/backup/text.ts";
 import { refreshSets, refreshUnfilled, type Target } from "./target.ts";
 
 export async function chooseSet(target: Target, sets: SetsShown): Promise<SetShown> {

@@ -7,11 +7,11 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { formatRestoredSecrets } from "../../storage/volume/secrets-text.ts";
+import { formatRestoredSecrets } from "../../storage/backup/secrets-text.ts";
 import { findSnapshot, formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, leftOutText, partialHint, readSets, withTarget, type Target } from "./target.ts";
 import { formatSetRestorePlan, planUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
-import { prepareWait } from "../../storage/volume/await-users.ts";
+import { prepareWait } from "../../storage/backup/await-users.ts";
 import { chooseSet } from "./choose.ts";
 
 interface Choice {

@@ -2,7 +2,7 @@ import type { SetShown } from "@aether/core/internal/storage/backup/sets/shapes"
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { consistencyText } from "../../storage/volume/backup-text.ts";
+import { consistencyText } from "../../storage/backup/text.ts";
 import { chooseSet } from "./choose.ts";
 import { readSets, withTarget, type Target } from "./target.ts";
 

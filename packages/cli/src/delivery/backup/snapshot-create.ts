@@ -1,8 +1,8 @@
 import { clientOf, once } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { timeName } from "../../storage/vm-snapshot/api.ts";
-import { checkedSnapshot } from "../../storage/volume/backup-api.ts";
+import { timeName } from "../../storage/backup/machine/api.ts";
+import { checkedSnapshot } from "../../storage/backup/api.ts";
 import { formatLeftOutDisks, readSnapshots } from "./snapshots.ts";
 import { countText, findCause, followSet, withTarget } from "./target.ts";
 

@@ -1,6 +1,6 @@
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { runJobs } from "../../storage/volume/backup-api.ts";
+import { runJobs } from "../../storage/backup/api.ts";
 import { findSnapshot, readSnapshots } from "./snapshots.ts";
 import { countText, withTarget } from "./target.ts";
 

@@ -2,7 +2,7 @@
 import type { SnapshotsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { clientOf } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { checkedSnapshot } from "../../storage/volume/backup-api.ts";
+import { checkedSnapshot } from "../../storage/backup/api.ts";
 import type { Target } from "./target.ts";
 
 export type SnapshotShown = SnapshotsShown["snapshots"][number];

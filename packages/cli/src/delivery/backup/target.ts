@@ -14,8 +14,8 @@ import {
   withBackups,
   type Session,
   pollPatiently,
-} from "../../storage/volume/backup-api.ts";
-import { activityText } from "../../storage/volume/backup-text.ts";
+} from "../../storage/backup/api.ts";
+import { activityText } from "../../storage/backup/text.ts";
 import { fullNameOfService, readServices, servicesNamed } from "../deploy/targets.ts";
 import { whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 

@@ -1,6 +1,6 @@
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { readCatalog, runJobs } from "../../storage/volume/backup-api.ts";
+import { readCatalog, runJobs } from "../../storage/backup/api.ts";
 import { leftOutText, readSets, withTarget, type Target } from "./target.ts";
 
 /** `aether app backup verify NAME`. A volume's job reads its whole repository, so one job for each repository is enough. */

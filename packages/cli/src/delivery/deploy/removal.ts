@@ -7,7 +7,7 @@ import { allItems } from "../../base/context/list-items.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readCatalog } from "../../storage/volume/backup-api.ts";
+import { readCatalog } from "../../storage/backup/api.ts";
 
 /** The cluster keeps a removed service running only for users whose removal it knows of already. */
 export function listUsersFirst(services: readonly Pick<ServiceShown, "name" | "uses">[]): readonly string[] {

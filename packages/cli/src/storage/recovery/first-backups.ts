@@ -3,7 +3,7 @@ import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
-import { readCatalog, readCatalogs, requestJob, type Session } from "../volume/backup-api.ts";
+import { readCatalog, readCatalogs, requestJob, type Session } from "../backup/api.ts";
 import { awaitJob } from "./bring-back.ts";
 
 /**

@@ -18,9 +18,9 @@ import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { nullIfNotFound, orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { readCatalog, readCatalogs, requestJob, type Session } from "../volume/backup-api.ts";
-import { foreignText, newerForeignText } from "../volume/backup-text.ts";
-import { formatRestoredSecrets } from "../volume/secrets-text.ts";
+import { readCatalog, readCatalogs, requestJob, type Session } from "../backup/api.ts";
+import { foreignText, newerForeignText } from "../backup/text.ts";
+import { formatRestoredSecrets } from "../backup/secrets-text.ts";
 import { awaitJob, bringBack, type NotBack } from "./bring-back.ts";
 
 export interface RestoredData {

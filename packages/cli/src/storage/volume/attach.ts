@@ -6,7 +6,7 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readWorkload } from "../../base/placement/read.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
-import { checkedVolume } from "./backup-api.ts";
+import { checkedVolume } from "../backup/api.ts";
 import { followVolume } from "./follow.ts";
 
 /** `aether volume attach VOLUME INSTANCE`. */

@@ -1,7 +1,7 @@
 /** `aether volume …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
 import { allOutputs, confirmVolume, detach, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
-import { volumeArgument, volumeBackupCommands } from "./backup-commands.ts";
+import { volumeArgument, volumeBackupCommands } from "../backup/volume-commands.ts";
 import { standaloneVolumeCommands } from "./standalone-commands.ts";
 
 export const volumeCommands: readonly CommandSpec[] = [

@@ -5,7 +5,7 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readCatalogs } from "./backup-api.ts";
+import { readCatalogs } from "../backup/api.ts";
 import { readNode } from "../../base/members/row.ts";
 
 export const readDiskStakes = (api: Api, node: string): Promise<Stakes> => clientOf(api).stakes.node(node);

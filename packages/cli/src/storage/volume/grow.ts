@@ -5,7 +5,7 @@ import type { Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
-import { checkedVolume } from "./backup-api.ts";
+import { checkedVolume } from "../backup/api.ts";
 import { checkedSize } from "./create.ts";
 import { followVolume } from "./follow.ts";
 

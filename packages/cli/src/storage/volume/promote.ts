@@ -8,7 +8,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume } from "../../base/placement/volumes.ts";
-import { readCatalog, type Session } from "./backup-api.ts";
+import { readCatalog, type Session } from "../backup/api.ts";
 import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 
 /** `aether volume promote ID`. */

@@ -10,10 +10,10 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { readVolume, requireVolume, watchDeletion } from "../../base/placement/volumes.ts";
-import { readCatalogs } from "./backup-api.ts";
-import { removalText } from "./backup-text.ts";
+import { readCatalogs } from "../backup/api.ts";
+import { removalText } from "../backup/text.ts";
 import { confirmCompanions } from "./kept-companions.ts";
-import { run as removeSnapshot } from "./snapshot-remove.ts";
+import { run as removeSnapshot } from "../backup/snapshot-remove.ts";
 
 /** `aether volume remove ID`. */
 export const run: Run = (call, shell) => {

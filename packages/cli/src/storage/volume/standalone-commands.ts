@@ -1,7 +1,7 @@
 /** The commands of volumes without a workload, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
 import { detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
-import { volumeArgument } from "./backup-commands.ts";
+import { volumeArgument } from "../backup/volume-commands.ts";
 
 const volume = { ...volumeArgument, about: "a volume of `aether volume create`" };
 

@@ -121,7 +121,11 @@ export const profileFile = table({
   thresholds: section(thresholds, "Limits for operations that are planned from now on."),
   operations: section(operations, "The [risk class](../guides/sites/self-service.md) of each operation."),
   boot: section(boot, "Boot recovery in [rollouts](../guides/maintenance/rollouts.md)."),
-  snapshots: optional(snapshots, '{ schedule = "@daily" }', "Scheduled [snapshots](../guides/storage/snapshots.md)."),
+  snapshots: optional(
+    snapshots,
+    '{ schedule = "@daily" }',
+    "Scheduled [snapshots](../guides/storage/volume-backups.md#take-a-snapshot).",
+  ),
   versions: section(versions, "The versions of Aether on its nodes."),
 });
 export type EdgeProfile = typeof profileFile.schema.Type;

@@ -21,7 +21,7 @@ import { hasWaitingSecret } from "./data-secrets.ts";
 import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups } from "./sets/jobs.ts";
 import { listMembers, scopeOfVolume, type Member } from "./sets/scope.ts";
 import { continuesBackups, findRestoreAfterBackup, listJobsOn } from "./timeline.ts";
-import { findMachineTask } from "./vm-backups.ts";
+import { findMachineTask } from "./sets/machine/disks.ts";
 
 const task = { kind: "backup", afterRestore: true } as const;
 const attemptsMax = 2;

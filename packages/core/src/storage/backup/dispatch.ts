@@ -50,7 +50,7 @@ import {
   resolveBackupPolicy,
   listSnapshots,
 } from "./target.ts";
-import { diskTermsOf } from "./vm-jobs.ts";
+import { diskTermsOf } from "./sets/machine/jobs.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
 import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";

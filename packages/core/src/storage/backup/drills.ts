@@ -11,7 +11,7 @@ import { VolumeJobRequested, type Terms } from "../job/events.ts";
 import { parentOf, type VolumeJobRow } from "../job/state.ts";
 import { runningSpecOf } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
-import { listMachineDisks, machineTaskOf } from "./vm-backups.ts";
+import { listMachineDisks, machineTaskOf } from "./sets/machine/disks.ts";
 
 /** The volume that has the schedule of the instance's drills, and their jobs: its first disk that the schedule backs up. */
 export function findDrillVolume(world: World, workload: string, slot: string): string | undefined {

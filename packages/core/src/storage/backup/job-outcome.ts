@@ -31,8 +31,8 @@ import { endJob, jobId, jobsOf, request } from "./review.ts";
 import { recordMissedSets } from "./sets/missed.ts";
 import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
-import { recordVmBackups } from "./vm-backups.ts";
-import { isVmJob, vmJobFault } from "./vm-jobs.ts";
+import { recordVmBackups } from "./sets/machine/disks.ts";
+import { isVmJob, vmJobFault } from "./sets/machine/jobs.ts";
 import { noteWorkingPassword } from "./working-password.ts";
 
 type Events = readonly DomainEvent[];

@@ -35,7 +35,7 @@ import { volumes } from "../volume/state.ts";
 import { isBlankVolume } from "./blank-snapshots.ts";
 import { jobsOf } from "./review.ts";
 import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./target.ts";
-import { disksWith } from "./vm-jobs.ts";
+import { disksWith } from "./sets/machine/jobs.ts";
 import { parseBackupPath } from "../job/backup-path.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import { reclaimRefusal } from "./set-aside.ts";

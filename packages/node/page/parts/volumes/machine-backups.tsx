@@ -1,7 +1,7 @@
 /** Backups of a whole virtual machine, on its workload's page. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
-import type { VmBackupsShown } from "@aether/core/internal/storage/vm-backup/routes";
+import type { VmBackupsShown } from "@aether/core/internal/storage/backup/sets/machine/routes";
 import { useRead, useWorld } from "../../data/use-read.ts";
 import type { Slots } from "../../data/views.ts";
 import { aether } from "../../text/command.ts";

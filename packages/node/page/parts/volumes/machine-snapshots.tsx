@@ -1,6 +1,6 @@
 /** Snapshots of all disks of a virtual machine, on its workload's page. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { VmSnapshotShown } from "@aether/core/internal/storage/vm-snapshot/routes";
+import type { VmSnapshotShown } from "@aether/core/internal/storage/backup/sets/machine/snapshot-routes";
 import { useWorld } from "../../data/use-read.ts";
 import type { Slots } from "../../data/views.ts";
 import { aether } from "../../text/command.ts";

@@ -1,5 +1,5 @@
 /** Snapshots, reverts and clones of machines: the real rules and controllers, with nodes that report what the test says. */
-import { showSnapshot } from "@aether/core/internal/storage/vm-snapshot/routes";
+import { showSnapshot } from "@aether/core/internal/storage/backup/sets/machine/snapshot-routes";
 import { vmSnapshots } from "@aether/core/internal/storage/vm-snapshot/state";
 import { showJob } from "@aether/core/internal/storage/backup/show";
 import { listSnapshots } from "@aether/core/internal/storage/backup/target";

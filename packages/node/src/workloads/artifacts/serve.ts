@@ -8,7 +8,7 @@ import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/names";
 import { reject } from "@aether/core/internal/kernel/command";
-import { isBackedUpOn } from "@aether/core/internal/storage/backup/vm-backups";
+import { isBackedUpOn } from "@aether/core/internal/storage/backup/sets/machine/disks";
 import { mayReadSystem } from "@aether/core/internal/maintenance/rollout/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { mayReadBundle } from "@aether/core/internal/maintenance/agent-upgrade/kind";

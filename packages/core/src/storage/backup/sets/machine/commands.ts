@@ -1,0 +1,32 @@
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../../../kernel/define.ts";
+import { listOf, matching, NodeName } from "../../../../kernel/fields.ts";
+import { Repository } from "../../../../workloads/spec/backup.ts";
+import { Name, Template, WorkloadSpec } from "../../../../workloads/spec/spec.ts";
+import { BackupId, lossConsentFields } from "../../../job/shapes.ts";
+
+const optional = Schema.optionalKey;
+const Instance = matching(/^[a-z][a-z0-9-]{0,39}\.[\w-]{1,63}$/, "WORKLOAD.SLOT");
+const operator = { roles: ["operator"], tenants: "own" } as const;
+
+const sourceFields = {
+  backup: BackupId,
+  /** The names of the disks that the backup has. Default: all of the definition's. */
+  names: optional(listOf(Name, 64)),
+  node: optional(NodeName),
+};
+/** `template`: the backup's. Without it the machine keeps its definition. */
+export const restoreFields = { ...sourceFields, template: optional(Template), ...lossConsentFields };
+/** `from`: the instance of which the backup was made. `definition`: the backup's. */
+export const restoreAsFields = { ...sourceFields, from: Instance, definition: WorkloadSpec, stopped: optional(Schema.Boolean) };
+export const drillFields = { backup: optional(BackupId) };
+export const openFields = { repository: Repository, tenant: optional(Name) };
+
+/** These four answer with `{job}`, the job on the volumes that does the work. */
+export const BackUpVm = defineCommand({ ...operator, type: "BackUpVm", id: Instance, fields: {} });
+export const RestoreVm = defineCommand({ ...operator, type: "RestoreVm", id: Instance, fields: restoreFields });
+export const DrillVm = defineCommand({ ...operator, type: "DrillVm", id: Instance, fields: drillFields });
+/** Its id is the name of the new workload. */
+export const RestoreVmAs = defineCommand({ ...operator, type: "RestoreVmAs", id: Name, fields: restoreAsFields });
+/** Declares a stopped workload, by whose volume `answer.volume` jobs can read a repository that no workload names. */
+export const OpenVmRepository = defineCommand({ type: "OpenVmRepository", roles: ["operator"], id: Name, fields: openFields });
