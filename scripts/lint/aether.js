@@ -151,7 +151,7 @@ const agentApartRule = importRule(({ from, to }) => {
   // An agent loads these only in a cluster with a log sink.
   if (from.startsWith("node/src/host/sinks/") && /^cloud\/src\/http\/(outbound|system-authorities)\.ts$/.test(to)) return null;
   // And these only for the first backup into a repository on S3.
-  if (from.endsWith("/put-object.ts") && /^cloud\/src\/(http\/outbound|aws\/sigv4-library)\.ts$/.test(to)) return null;
+  if (from.endsWith("/put-object.ts") && to === "cloud/src/aws/s3-bucket.ts") return null;
   return `the agent may import only itself, core, system and libraries, not ${to}: have it passed in`;
 });
 

@@ -1,4 +1,4 @@
-/** AWS Signature Version 4 by the vendor's own library, with node's SHA-256. An agent loads this for a repository on S3. */
+/** AWS Signature Version 4 by the vendor's own library, with node's SHA-256. */
 import { createHash, createHmac, createSecretKey, type Hash, type Hmac } from "node:crypto";
 import { SignatureV4 } from "@smithy/signature-v4";
 

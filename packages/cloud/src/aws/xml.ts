@@ -11,6 +11,8 @@ export interface XmlNode {
   readonly text: string;
   /** The first child element of that name. */
   readonly child: (name: string) => XmlNode | null;
+  /** All child elements of that name, as S3 gives lists. */
+  readonly children: (name: string) => readonly XmlNode[];
   /** Text of the first child of that name, "" when there is none. */
   readonly childText: (name: string) => string;
   /** EC2 gives lists as `<nameSet><item/><item/></nameSet>`; empty when there is no such child. */
@@ -54,6 +56,7 @@ function toXmlNode(element: XmlElement): XmlNode {
     name: element.name,
     text: element.text,
     child,
+    children: (name) => children.filter((one) => one.name === name).map(toXmlNode),
     childText: (name) => children.find((one) => one.name === name)?.text ?? "",
     items: (name) => list(name, "item"),
     members: (name) => list(name, "member"),
