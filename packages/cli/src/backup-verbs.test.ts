@@ -1,24 +1,29 @@
-/** The commands of backups and snapshots, against a member that lists no outages, as those of 0.7.0. All its jobs succeed at once. */
+/** The commands of backups and snapshots, against a member whose jobs all end at once. */
 import { describe, expect, it } from "vitest";
 import { parseCommandLine } from "./base/terminal/parse.ts";
 import { processShell } from "./base/terminal/shell.ts";
 import { commands, groups } from "./commands.ts";
-import { restoreApplication } from "./delivery/backup/restore.ts";
-import { printSet } from "./delivery/backup/show.ts";
-import type { Target } from "./delivery/backup/target.ts";
-import { verifyRepositories } from "./delivery/backup/verify.ts";
-import { run as restoreMachine } from "./storage/backup/machine/restore.ts";
-import { undoRestore } from "./storage/backup/machine/undo.ts";
-import type { MachineSession } from "./storage/backup/machine/api.ts";
-import { restoreVolume } from "./storage/backup/restore.ts";
-import { printSnapshots } from "./storage/backup/snapshot-list.ts";
+import { applicationKind } from "./delivery/backup/kind.ts";
+import type { ConnectedSession } from "./storage/backup/api.ts";
+import { machineKind } from "./storage/backup/machine/kind.ts";
+import type { Subject, SubjectKind } from "./storage/backup/subject.ts";
+import { verbs, type Verb } from "./storage/backup/verbs.ts";
+import { volumeKind } from "./storage/backup/volume.ts";
 
 const quietShell = processShell(true);
 const disks = ["db.0.data", "db.0.wal"];
 const kept = "before-restore-0000000a";
-const job = { volume: "db.0.data", state: "succeeded", endedAt: 1, outcome: {} };
+const job = { id: "job", volume: "db.0.data", state: "succeeded", endedAt: 1, outcome: {} };
 const parts = disks.map((volume) => ({ volume, backup: "b359aec7", consistency: "frozen" }));
 const set = { id: "0000000c", at: 1, volumes: parts, missing: [], obstacle: null };
+
+const bind =
+  <S extends Subject>(kind: SubjectKind<S>, verb: Verb) =>
+  async (session: ConnectedSession) =>
+    verbs[verb](kind, await kind.open(session));
+const restoreVolume = bind(volumeKind, "restore");
+const restoreMachine = bind(machineKind, "restore");
+const restoreApplication = bind(applicationKind, "restore");
 
 class Member {
   printed = "";
@@ -33,7 +38,7 @@ class Member {
   readsUntilReady = 0;
   readonly requests: string[] = [];
 
-  open(line: string): Target & MachineSession {
+  open(line: string): ConnectedSession {
     const parsed = parseCommandLine(line.split(" "), commands, groups);
     if (parsed.kind !== "run") throw new Error(`${line} asks for help`);
     const print = (text: string): void => void (this.printed += text);
@@ -43,8 +48,7 @@ class Member {
         method === "GET" ? this.#read(path) : this.#request(path, options.body),
       bytes: async (path: string) => this.#list(path),
     };
-    const names = { application: "shop", name: "shop", scope: {}, workload: "db", given: "db.0" };
-    return { api, call: parsed.call, shell, ...names } as unknown as Target & MachineSession;
+    return { api, call: parsed.call, shell } as unknown as ConnectedSession;
   }
 
   #request(path: string, body: { task?: object } = {}): object {
@@ -58,7 +62,7 @@ class Member {
     if (path.startsWith("/v1/findings/outages"))
       return [Buffer.from(`${JSON.stringify({ index: 1, outages: this.#listOutages() })}\n`)];
     const volumes = [...disks, "create"].map((id) => ({ id, inUse: this.state === "running", workload: "db" }));
-    return [Buffer.from(`${JSON.stringify({ index: 1, volumes })}\n`)];
+    return [Buffer.from(`${JSON.stringify({ index: 1, volumes, services: [{ name: "db", application: "shop" }] })}\n`)];
   }
 
   #read(path: string): object {
@@ -67,6 +71,7 @@ class Member {
     const volumes = parts.map((part) => ({ ...part, restorePlan }));
     if (path.startsWith("/v1/applications/"))
       return { volumes, unfilled: this.unfilled, leftOut: [], backups: this.sets, obstacle: null };
+    if (path.startsWith("/v1/vm-backups/")) return { disks: disks.map((volume) => ({ volume })) };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     const name = path.includes("wal") ? this.keptOfWal : kept;
     const backups = [{ id: "b359aec7", at: 1, consistency: "frozen" }];
@@ -81,7 +86,11 @@ class Member {
 
   #readWorkload(): object {
     const instances = [{ name: "db.0", workload: "db", ready: true }];
-    return { state: this.state, instances, spec: { template: { kind: "vm", volumes: [{ name: "data" }, { name: "wal" }] } } };
+    return {
+      state: this.state,
+      instances,
+      spec: { replicas: 1, template: { kind: "vm", volumes: [{ name: "data" }, { name: "wal" }] } },
+    };
   }
 }
 
@@ -135,13 +144,13 @@ describe("an application", () => {
 
   it("shows the backup of each volume", async () => {
     const member = new Member();
-    await printSet(member.open("app backup show shop"));
+    await bind(applicationKind, "showBackup")(member.open("app backup show shop"));
     expect(member.printed).toMatch(/^db.0.wal +b359aec7 +one moment/m);
   });
 
   it("verifies a repository once", async () => {
     const member = new Member();
-    await verifyRepositories(member.open("app backup verify shop"));
+    await bind(applicationKind, "verify")(member.open("app backup verify shop"));
     expect(member.requests).toEqual(["db.0.wal verify"]);
   });
 });
@@ -151,28 +160,27 @@ describe("a machine", () => {
 
   it("gets all its replaced disks back, once it is stopped", async () => {
     const member = new Member();
-    await expect(undoRestore(member.open(undo))).rejects.toThrow("must be stopped");
+    await expect(restoreMachine(member.open(undo))).rejects.toThrow("must be stopped");
     member.state = "stopped";
-    await undoRestore(member.open(undo));
+    await restoreMachine(member.open(undo));
     expect(member.requests).toEqual(disks.map((disk) => `${disk} rollback ${kept}`));
   });
 
   it("gets no disks of two moments", async () => {
     const member = new Member();
     member.keptOfWal = "before-restore-0000000b";
-    await expect(undoRestore(member.open(undo))).rejects.toThrow("not last restored together");
+    await expect(restoreMachine(member.open(undo))).rejects.toThrow("not last restored together");
   });
 
-  it.each(["--snapshot a --as copy", "--undo --snapshot a", "--undo --stopped"])("is not restored with %s", (flags) => {
-    const { call, shell } = new Member().open(`workload restore db ${flags}`);
-    expect(() => restoreMachine(call, shell)).toThrow("do not go together");
+  it.each(["--snapshot a --as copy", "--undo --snapshot a", "--undo --stopped"])("is not restored with %s", async (flags) => {
+    await expect(restoreMachine(new Member().open(`workload restore db ${flags}`))).rejects.toThrow("do not go together");
   });
 });
 
 describe("a volume", () => {
   it("lists its snapshots", async () => {
     const member = new Member();
-    await printSnapshots(member.open("volume snapshot list db.0.data"));
+    await bind(volumeKind, "listSnapshots")(member.open("volume snapshot list db.0.data"));
     expect(member.printed).toMatch(/^before-restore-0000000a .* replaced data/m);
   });
 });

@@ -1,6 +1,5 @@
 import type { Domain } from "../base/terminal/command.ts";
-import { vmBackupCommands } from "./backup/machine/commands.ts";
-import { vmSnapshotCommands } from "./backup/machine/snapshot-commands.ts";
+import { machineBackupCommands } from "./backup/machine/commands.ts";
 import { volumeCommands } from "./volume/commands.ts";
 
 export const storage: Domain = {
@@ -13,6 +12,6 @@ export const storage: Domain = {
     { path: ["workload", "backup"], summary: "Backups of whole virtual machines" },
     { path: ["workload", "snapshot"], summary: "Snapshots of whole virtual machines" },
   ],
-  commands: [...volumeCommands, ...vmSnapshotCommands, ...vmBackupCommands],
+  commands: [...volumeCommands, ...machineBackupCommands],
   completion: { kinds: ["volume"], load: () => import("./completion.ts") },
 };

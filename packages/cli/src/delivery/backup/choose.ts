@@ -2,20 +2,16 @@
 import { explainNoNewest, findNewestSet } from "@aether/core/internal/storage/backup/newest";
 import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
-import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { parseMoment } from "../../base/terminal/moment.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { noBackup, parseSelector } from "../../storage/backup/choose.ts";
 import { newerForeignText } from "../../storage/backup/text.ts";
 import { refreshSets, refreshUnfilled, type Target } from "./target.ts";
 
 export async function chooseSet(target: Target, sets: SetsShown): Promise<SetShown> {
-  const { call, name } = target;
-  const named = call.text("backup")?.toLowerCase();
-  const at = call.text("at");
-  if (named !== undefined && at !== undefined)
-    throw usage("--backup and --at do not go together", `see: ${["aether", ...call.command.path].join(" ")} --help`);
-  const until = at === undefined ? Infinity : parseMoment(at, Date.now());
-  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
+  const { name } = target;
+  const selector = parseSelector(target);
+  const { named, until } = selector;
   const pickWhole = ({ backups }: SetsShown) => findWhole(backups, named, until);
 
   // A new cluster knows no backup until its nodes have read the repository.
@@ -23,19 +19,15 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   const found = pickWhole(known) ?? known.backups.find(({ id }) => id === named);
   if (found === undefined) {
     const last = known.backups.findLast(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined);
-    if (named === undefined && at === undefined && last !== undefined)
+    if (named === undefined && until === Infinity && last !== undefined)
       throw new Failure(
         exit.rejected,
         explainNoNewest(name),
         `to take the last all the same, add --backup ${last.id}`,
         "conflict",
       );
-    const which =
-      named === undefined
-        ? `whole backup of ${name}${at === undefined ? "" : " that old"}`
-        : `backup ${printable(named.slice(0, 70))} of ${name}`;
     const hint = `see what the retention rules have kept: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;
-    throw new Failure(exit.notFound, `the repository has no ${which}`, hint);
+    throw noBackup(named === undefined ? `whole backup of ${name}` : `backup of ${name}`, selector, hint);
   }
   if (named === undefined) target.shell.err(newerForeignText(known.backups, found.at, until));
   return found;

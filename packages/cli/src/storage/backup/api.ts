@@ -1,20 +1,22 @@
 /** Requests jobs on volumes, follows them, and reads catalogs: the cluster's list of a volume's backups and snapshots. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LossConsent } from "@aether/core/internal/storage/backup/restore-consent";
-import type { CatalogShown, JobShown, Undo } from "@aether/core/internal/storage/backup/shapes";
-import { anyVolumeIdPattern, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { anyVolumeIdPattern, followedFault, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
-import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
-import { activityText } from "./text.ts";
-import { withConnection } from "../../base/context/connection.ts";
+import { progressText } from "./text.ts";
+import { withConnection, type Connection } from "../../base/context/connection.ts";
+
+const dayMs = 86_400_000;
 
 export interface Session {
   readonly api: Api;
@@ -23,10 +25,17 @@ export interface Session {
   readonly shell: Shell;
 }
 
+export interface ConnectedSession extends Session {
+  readonly connection: Connection;
+}
+
 export const withBackups =
-  (use: (session: Session) => Promise<void>): Run =>
+  (use: (session: ConnectedSession) => Promise<void>): Run =>
   (call, shell) =>
-    withConnection(call, shell, ({ api, context }) => use({ api, context, call, shell })).then(() => exit.done);
+    withConnection(call, shell, async (connection) => {
+      await use({ connection, api: connection.api, context: connection.context, call, shell });
+      return exit.done;
+    });
 
 export function checkedVolume(id: string): string {
   if (anyVolumeIdPattern.test(id)) return id;
@@ -41,10 +50,10 @@ export function checkedSnapshot(name: string): string {
   );
 }
 
-export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => clientOf(api).volumeBackups.get(volume);
+/** "20261225-183000", in UTC. */
+export const timeName = (): string => new Date().toISOString().replaceAll(/[-:]/g, "").replace("T", "-").slice(0, 15);
 
-/** The way back to the data that the volume's last restore has replaced, while that is kept. */
-export const readUndo = async (api: Api, volume: string): Promise<Undo | undefined> => (await readCatalog(api, volume)).undo;
+export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => clientOf(api).volumeBackups.get(volume);
 
 /** By volume, each with its newest backup only. */
 export async function readCatalogs(api: Api, prefix: string | undefined): Promise<ReadonlyMap<string, CatalogShown>> {
@@ -53,33 +62,11 @@ export async function readCatalogs(api: Api, prefix: string | undefined): Promis
   return new Map(items.map((catalog) => [catalog.volume, catalog]));
 }
 
-/** Requests a job, follows it and prints its result. With --detach it prints only the job's id. */
-export async function runJob(
-  session: Session,
-  volume: string,
-  task: JobTask,
-  words: (job: JobShown) => string,
-  consent: LossConsent = {},
-): Promise<JobShown> {
-  const { api, call, shell } = session;
-  const id = await requestJob(api, volume, task, consent);
-  const isDetached = call.switched("detach");
-  const job = isDetached ? await clientOf(api).volumeBackups.job(id) : requireSuccess(await followJob(session, id));
-  printResult(call, shell, job, isDetached ? `job ${id} is requested; see: aether volume job list ${volume}` : words(job));
-  return job;
-}
-
-/** Requests all jobs, and follows them until all have succeeded. With --detach it gives only their ids. */
-export async function runJobs(
-  session: Session,
-  tasks: readonly { readonly volume: string; readonly task: JobTask }[],
-): Promise<readonly JobShown[] | readonly string[]> {
+/** Requests one job after the other. They are no set, so each may fail alone. */
+export async function requestJobs(api: Api, tasks: readonly { readonly volume: string; readonly task: JobTask }[]) {
   const ids: string[] = [];
-  for (const { volume, task } of tasks) ids.push(await requestJob(session.api, volume, task));
-  if (session.call.switched("detach")) return ids;
-  const jobs: JobShown[] = [];
-  for (const id of ids) jobs.push(requireSuccess(await followJob(session, id)));
-  return jobs;
+  for (const { volume, task } of tasks) ids.push(await requestJob(api, volume, task));
+  return ids;
 }
 
 /** Has a node list the backups in the repository itself, by a job, instead of taking them from the cluster's catalog. */
@@ -93,12 +80,35 @@ export async function requestJob(api: Api, volume: string, task: JobTask, consen
 }
 
 /** Polls the job until it ends, or `isReady` holds, also across a change of leader. */
-export async function followJob(
-  { api, call, shell }: Omit<Session, "context">,
+export function followJob(
+  session: Omit<Session, "context">,
   id: string,
-  patienceMs = 86_400_000,
+  patienceMs = dayMs,
   isReady = (_job: JobShown) => false,
 ): Promise<JobShown> {
+  return withProgress(session, id, patienceMs, (waiting) => pollJob(session.api, id, waiting, isReady));
+}
+
+/** Polls these jobs, and those that were requested together with them, until all have ended. */
+export async function followSets(session: Session, ids: readonly string[]): Promise<readonly JobShown[]> {
+  const ended: JobShown[] = [];
+  for (const id of ids) {
+    if (ended.some((job) => job.id === id)) continue;
+    const probe = async (): Promise<Probed<readonly JobShown[]>> => {
+      const { jobs } = await clientOf(session.api).applicationBackups.jobs(id);
+      return jobs.every(({ endedAt }) => endedAt !== null) ? { ready: jobs } : { waiting: progressText(jobs) };
+    };
+    ended.push(...(await withProgress(session, id, dayMs, (waiting) => pollPatiently(waiting, probe))));
+  }
+  return ended;
+}
+
+function withProgress<Result>(
+  { call, shell }: Pick<Session, "call" | "shell">,
+  id: string,
+  patienceMs: number,
+  poll: (waiting: Waiting) => Promise<Result>,
+): Promise<Result> {
   const progress = follow(shell);
   const waiting = {
     what: `job ${id} has ended`,
@@ -106,19 +116,18 @@ export async function followJob(
     hint: `it goes on without you, unless: aether volume job cancel ${id}`,
     inform: (text: string) => progress.inform(text),
   };
-  const job = await pollJob(api, id, waiting, isReady).finally(() => progress.end());
-  return job;
+  return poll(waiting).finally(() => progress.end());
 }
 
 export function pollJob(api: Api, id: string, waiting: Waiting, isReady = (_job: JobShown) => false): Promise<JobShown> {
   return pollPatiently(waiting, async () => {
     const job = await clientOf(api).volumeBackups.job(id);
-    return job.endedAt === null && !isReady(job) ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
+    return job.endedAt === null && !isReady(job) ? { waiting: progressText([job]) } : { ready: job };
   });
 }
 
 /** Like `waitFor`, for work that may take hours, and that outlasts a change of leader. */
-export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Probed<Result>>): Promise<Result> {
+function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Probed<Result>>): Promise<Result> {
   const began = performance.now();
   let failures = 0;
   return waitFor(waiting, async () => {
@@ -136,15 +145,36 @@ export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Pro
   });
 }
 
-/** Throws unless the job has succeeded. A job that failed may still have made its backup or snapshot, and the hint then says so. */
 export function requireSuccess(job: JobShown): JobShown {
-  const { id, volume, state, node, outcome } = job;
-  if (state === "succeeded") return job;
+  const failure = findFailure(`job ${job.id}`, [job], `aether volume show ${job.volume}`);
+  if (failure !== undefined) throw failure;
+  return job;
+}
+
+/** Undefined if all jobs have succeeded. `what` names them. */
+export function findFailure(what: string, jobs: readonly JobShown[], statusCommand: string): Failure | undefined {
+  if (jobs.every(({ state }) => state === "succeeded")) return undefined;
+  const hint = `see: ${statusCommand}`;
+  const [only, ...others] = jobs;
+  if (jobs.every(({ state }) => state !== "failed")) return new Failure(exit.failed, `${what} was cancelled`, hint);
+  if (only === undefined || others.length > 0) return new Failure(exit.failed, `${what} failed: ${findCause(jobs)}`, hint);
+  const { volume, node, outcome } = only;
+  // A job that fails, as by its `after` hook, may still have made its backup or snapshot.
   const made = outcome.backup?.id ?? outcome.snapshot?.name;
-  const why = state === "cancelled" ? "was cancelled" : `failed${node === null ? "" : ` on ${node}`}: ${outcome.fault}`;
-  throw new Failure(
+  return new Failure(
     exit.failed,
-    `job ${id} ${why}`,
-    made === undefined ? `see: aether volume show ${volume}` : `${made} is made all the same`,
+    `${what} failed${node === null ? "" : ` on ${node}`}: ${formatFault(only)}`,
+    made === undefined ? hint : `${made} is made all the same; see: aether volume backup list ${volume}`,
   );
 }
+
+/** Why a set has not succeeded, or undefined if it has. The jobs that were given up with another do not count. */
+export function findCause(jobs: readonly JobShown[]): string | undefined {
+  const failed = jobs.filter(({ state }) => state === "failed");
+  const own = failed.find(({ outcome }) => outcome.fault?.startsWith(followedFault) !== true);
+  if (own !== undefined) return `${own.volume} has failed: ${formatFault(own)}`;
+  if (failed[0] !== undefined) return formatFault(failed[0]);
+  return jobs.some(({ state }) => state === "cancelled") ? "it was cancelled" : undefined;
+}
+
+const formatFault = ({ outcome: { fault = "" } }: JobShown): string => printable(fault.replace(followedFault, ""));

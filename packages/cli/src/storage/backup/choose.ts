@@ -1,15 +1,33 @@
-/** The backup that `--backup`, `--at` and `--from-volume` mean. Without them it is the newest. */
+/** The backup or the snapshot that a command means. Without `--backup` and `--at`, the backup is the newest. */
 import { explainNoNewest, findNewest } from "@aether/core/internal/storage/backup/newest";
-import { beforeRenameHint } from "@aether/core/internal/storage/backup/sets/plan-text";
-import type { Backup } from "@aether/core/internal/storage/job/shapes";
+import type { Backup, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
-import { checkedVolume, listBackups, readCatalog, type Session } from "./api.ts";
-import { foreignText, backupText, newerForeignText, warningsOf } from "./text.ts";
+import { listBackups } from "./api.ts";
+import type { Subject } from "./subject.ts";
 
-export interface BackupChoice {
-  /** The volume of which it was made. */
+export interface Selector {
+  /** The id of `--backup`. */
+  readonly named: string | undefined;
+  /** The time of `--at`, or Infinity. */
+  readonly until: number;
+}
+
+/** The backups of one volume, or those of a whole machine. */
+export interface Series {
+  /** The volume whose jobs read the repository. */
+  readonly volume: string;
+  /** What the backups were made of. */
   readonly from: string;
+  /** The same, for people. */
+  readonly owner: string;
+  /** Those that the cluster knows, oldest first. */
+  readonly known: readonly Backup[];
+  readonly listCommand: string;
+}
+
+/** A job names one backup, so that a later one cannot take the place of the one that was confirmed. */
+export interface BackupChoice extends Pick<Series, "volume" | "from"> {
   readonly backup: string;
   readonly what: string;
   /** Of a known backup of the volume itself. */
@@ -18,61 +36,66 @@ export interface BackupChoice {
   readonly disk?: string;
 }
 
-/** The job names one backup, so that a later one cannot take the place of the one that was confirmed. */
-export async function chooseBackup(session: Session, id: string): Promise<BackupChoice> {
-  const { api, call } = session;
-  const from = checkedVolume(call.text("from-volume") ?? id);
-  const named = call.text("backup")?.toLowerCase();
+export function parseSelector(subject: Subject): Selector {
+  const { call } = subject;
+  const named = parseBackupId(subject);
   const at = call.text("at");
+  if (named !== undefined && at !== undefined)
+    throw usage("--backup and --at do not go together", `see: aether ${call.command.path.join(" ")} --help`);
   const until = at === undefined ? Infinity : parseMoment(at, Date.now());
   if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
-  if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
-    throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether volume backup list ${id}`);
-  const pick = (backups: readonly Backup[] = []) => pickBackup(backups, named, until, from, `aether volume backup list ${id}`);
-  const choice = (backup: string, known: Backup | undefined): BackupChoice => ({
-    from,
-    backup,
-    what: `${from === id ? "" : `${from}'s `}backup ${known === undefined ? backup : backupText(known)}`,
-    at: from === id ? known?.at : undefined,
-  });
-  const newestChoice = (backup: Backup, foreign: readonly Backup[] = []): BackupChoice => {
-    session.shell.err(newerForeignText(foreign, backup.at, until));
-    if (backup.isOwnerUnknown === true)
-      session.shell.err(
-        `warning: backup ${backup.id} does not say whose it is; any volume that had the id ${from} may have made it\n`,
-      );
-    return choice(backup.id, backup);
-  };
-  const catalog = await readCatalog(api, id);
-  session.shell.err(warningsOf(catalog));
-  const known = pick(from === id ? catalog.backups : []);
-  // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
-  if (named !== undefined) return choice(named, known);
-  if (known !== undefined) return newestChoice(known, catalog.foreign);
-  const { backups, foreign, others = [] } = await listBackups(session, id, from);
-  // Only the catalog knows which are incomplete.
-  const found = pick(backups?.map((backup) => catalog.backups.find((each) => each.id === backup.id) ?? backup));
-  if (found !== undefined) return newestChoice(found, foreign);
-  const hint =
-    others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: aether volume show ${id}`;
-  throw new Failure(
-    exit.notFound,
-    `the repository has no backup of ${from}${at === undefined ? "" : " that old"}`,
-    foreignText(foreign) ?? `${hint}; ${beforeRenameHint}`,
-  );
+  return { named, until };
 }
 
-/** `backups` are those of `owner`, oldest first, and `listCommand` shows them. */
+export function parseBackupId({ call, noun, name }: Subject): string | undefined {
+  const named = call.text("backup")?.toLowerCase();
+  if (named === undefined || /^[0-9a-f]{8,64}$/.test(named)) return named;
+  throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether ${noun} backup list ${name}`);
+}
+
+/** `listed` is there if a node had to read the repository. */
+export async function findBackup(
+  subject: Subject,
+  series: Series,
+  selector: Selector,
+): Promise<{ readonly backup: Backup | undefined; readonly listed?: Outcome }> {
+  const backup = pickBackup(series, series.known, selector);
+  if (backup !== undefined) return { backup };
+  const listed = await readSeries(subject, series);
+  return { backup: pickBackup(series, listed.backups, selector), listed };
+}
+
+/** Has a node read the repository. The cluster's line of a backup stands for the node's, because only it says that a dump has failed. */
+export async function readSeries(subject: Subject, { volume, from, known }: Series) {
+  const outcome = await listBackups(subject, volume, from);
+  const { backups = [], others = [], foreign = [] } = outcome;
+  return { others, foreign, backups: backups.map((backup) => known.find(({ id }) => id === backup.id) ?? backup) };
+}
+
 export function pickBackup(
+  { owner, listCommand }: Series,
   backups: readonly Backup[],
-  named: string | undefined,
-  until: number,
-  owner: string,
-  listCommand: string,
+  { named, until }: Selector,
 ): Backup | undefined {
   if (named !== undefined) return backups.findLast(({ id }) => named.startsWith(id));
   if (until !== Infinity) return backups.findLast(({ at, isIncomplete }) => at <= until && isIncomplete !== true);
   const newest = findNewest(backups);
   if (newest !== undefined || backups.length === 0) return newest;
   throw new Failure(exit.rejected, explainNoNewest(owner), `name one with --backup; see: ${listCommand}`, "conflict");
+}
+
+/** `what` is such as "whole backup of shop". */
+export function noBackup(what: string, { named, until }: Selector, hint: string): Failure {
+  const age = until === Infinity ? "" : " that old";
+  return new Failure(exit.notFound, `the repository has no ${what}${named === undefined ? age : ` with the id ${named}`}`, hint);
+}
+
+export function requireSnapshot<Named extends { readonly name: string }>(
+  { noun, name }: Subject,
+  snapshots: readonly Named[],
+  wanted: string,
+): Named {
+  const found = snapshots.find((each) => each.name === wanted);
+  if (found !== undefined) return found;
+  throw new Failure(exit.notFound, `${name} has no snapshot ${wanted}`, `see: aether ${noun} snapshot list ${name}`);
 }

@@ -1,4 +1,4 @@
-/** `aether volume restore ID --to FILE`: files of a backup, on this computer. The volume is not touched. */
+/** `restore --to FILE`: files of a backup, on this computer. The volume is not touched. */
 import { createReadStream, existsSync, lstatSync, mkdtempSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -16,34 +16,48 @@ import type { Tally } from "../../workloads/exec/pack.ts";
 import { unpack } from "../../workloads/exec/unpack.ts";
 import type { Session } from "./api.ts";
 import { readBackup } from "./stream.ts";
-import { chooseBackup, type BackupChoice } from "./choose.ts";
+import type { BackupChoice } from "./choose.ts";
+import type { Subject } from "./subject.ts";
 
 type Download = Awaited<ReturnType<typeof download>>;
 
-/** Files of a volume. A database comes with the journals that the backup has. */
-export async function restoreAllHere(session: Session, id: string, given: readonly string[], to: string): Promise<void> {
+/** A database of a volume comes with the journals that the backup has. `choose` is called once the targets are known to be free. */
+export async function downloadPaths(
+  session: Subject,
+  given: readonly string[],
+  choose: () => Promise<BackupChoice>,
+): Promise<void> {
+  const { call, shell, name } = session;
+  const to = call.text("to") ?? "";
   const paths = given.length === 0 ? [""] : given;
-  const targets = new Map(paths.map((path) => [path, chooseTarget(id, path, to)]));
+  const targets = new Map(paths.map((path) => [path, chooseTarget(name, path, to)]));
   if (new Set(Array.from(targets.values(), (target) => target.toString("latin1"))).size < targets.size)
     throw usage(
       "two paths would be written to the same place",
       "give --to a folder, and restore paths of the same name one by one",
     );
   for (const target of targets.values()) refuseExisting(target);
-  const choice = await chooseBackup(session, id);
+  const choice = await choose();
   const downloads: Download[] = [];
   // In sorted order a database is before its journals.
   for (const [path, target] of [...targets].toSorted(([one], [other]) => (one < other ? -1 : 1))) {
     if (downloads.some(({ result }) => result.path === path)) continue;
-    downloads.push(await download(session, id, choice, path, target));
-    downloads.push(...(await downloadJournals(session, id, choice, path, target)));
+    downloads.push(await download(session, choice, path, target));
+    if (choice.disk === undefined) downloads.push(...(await downloadJournals(session, choice, path, target)));
   }
   const [first, ...more] = downloads.map(({ result }) => result);
   const lines = downloads.map(({ line }) => line);
-  printResult(session.call, session.shell, { ...first, ...(more.length > 0 && { more }) }, lines.join("\n"));
+  printResult(call, shell, { ...first, ...(more.length > 0 && { more }) }, lines.join("\n"));
+  if (first?.leftOut === undefined) return;
+  for (const file of first.leftOut) shell.err(`left out: ${file}\n`);
+  throw new Failure(
+    exit.failed,
+    `${printable(first.to)} lacks the files that only the guest can read`,
+    `to get them: aether workload restore ${name} --backup ${choice.backup} --as NAME`,
+  );
 }
 
-async function downloadJournals(session: Session, id: string, choice: BackupChoice, path: string, target: Buffer) {
+async function downloadJournals(session: Session, choice: BackupChoice, path: string, target: Buffer) {
   if (!lstatSync(target).isFile()) return [];
   const header = await text(createReadStream(target, { end: databaseHeaderBytes })).catch(() => "");
   const downloads: Download[] = [];
@@ -51,7 +65,7 @@ async function downloadJournals(session: Session, id: string, choice: BackupChoi
     const journal = Buffer.concat([target, Buffer.from(ending)]);
     try {
       refuseExisting(journal);
-      downloads.push(await download(session, id, choice, path + ending, journal));
+      downloads.push(await download(session, choice, path + ending, journal));
     } catch (error) {
       if (error instanceof Failure && error.code === exit.notFound) continue;
       // The database must not stay without its own journal, or beside another's.
@@ -62,34 +76,10 @@ async function downloadJournals(session: Session, id: string, choice: BackupChoi
   return downloads;
 }
 
-/** A guest's files. `choose` is called once the target is known to be free. */
-export async function restoreHere(
-  session: Session,
-  id: string,
-  path: string,
-  to: string,
-  choose: () => Promise<BackupChoice>,
-): Promise<void> {
-  const { call, shell } = session;
-  const target = chooseTarget(id, path, to);
-  const shown = printable(target.toString());
-  refuseExisting(target);
-  const choice = await choose();
-  const { result, line, leftOut } = await download(session, id, choice, path, target);
-  printResult(call, shell, result, line);
-  if (leftOut.length === 0) return;
-  for (const file of leftOut) shell.err(`left out: ${file}\n`);
-  throw new Failure(
-    exit.failed,
-    `${shown} lacks the files that only the guest can read`,
-    `to get them: aether workload restore ${parentOf(choice.from)} --backup ${choice.backup} --as NAME`,
-  );
-}
-
 const endingSignals = ["SIGINT", "SIGTERM", "SIGHUP"];
 const exitInterrupted = (): never => process.exit(exit.interrupted);
 
-async function download(session: Session, id: string, choice: BackupChoice, path: string, target: Buffer) {
+async function download(session: Session, choice: BackupChoice, path: string, target: Buffer) {
   const { shell } = session;
   const shown = printable(target.toString());
   const draft = mkdtempSync(join(dirname(target.toString()), ".aether-restore-"));
@@ -101,7 +91,7 @@ async function download(session: Session, id: string, choice: BackupChoice, path
   const timer = setInterval(() => tally.bytes > 0 && progress.inform(bytesText(tally.bytes)), shell.errIsTerminal ? 200 : 5_000);
   const leftOut: string[] = [];
   try {
-    const archive = readBackup(session, id, choice, { action: "download", path }, (lines) => leftOut.push(...lines));
+    const archive = readBackup(session, choice, { action: "download", path }, (lines) => leftOut.push(...lines));
     await unpack(archive, join(draft, "item"), tally);
     refuseExisting(target);
     renameSync(join(draft, "item"), target);
@@ -130,7 +120,7 @@ async function download(session: Session, id: string, choice: BackupChoice, path
     ...(leftOut.length > 0 && { leftOut }),
   };
   const line = `restored ${counted(files, "file")}, ${bytesText(bytes)} to ${shown} from ${choice.what}`;
-  return { target, result, line, leftOut };
+  return { target, result, line };
 }
 
 /** In a folder that exists, the copy gets its own name. That may be no UTF-8. */

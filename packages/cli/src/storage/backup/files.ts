@@ -1,27 +1,14 @@
+/** The files in a backup, as `backup show` lists them. */
 import type { BackupFile } from "@aether/core/internal/storage/job/backup-path";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { checkedVolume, withBackups, type Session } from "./api.ts";
-import { checkedPath, readBackup } from "./stream.ts";
-import { chooseBackup, type BackupChoice } from "./choose.ts";
+import type { Session } from "./api.ts";
+import { readBackup } from "./stream.ts";
+import type { BackupChoice } from "./choose.ts";
 
-/** `aether volume backup show ID [PATH]`. */
-export const run = withBackups(async (session) => {
-  const { call } = session;
-  const id = checkedVolume(call.arg("volume"));
-  const path = checkedPath(call.args["path"] ?? "");
-  const choice = await chooseBackup(session, id);
-  await printFiles(session, { volume: choice.from }, choice, listFiles(session, id, choice, path));
-});
-
-export const listFiles = (
-  session: Session,
-  volume: string,
-  choice: BackupChoice,
-  path: string,
-): AsyncIterable<readonly BackupFile[]> =>
-  parseLines(readBackup(session, volume, choice, { action: session.call.switched("recursive") ? "list-all" : "list", path }));
+export const listFiles = (session: Session, choice: BackupChoice, path: string): AsyncIterable<readonly BackupFile[]> =>
+  parseLines(readBackup(session, choice, { action: session.call.switched("recursive") ? "list-all" : "list", path }));
 
 /** A backup may have millions of files, so each is printed as it comes, and columns have fixed widths. `origin` begins the JSON. */
 export async function printFiles(

@@ -24,8 +24,7 @@ export function checkedPath(given: string): string {
 /** The bytes that the node sends. It throws at their end if the node has failed. `onLeftOut` gets a line for each file that an archive lacks. */
 export async function* readBackup(
   session: Session,
-  volume: string,
-  { from, backup, disk }: Omit<BackupChoice, "what">,
+  { volume, from, backup, disk }: Omit<BackupChoice, "what">,
   request: Pick<BackupRequest, "action" | "path">,
   onLeftOut?: (lines: readonly string[]) => void,
 ): AsyncGenerator<Buffer> {

@@ -64,6 +64,21 @@ export function activityText({ state, cancelling, waiting, progress, node, outco
   return `${step} on ${node}${doneBytes > 0 ? `: ${bytesText(doneBytes)}${total}` : ""}`;
 }
 
+/** Of several jobs, it names the one that the others wait for. */
+export function progressText(jobs: readonly JobShown[]): string {
+  const open = jobs.filter(({ endedAt }) => endedAt === null);
+  const slowest =
+    open.find(({ state }) => state === "running") ??
+    open.find(({ state }) => state === "queued") ??
+    open.find(({ waiting }) => waiting?.includes("aether") === true) ??
+    open.find(({ waiting }) => waiting !== null) ??
+    open[0];
+  if (slowest === undefined) return "";
+  const activity = printable(activityText(slowest));
+  if (jobs.length === 1) return `${slowest.id}: ${activity}`;
+  return `${jobs.length - open.length} of ${jobs.length} volumes are done; ${slowest.volume}: ${activity}`;
+}
+
 const dueText = (at: number | null): string => (at === null ? "" : `; the next is due ${momentText(at)}`);
 
 /** For `volume show`. */

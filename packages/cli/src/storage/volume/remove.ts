@@ -13,13 +13,13 @@ import { readVolume, requireVolume, watchDeletion } from "../../base/placement/v
 import { readCatalogs } from "../backup/api.ts";
 import { removalText } from "../backup/text.ts";
 import { confirmCompanions } from "./kept-companions.ts";
-import { run as removeSnapshot } from "../backup/snapshot-remove.ts";
+import { runVerb } from "../backup/volume.ts";
 
 /** `aether volume remove ID`. */
 export const run: Run = (call, shell) => {
   const [part, other] = [
     ...(call.switched("kept-copy") ? [{ flag: "--kept-copy", remove: removeKeptCopy }] : []),
-    ...(call.text("snapshot") === undefined ? [] : [{ flag: "--snapshot", remove: removeSnapshot }]),
+    ...(call.text("snapshot") === undefined ? [] : [{ flag: "--snapshot", remove: runVerb("removeSnapshot") }]),
     ...(call.text("copy") === undefined ? [] : [{ flag: "--copy", remove: removeCopy }]),
   ];
   if (other !== undefined) throw usage(`${part?.flag} and ${other.flag} exclude each other`, "give one of them");

@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import * as Schema from "effect/Schema";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { allDisksOf } from "@aether/core/internal/storage/job/limits";
 import { bootFilesOf } from "@aether/core/internal/storage/job/machine-files";
 import { WorkloadSpec, type Template } from "@aether/core/internal/workloads/spec/spec";
 import { artifactPath, manifestFile, parseManifest } from "@aether/node/internal/agent/storage/backup/machine/format";
@@ -14,9 +13,9 @@ import { exit, Failure } from "../../../base/terminal/failure.ts";
 import { printable } from "../../../base/terminal/printable.ts";
 import { uploadArtifact } from "../../../workloads/artifact/artifacts.ts";
 import { unpack } from "../../../workloads/exec/unpack.ts";
-import type { MachineSession } from "./api.ts";
+import type { ConnectedSession } from "../api.ts";
+import type { BackupChoice } from "../choose.ts";
 import { readBackup } from "../stream.ts";
-import type { Source } from "./source.ts";
 
 export interface Contents {
   readonly definition: WorkloadSpec;
@@ -24,14 +23,8 @@ export interface Contents {
   readonly names: readonly string[];
 }
 
-export interface Chosen {
-  readonly session: MachineSession;
-  readonly source: Source;
-  readonly backup: string;
-}
-
-export const readContents = (chosen: Chosen): Promise<Contents> =>
-  withFile(chosen, manifestFile, manifestFile, async (file) => {
+export const readContents = (session: ConnectedSession, choice: BackupChoice): Promise<Contents> =>
+  withFile(session, choice, manifestFile, manifestFile, async (file) => {
     try {
       const { definition, disks } = parseManifest(await readFile(file, "utf8"));
       // A key that this release does not know must not be dropped unseen.
@@ -41,33 +34,33 @@ export const readContents = (chosen: Chosen): Promise<Contents> =>
       const why = printable(errorText(error).replaceAll(/\s+/g, " ").slice(0, 300));
       throw new Failure(
         exit.failed,
-        `backup ${chosen.backup} cannot be read: ${why}`,
+        `backup ${choice.backup} cannot be read: ${why}`,
         "use the release that has made it, or another backup",
       );
     }
   });
 
 /** They pass through this computer, so the cluster takes them as the caller's own uploads. */
-export async function uploadBootFiles(chosen: Chosen, template: Template): Promise<void> {
-  const { api, connection, shell } = chosen.session;
+export async function uploadBootFiles(session: ConnectedSession, choice: BackupChoice, template: Template): Promise<void> {
+  const { api, connection, shell } = session;
   for (const { digest, name } of bootFilesOf(template)) {
     if ((await orNull(clientOf(api).artifacts.get(digest))) !== null) continue;
     shell.err(`taking ${printable(name)} from the backup\n`);
-    await withFile(chosen, artifactPath(digest), name, (file) => uploadArtifact(connection, shell, file));
+    await withFile(session, choice, artifactPath(digest), name, (file) => uploadArtifact(connection, shell, file));
   }
 }
 
 async function withFile<T>(
-  { session, source, backup }: Chosen,
+  session: ConnectedSession,
+  choice: BackupChoice,
   path: string,
   name: string,
   use: (file: string) => Promise<T>,
 ): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), "aether-restore-"));
   const file = join(folder, /^\.*$/.test(basename(name)) ? "file" : basename(name));
-  const choice = { from: allDisksOf(source.instance), backup, what: `backup ${backup}` };
   try {
-    await unpack(readBackup(session, source.volume, choice, { action: "download", path }), file, {
+    await unpack(readBackup(session, choice, { action: "download", path }), file, {
       files: 0,
       bytes: 0,
       skipped: [],

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { allDisksOf } from "@aether/core/internal/storage/job/limits";
+import { parentOf } from "@aether/core/internal/storage/job/state";
 import type { Backup } from "@aether/core/internal/storage/job/shapes";
 import type { VmBackupsShown } from "@aether/core/internal/storage/backup/sets/machine/routes";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
@@ -9,16 +10,12 @@ import { clientOf, once } from "../../../base/context/api.ts";
 import { readWorkload } from "../../../base/placement/read.ts";
 import type { Invocation } from "../../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../../base/terminal/failure.ts";
-import { parseMoment } from "../../../base/terminal/moment.ts";
-import { chooseInstance, type MachineSession } from "./api.ts";
-import { listBackups } from "../api.ts";
-import { pickBackup } from "../choose.ts";
+import { momentText } from "../../../base/terminal/moment.ts";
+import { findBackup, noBackup, parseSelector, type BackupChoice, type Series } from "../choose.ts";
 import { repositoryFlags } from "./commands.ts";
+import { requireOneInstance, type Machine } from "./machine.ts";
 
-export interface Source {
-  readonly instance: string;
-  /** The volume whose jobs read the repository. */
-  readonly volume: string;
+export interface Source extends Series {
   /** Undefined if the cluster does not have the machine. */
   readonly catalog?: VmBackupsShown;
   /** As the flags name it. */
@@ -28,8 +25,10 @@ export interface Source {
 export const holdsText = ({ consistency }: Pick<Backup, "consistency">): string =>
   ({ stopped: "the machine was off", frozen: "frozen by the guest agent" })[consistency as string] ?? "crash-consistent";
 
-export async function withSource<T>(session: MachineSession, use: (source: Source) => Promise<T>): Promise<T> {
-  const { api, call, shell, workload, given } = session;
+export async function withSource<T>(machine: Machine, use: (source: Source) => Promise<T>): Promise<T> {
+  const { api, call, shell, workload, name } = machine;
+  const from = allDisksOf(name);
+  const list = `aether workload backup list ${name}`;
   const repository = parseRepository(call);
   const isKnown = await readWorkload(api, workload).then(
     () => true,
@@ -41,8 +40,9 @@ export async function withSource<T>(session: MachineSession, use: (source: Sourc
   if (isKnown && repository !== undefined)
     throw usage(`this cluster has ${workload}, so [backup] in its file names the repository`, "leave out --repository");
   if (isKnown) {
-    const catalog = await clientOf(api).vmBackups.get(await chooseInstance(session));
-    return use({ instance: catalog.instance, volume: catalog.disks[0]?.volume ?? allDisksOf(catalog.instance), catalog });
+    const catalog = await clientOf(api).vmBackups.get(await requireOneInstance(machine));
+    const volume = catalog.disks[0]?.volume ?? from;
+    return use({ volume, from, owner: name, known: catalog.backups, listCommand: `${list} --refresh`, catalog });
   }
   if (repository === undefined)
     throw new Failure(exit.notFound, `there is no workload ${workload}`, "if it is in a repository, name that with --repository");
@@ -53,7 +53,7 @@ export async function withSource<T>(session: MachineSession, use: (source: Sourc
   const body = { repository, ...(tenant !== undefined && { tenant }) };
   const { answer } = await clientOf(api).vmBackups.openRepository(reader, once({ body }));
   try {
-    return await use({ instance: given ?? `${workload}.0`, volume: answer.volume, repository });
+    return await use({ volume: answer.volume, from, owner: name, known: [], listCommand: `${list} --repository …`, repository });
   } finally {
     await clientOf(api)
       .workloads.remove(reader, once({ body: { purge: true } }))
@@ -84,41 +84,16 @@ function parseRepository(call: Invocation): Repository | undefined {
   };
 }
 
-/** Has a node read the repository. `others`: the other machines that it has backups of. */
-export async function listStored(session: MachineSession, { instance, volume, catalog }: Source) {
-  const { backups = [], others = [] } = await listBackups(session, volume, allDisksOf(instance));
-  return {
-    // Only the job that makes a backup tells its size.
-    backups: backups.map((backup) => catalog?.backups.find(({ id }) => id === backup.id) ?? backup),
-    others: others.map((other) => other.slice(0, other.lastIndexOf("."))),
-  };
-}
-
-/** The backup that `--backup` and `--at` mean. Without them it is the newest. */
-export async function chooseBackup(session: MachineSession, source: Source): Promise<Backup> {
-  const { call } = session;
-  const { instance, catalog } = source;
-  const named = call.text("backup")?.toLowerCase();
-  const at = call.text("at");
-  const until = at === undefined ? Infinity : parseMoment(at, Date.now());
-  const listCommand = `aether workload backup list ${instance}${catalog === undefined ? " --repository …" : " --refresh"}`;
-  const seeList = `see: ${listCommand}`;
-  if (named !== undefined && at !== undefined)
-    throw usage("--backup and --at do not go together", "see: aether workload restore --help");
-  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
-  if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
-    throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, seeList);
-  const pick = (backups: readonly Backup[] = []) => pickBackup(backups, named, until, instance, listCommand);
-  const known = pick(catalog?.backups);
-  if (known !== undefined) return known;
-  const { backups, others } = await listStored(session, source);
-  const found = pick(backups);
-  if (found !== undefined) return found;
-  if (backups.length > 0)
-    throw new Failure(exit.notFound, `the repository has no backup of ${instance} ${named ?? "that old"}`, seeList);
+export async function chooseBackup(machine: Machine, source: Source): Promise<BackupChoice> {
+  const { volume, from, owner, listCommand } = source;
+  const selector = parseSelector(machine);
+  const { backup, listed: { backups = [], others = [] } = {} } = await findBackup(machine, source, selector);
+  if (backup !== undefined)
+    return { volume, from, backup: backup.id, what: `backup ${backup.id} of ${momentText(backup.at)} (${holdsText(backup)})` };
+  if (backups.length > 0) throw noBackup(`backup of ${owner}`, selector, `see: ${listCommand}`);
   const ofVolumes =
-    `under [volume_backup] its repository is ADDRESS/workload.${session.workload}; ` +
+    `under [volume_backup] its repository is ADDRESS/workload.${machine.workload}; ` +
     "for the backups of single volumes, see: aether volume restore --help";
-  const hint = others.length > 0 ? `it has some of ${others.join(", ")}` : ofVolumes;
-  throw new Failure(exit.notFound, `the repository has no backup of the whole machine ${instance}`, hint);
+  const hint = others.length > 0 ? `it has some of ${others.map(parentOf).join(", ")}` : ofVolumes;
+  throw noBackup(`backup of the whole machine ${owner}`, selector, hint);
 }

@@ -1,0 +1,127 @@
+/** The restores of one volume. */
+import { beforeRenameHint } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { pathsMax } from "@aether/core/internal/storage/job/limits";
+import type { JobTask } from "@aether/core/internal/storage/job/shapes";
+import { isPartial } from "@aether/core/internal/storage/job/state";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { readVolume } from "../../base/placement/volumes.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { checkedVolume, readCatalog, requestJob } from "./api.ts";
+import { findBackup, noBackup, parseSelector, pickBackup, requireSnapshot, type BackupChoice } from "./choose.ts";
+import { downloadPaths } from "./download.ts";
+import { readPlan, requireUndo } from "./plan.ts";
+import { replaceData } from "./restore.ts";
+import { checkedPath } from "./stream.ts";
+import type { Restore, Subject } from "./subject.ts";
+import { backupText, foreignText, newerForeignText, warningsOf } from "./text.ts";
+import { oneJob } from "./work.ts";
+
+export const otherRestores = {
+  to: (volume: Subject) => downloadPaths(volume, readPaths(volume), () => chooseBackup(volume)),
+  aside: async (volume: Subject) => replaceData(volume, await planReclaim(volume)),
+};
+
+export async function planRestore(volume: Subject): Promise<Restore> {
+  const paths = readPaths(volume);
+  // A script's empty variable must not turn the restore of one path into that of the whole volume.
+  if (paths.includes("")) throw usage("--path names the whole volume", "for that, leave out --path");
+  if (paths.length > pathsMax) throw usage(`a restore takes at most ${pathsMax} paths`, "name the folder that holds them");
+  const { from, backup, what, at } = await chooseBackup(volume);
+  const node = volume.call.text("node");
+  const [path, ...morePaths] = paths;
+  const part = { ...(path !== undefined && { path }), ...(morePaths.length > 0 && { morePaths }) };
+  return planTask(volume, { kind: "restore", from, backup, ...(node !== undefined && { node }), ...part }, what, at);
+}
+
+export async function planRevert(volume: Subject, name: string): Promise<Restore> {
+  const { at } = requireSnapshot(volume, (await readCatalog(volume.api, volume.name)).snapshots, name);
+  return planTask(volume, { kind: "rollback", name }, `snapshot ${name} of ${momentText(at)}`, at);
+}
+
+export async function planUndo(volume: Subject): Promise<Restore> {
+  const { task, at } = await requireUndo(volume, volume.name);
+  return planTask(volume, task, `what it held until ${momentText(at)}`);
+}
+
+async function planReclaim(volume: Subject): Promise<Restore> {
+  const { api, call, name } = volume;
+  const named = call.text("aside");
+  const found = (await readCatalog(api, name)).setAside?.find(({ id }) => id === named);
+  const seeList = `see: aether volume backup list ${name}`;
+  if (found === undefined)
+    throw new Failure(exit.notFound, `${name} has no data ${JSON.stringify(named)} that is set aside`, seeList);
+  const { node, time, at } = found;
+  return planTask(volume, { kind: "reclaim", node, time }, `what ${node} set aside at ${momentText(at)}`);
+}
+
+async function planTask(volume: Subject, task: JobTask, what: string, dataAt?: number): Promise<Restore> {
+  const { api, name } = volume;
+  const { plans, fates, secrets, consent } = await readPlan(volume, [name], {
+    node: "node" in task ? task.node : undefined,
+    dataAt,
+  });
+  const excluded = task.kind === "restore" ? plans[0]?.excluded : undefined;
+  const leftOut =
+    excluded && `backups leave out ${printable(excluded.join(", "))}; what this backup has left out stays as it is\n`;
+  const part = isPartial(task) ? `${readPaths(volume).join(", ")} in ` : "";
+  return {
+    volumes: [name],
+    plan: [fates, leftOut, isPartial(task) ? "" : secrets].join(""),
+    question: `this replaces ${part || "the data of "}${name} with ${what}${formatRestarts(await readVolume(api, name))}`,
+    request: async () =>
+      oneJob(await requestJob(api, name, task, consent), ({ node }) => `${part}${name} on ${node} is restored from ${what}`),
+  };
+}
+
+function formatRestarts(volume: VolumeShown | undefined): string {
+  if (volume?.inUse !== true) return "";
+  return volume.users === undefined ? ", and restarts its instance" : `, and restarts its users: ${volume.users.join(", ")}`;
+}
+
+function readPaths({ call }: Subject): readonly string[] {
+  return [...new Set(call.texts("path").map(checkedPath))];
+}
+
+/** With `--from-volume`, it is a backup of that volume. */
+export async function chooseBackup(subject: Subject): Promise<BackupChoice> {
+  const { api, call, shell, name: volume } = subject;
+  const from = checkedVolume(call.text("from-volume") ?? volume);
+  const selector = parseSelector(subject);
+  const catalog = await readCatalog(api, volume);
+  shell.err(warningsOf(catalog));
+  const isOwn = from === volume;
+  const series = {
+    volume,
+    from,
+    owner: from,
+    known: isOwn ? catalog.backups : [],
+    listCommand: `aether volume backup list ${volume}`,
+  };
+  const whose = isOwn ? "" : `${from}'s `;
+  // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
+  if (selector.named !== undefined) {
+    const known = pickBackup(series, series.known, selector);
+    return {
+      volume,
+      from,
+      backup: selector.named,
+      what: `${whose}backup ${known === undefined ? selector.named : backupText(known)}`,
+      at: known?.at,
+    };
+  }
+
+  const { backup, listed } = await findBackup(subject, series, selector);
+  const { foreign = [] } = listed ?? catalog;
+  if (backup === undefined) {
+    const { others = [] } = listed ?? {};
+    const hint =
+      others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: ${subject.statusCommand}`;
+    throw noBackup(`backup of ${from}`, selector, foreignText(foreign) ?? `${hint}; ${beforeRenameHint}`);
+  }
+  shell.err(newerForeignText(foreign, backup.at, selector.until));
+  if (backup.isOwnerUnknown === true)
+    shell.err(`warning: backup ${backup.id} does not say whose it is; any volume that had the id ${from} may have made it\n`);
+  return { volume, from, backup: backup.id, what: `${whose}backup ${backupText(backup)}`, at: isOwn ? backup.at : undefined };
+}

@@ -1,0 +1,102 @@
+/** One volume as the subject of backups and snapshots: a set of one. Its restores are in volume-restore.ts. */
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { JobTask } from "@aether/core/internal/storage/job/shapes";
+import { checkedVolume, listBackups as readRepository, readCatalog, requestJob, type ConnectedSession } from "./api.ts";
+import { requireSnapshot } from "./choose.ts";
+import { listFiles, printFiles } from "./files.ts";
+import { checkedPath } from "./stream.ts";
+import type { Listing, Removal, Row, Subject, SubjectKind, Work } from "./subject.ts";
+import { consistencyText, describeSnapshot, foreignText, holdsText, warningsOf } from "./text.ts";
+import { bindVerbs } from "./verbs.ts";
+import { chooseBackup, otherRestores, planRestore, planRevert, planUndo } from "./volume-restore.ts";
+import { oneJob } from "./work.ts";
+
+export const volumeKind: SubjectKind<Subject> = {
+  open,
+  backUp,
+  listBackups,
+  showBackup,
+  verify,
+  takeSnapshot,
+  listSnapshots,
+  planRemoval,
+  planRestore,
+  planRevert,
+  planUndo,
+  otherRestores,
+};
+export const runVerb = bindVerbs(volumeKind);
+
+function open(session: ConnectedSession): Subject {
+  const name = checkedVolume(session.call.arg("volume"));
+  return { ...session, noun: "volume", name, confirmation: name, statusCommand: `aether volume show ${name}` };
+}
+
+async function request({ api, name }: Subject, task: JobTask, describe: (job: JobShown) => string): Promise<Work> {
+  return oneJob(await requestJob(api, name, task), describe);
+}
+
+function backUp(volume: Subject): Promise<Work> {
+  return request(volume, { kind: "backup" }, ({ outcome: { backup } }) => {
+    const { bytes = 0, addedBytes = 0, consistency = "none" } = backup ?? {};
+    return `backup ${backup?.id} of ${volume.name}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;
+  });
+}
+
+/** Lists all that `restore` can go back to. */
+async function listBackups(volume: Subject): Promise<Listing> {
+  const { api, call, name } = volume;
+  const from = checkedVolume(call.text("from-volume") ?? name);
+  const listed = from !== name || call.switched("refresh") ? await readRepository(volume, name, from) : undefined;
+  const catalog = await readCatalog(api, name);
+  const { backups = [], snapshots, setAside = [] } = from === name ? catalog : { backups: listed?.backups, snapshots: [] };
+  const { others = [], foreign = [] } = listed ?? {};
+  const rows: Row[] = [
+    ...backups.map((backup) => ({ ...backup, kind: "backup", holds: holdsText(backup) })),
+    ...snapshots.map((each) => ({ id: each.name, at: each.at, kind: "snapshot", bytes: null, holds: describeSnapshot(each) })),
+    ...setAside.map((aside) => ({ ...aside, kind: "aside", bytes: null, holds: `the last data of ${aside.node}` })),
+  ];
+  const notes = [
+    others.length === 0 ? "" : `note: the repository also has backups of ${others.join(", ")}; name one with --from-volume\n`,
+    foreign.length === 0 ? "" : `note: ${foreignText(foreign)}\n`,
+    warningsOf(catalog),
+  ];
+  return {
+    json: { volume: from, backups, snapshots, setAside, others, foreign },
+    rows: rows.toSorted((a, b) => a.at - b.at),
+    owner: from,
+    mayBeStale: listed === undefined && catalog.repository !== null,
+    notes: notes.join(""),
+  };
+}
+
+async function showBackup(volume: Subject): Promise<void> {
+  const path = checkedPath(volume.call.args["path"] ?? "");
+  const choice = await chooseBackup(volume);
+  await printFiles(volume, { volume: choice.from }, choice, listFiles(volume, choice, path));
+}
+
+function verify(volume: Subject): Promise<Work> {
+  const describe = ({ node }: JobShown) => `${node} has read the whole repository of ${volume.name}, and found no error`;
+  return request(volume, { kind: "verify" }, describe);
+}
+
+function takeSnapshot(volume: Subject, name: string | undefined): Promise<Work> {
+  return request(volume, { kind: "snapshot", ...(name !== undefined && { name }) }, ({ node, outcome: { snapshot } }) => {
+    const what = `snapshot ${snapshot?.name} of ${volume.name}`;
+    if (node === null) return `${what} is blank, since the volume has no data yet`;
+    return `${what} is on ${node} (${consistencyText[snapshot?.consistency ?? "none"]})`;
+  });
+}
+
+async function listSnapshots({ api, name }: Subject): Promise<Listing> {
+  const { snapshots } = await readCatalog(api, name);
+  const rows = snapshots.map((each) => ({ id: each.name, at: each.at, holds: describeSnapshot(each) }));
+  return { json: { volume: name, snapshots }, rows };
+}
+
+async function planRemoval(volume: Subject, name: string): Promise<Removal> {
+  const { at } = requireSnapshot(volume, (await readCatalog(volume.api, volume.name)).snapshots, name);
+  return { at, request: (words) => request(volume, { kind: "remove-snapshot", name }, () => words) };
+}
