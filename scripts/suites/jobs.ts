@@ -38,7 +38,7 @@ export const checks: Readonly<Record<string, readonly string[]>> = {
 
 /** The names of the suite's checks, and its test files. */
 export function listParts(suite: Suite, files: readonly string[]): readonly string[] {
-  const ownChecks = suite.when === "first" ? Object.keys(checks) : [];
+  const ownChecks = suite.hasChecks === true ? Object.keys(checks) : [];
   return [...ownChecks, ...listTests(suite, files)];
 }
 

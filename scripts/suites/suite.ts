@@ -7,6 +7,8 @@ export interface Suite {
    * when its subject has changed.
    */
   readonly when?: "first" | "always" | "by-hand";
+  /** It runs the `checks` of jobs.ts too. */
+  readonly hasChecks?: true;
   /** Where its `*.test.ts` are. */
   readonly unit?: readonly string[];
   /** Where its `*.process.test.ts` are. */

@@ -8,14 +8,24 @@ import { promiseSuites } from "./promise-suites.ts";
 import { rentedSuites } from "./rented-suites.ts";
 import { domains, operations, type Suite } from "./suite.ts";
 
+const everything = ["packages", "bench", "scripts", "packaging", "docs", "fixtures", "README.md", "package-lock.json"];
+
 export const suites: readonly Suite[] = [
   {
     name: "quick",
-    about: "types, lint, format, unit tests, a slice of the simulator, and short journeys",
+    about: "unit and property tests, a slice of the simulator, and a short journey",
     when: "first",
     unit: ["packages", "bench", "scripts", "packaging", "packages/sim/src/simulation.test.ts", "packages/sim/src/checks"],
-    process: ["packages/cli/src/journey/short-journey.process.test.ts", "packages/cli/src/readme.process.test.ts"],
-    covers: ["packages", "bench", "scripts", "packaging", "docs", "fixtures", "README.md", "package-lock.json"],
+    process: ["packages/cli/src/journey/short-journey.process.test.ts"],
+    covers: everything,
+  },
+  {
+    name: "checks",
+    about: "types, lint and format of all files, and the README as it is written",
+    when: "always",
+    hasChecks: true,
+    process: ["packages/cli/src/readme.process.test.ts"],
+    covers: everything,
   },
   ...promiseSuites,
   {
