@@ -189,9 +189,9 @@ function importData(story: Story): void {
     await compose("up --detach --wait");
     await gallery.write(curl, oldHost.address, "elder");
     await eventually(async () => expect(await gallery.read(curl, oldHost.address, words)).toMatchObject({ database: ["elder"] }));
-    await compose("stop");
 
-    await rented.aether(`import data gallery --docker-host ssh://root@${oldHost.address} --replace`);
+    await rented.aether(`import data gallery --docker-host ssh://root@${oldHost.address} --switch-over --replace`);
+    expect(await compose("ps --quiet --status running")).toBe("");
     await story.expectWords(gallery, ["elder"]);
     await story.write(gallery, "fir");
   });

@@ -31,7 +31,7 @@ const readRows = async (): Promise<string> => (await operator.run("exec", "db", 
 
 it("the default file makes a cluster of three members", slow, async () => {
   expectExit(await operator.run("cluster", "bootstrap", "--config", operator.file), exit.done);
-  expect((await readStatus()).nodes).toHaveLength(3);
+  expect((await readStatus()).members).toHaveLength(3);
 });
 
 it("a deployed application answers, and a renamed volume does not lose its data", slow, async () => {
@@ -54,7 +54,7 @@ it("a backup brings a removed application back, with its data", slow, async () =
   const triggered = await operator.run("backup", "trigger");
   const [, commit = ""] = /commit (\w+)/.exec(triggered.stdout) ?? [];
   expectExit(await operator.run("backup", "verify"), exit.done);
-  expectExit(await operator.run("app", "remove", "shop", "--yes"), exit.done);
+  expectExit(await operator.run("app", "remove", "hello", "--yes"), exit.done);
   expectExit(await operator.run("backup", "restore", commit, "--yes"), exit.done);
   await expect.poll(visit, patiently).toContain("Hello from");
   await expect.poll(readRows, patiently).toBe("an order\n");
@@ -62,8 +62,8 @@ it("a backup brings a removed application back, with its data", slow, async () =
 
 it("the cluster grows by a member, and serves after its leader is killed", slow, async () => {
   expectExit(await operator.run("cluster", "scale", "--nodes", "4"), exit.done);
-  const { nodes, leader } = await readStatus();
-  expect(nodes).toHaveLength(4);
+  const { members, leader } = await readStatus();
+  expect(members).toHaveLength(4);
   await operator.killMember(leader ?? "");
   await expect.poll(async () => (await readStatus()).leader ?? leader, patiently).not.toBe(leader);
   await expect.poll(visit, patiently).toContain("Hello from");

@@ -350,8 +350,8 @@ export class NodeWork implements Work {
   }
 
   async relieveDiskPressure(): Promise<void> {
-    for (const { task, why } of await this.#pressure.findEvictions(this.#listDiskUsers())) {
-      this.#supervisor.evict(task.id, why);
+    for (const { task, why, isForVolume } of await this.#pressure.findEvictions(this.#listDiskUsers())) {
+      this.#supervisor.evict(task.id, why, isForVolume ? "no-room" : "evicted");
       // Its own grace period could be long enough to fill the rest.
       await (await this.runtimes.of(task)).stop(task, Math.min(task.template.stop.graceMs, pressureGraceMs));
     }

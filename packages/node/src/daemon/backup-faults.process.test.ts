@@ -99,8 +99,12 @@ describe("backups that a cluster makes by itself", () => {
     expect(failed.pushFailed?.hint).toContain("--force");
     expect((await operator.ask("POST", first().address, "/v1/backups/push", {})).status).toBe(409);
     const forced = await operator.ask("POST", first().address, "/v1/backups/push", { force: true });
-    expect(forced).toMatchObject({ status: 200, body: { commit: failed.last?.commit, forced: true } });
-    await until("the alert is gone", ({ pushFailed, pushed }) => pushFailed === null && pushed?.commit === failed.last?.commit);
+    expect(forced).toMatchObject({ status: 200, body: { forced: true } });
+    // The refused push may have been that of an earlier backup.
+    const readRemoteHead = () => execFileSync("git", ["-C", remote, "rev-parse", "main"], { encoding: "utf8" }).trim();
+    await until("the alert is gone", ({ pushFailed, pushed, last }) =>
+      [pushed?.commit, last?.commit].every((commit) => pushFailed === null && commit === readRemoteHead()),
+    );
   });
 
   it.skipIf(noDisk !== null)("fail when their disk is full, say so, and are made when it has room again", async () => {

@@ -10,7 +10,7 @@ export const importDataCommand: CommandSpec = {
     "modes are kept. See docs/guides/delivery/compose-move.md.",
   examples: [
     { line: "aether import data shop --dry-run", about: "what it would copy from this computer" },
-    { line: "aether import data shop --docker-host ssh://root@old --replace", about: "" },
+    { line: "aether import data shop --docker-host ssh://root@old --switch-over --replace", about: "" },
   ],
   args: [{ name: "application", about: "the deployed project", completion: "app" }],
   flags: [
@@ -18,7 +18,8 @@ export const importDataCommand: CommandSpec = {
     text("project", "NAME", "its name there (default: the application's)"),
     { ...text("volume", "NAME", "only this volume"), many: true },
     { name: "replace", kind: "switch", about: "delete what the volumes hold" },
-    { name: "while-running", kind: "switch", about: "although containers of the project run there" },
+    { name: "switch-over", kind: "switch", about: "copy while the project runs, and stop it there for the last changes" },
+    { name: "while-running", kind: "switch", about: "copy once, and stop nothing; a database may be damaged" },
     { name: "dry-run", kind: "switch", about: "show what would be copied; change nothing" },
     timeout("how long to wait for the services to stop (default 5m)"),
   ],

@@ -14,6 +14,7 @@ export interface DockerMount {
 }
 
 export interface DockerContainer {
+  readonly Id: string;
   readonly Name: string;
   readonly Image: string;
   readonly State: { readonly Running: boolean };
@@ -23,6 +24,20 @@ export interface DockerContainer {
 
 export const projectLabel = "com.docker.compose.project";
 export const serviceLabel = "com.docker.compose.service";
+
+/** Its value is "SERVICE:CONDITION:RESTART,…". */
+const dependsOnLabel = "com.docker.compose.depends_on";
+
+/** Each wave has the containers that none of the later ones needs. */
+export function inStopOrder(containers: readonly DockerContainer[]): readonly (readonly DockerContainer[])[] {
+  if (containers.length === 0) return [];
+  const dependencies = containers.flatMap(({ Config }) => Config.Labels?.[dependsOnLabel]?.split(",") ?? []);
+  const needed = new Set(dependencies.map((dependency) => dependency.split(":")[0]));
+  const { now = [], later = [] } = Object.groupBy(containers, ({ Config }) =>
+    needed.has(Config.Labels?.[serviceLabel]) ? "later" : "now",
+  );
+  return now.length === 0 ? [later] : [now, ...inStopOrder(later)];
+}
 
 export class DockerHost {
   readonly #env: NodeJS.ProcessEnv;
@@ -38,6 +53,28 @@ export class DockerHost {
   async listContainers(): Promise<readonly DockerContainer[]> {
     const ids = (await text(this.#run("ps", "--all", "--quiet", `--filter=label=${projectLabel}`))).split("\n").filter(Boolean);
     return ids.length === 0 ? [] : (JSON.parse(await text(this.#run("container", "inspect", ...ids))) as DockerContainer[]);
+  }
+
+  /** Why the data of these mounts cannot be read at their paths on the host, as the containers see it. Null if it can. */
+  async findPathObstacle(mounts: readonly DockerMount[]): Promise<string | null> {
+    const security = await text(this.#run("info", "--format={{.SecurityOptions}}"));
+    if (/rootless|userns/.test(security)) return "that Docker maps users, so the files on its host have other owners";
+    for (const { Name: name } of mounts) {
+      if (name === undefined) continue;
+      // Such a volume's path is an empty folder once its containers have stopped.
+      const kind = await text(this.#run("volume", "inspect", "--format={{.Driver}} {{len .Options}}", "--", name));
+      if (kind.trim() !== "local 0") return `Docker mounts the volume ${name} only while a container uses it`;
+    }
+    return null;
+  }
+
+  /** A service stops before those that it depends on, as with `docker compose stop`. */
+  async stop(containers: readonly DockerContainer[]): Promise<void> {
+    for (const wave of inStopOrder(containers)) await text(this.#run("stop", ...wave.map(({ Id }) => Id)));
+  }
+
+  async start(containers: readonly DockerContainer[]): Promise<void> {
+    for (const wave of inStopOrder(containers).toReversed()) await text(this.#run("start", ...wave.map(({ Id }) => Id)));
   }
 
   /**

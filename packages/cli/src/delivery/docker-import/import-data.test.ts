@@ -3,8 +3,9 @@ import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { beforeEach, expect, it } from "vitest";
-import { projectLabel, serviceLabel } from "./docker-host.ts";
-import { importData, type Session } from "./import-data.ts";
+import { inStopOrder, projectLabel, serviceLabel } from "./docker-host.ts";
+import { importData } from "./import-data.ts";
+import type { Session } from "./session.ts";
 
 const usual = { state: "running", isSourceRunning: false, hasData: false, breaks: false, typed: "", hasUnplaced: false };
 let played = { ...usual };
@@ -42,9 +43,10 @@ async function openStream(_context: unknown, _instance: unknown, { wholeVolume }
   return { end: { transmit }, stderr: Readable.from([]), exited: exited.promise };
 }
 
-const docker: Session["docker"] = {
+const docker: Pick<Session["docker"], "listContainers" | "archive"> = {
   listContainers: async () => [
     {
+      Id: "1",
       Name: "/shop-db-1",
       Image: "image",
       State: { Running: played.isSourceRunning },
@@ -100,6 +102,7 @@ it("stops the services, copies, and starts them again", async () => {
 it("refuses while the project runs on the Docker host, unless told", async () => {
   played.isSourceRunning = true;
   await expect(importWith()).rejects.toThrow("still run on the Docker host: shop-db-1");
+  await expect(importWith("switch-over")).rejects.toThrow("the nodes fetch the data by ssh");
   expect(steps).toEqual([]);
   await importWith("while-running");
   expect(steps).toContain("filled");
@@ -134,4 +137,18 @@ it("starts nothing after a copy that has failed, and no service that was stopped
   played.breaks = false;
   await importWith();
   expect(steps).toEqual(["stop", "filled"]);
+});
+
+it("stops a service on the old host before those that it depends on", () => {
+  const dependencies = {
+    db: "",
+    cache: "",
+    web: "db:service_healthy:false,cache:service_started:false",
+    proxy: "web:service_started:false",
+  };
+  const containers = Object.entries(dependencies).map(([name, dependsOn]) => {
+    const Labels = { [serviceLabel]: name, "com.docker.compose.depends_on": dependsOn };
+    return { Id: name, Name: name, Image: "", State: { Running: true }, Config: { Labels }, Mounts: [] };
+  });
+  expect(inStopOrder(containers).map((wave) => wave.map(({ Id }) => Id))).toEqual([["proxy"], ["web"], ["db", "cache"]]);
 });

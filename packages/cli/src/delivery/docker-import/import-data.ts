@@ -6,40 +6,26 @@ import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { tarEnd } from "@aether/node/internal/host/tar";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withConnection, type Connection } from "../../base/context/connection.ts";
+import { withConnection } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { bytesText } from "../../base/nodes/profile.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
-import type { Invocation, Run } from "../../base/terminal/command.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { openStream } from "../../workloads/exec/stream.ts";
 import { toName } from "@aether/core/internal/workloads/names/to-name";
 import { readService, readServices, servicesNamed } from "../deploy/targets.ts";
 import { DockerHost, projectLabel, type DockerContainer } from "./docker-host.ts";
-import { pairVolumes, type Pair, type Service, type Source } from "./pairs.ts";
-
-interface Copy extends Pair {
-  readonly source: Source;
-  readonly fullName: string;
-  readonly node: string;
-  readonly usedBytes: number;
-  /** What the volume holds may be deleted. */
-  readonly replaces: boolean;
-}
-
-export interface Session {
-  readonly connection: Connection;
-  readonly call: Invocation;
-  readonly shell: Shell;
-  readonly docker: Pick<DockerHost, "listContainers" | "archive">;
-  readonly openStream: typeof openStream;
-}
+import { lendPath } from "./lent-path.ts";
+import { pairVolumes, type Pair, type Service } from "./pairs.ts";
+import { placeOf, sourceText, type Copy, type Session } from "./session.ts";
+import { requireSwitchable, switchOver } from "./switch-over.ts";
 
 /** The exit code of the node's script for a volume that has data. */
 const hasDataCode = 4;
@@ -48,7 +34,8 @@ const emptyBytesMax = 64 * 1024;
 
 export const run: Run = (call, shell) =>
   withConnection(call, shell, async (connection) => {
-    await importData({ connection, call, shell, docker: new DockerHost(shell.env, call.text("docker-host")), openStream });
+    const docker = new DockerHost(shell.env, call.text("docker-host"));
+    await importData({ connection, call, shell, docker, openStream, lendPath });
     return exit.done;
   });
 
@@ -59,8 +46,14 @@ export async function importData(session: Session): Promise<void> {
   const containers = await findProject(session, application);
   const copies = await planCopies(session, pairVolumes(await readTemplates(connection.api, shown), containers));
   const isDry = call.switched("dry-run");
-  if (!isDry) refuseRunning(call, containers);
-  const sizes = isDry ? [] : await whileStopped(session, shown, await withConsent(session, application, copies));
+  let sizes: readonly number[] = [];
+  if (!isDry) {
+    const switchesOver = await chooseSwitchOver(session, containers);
+    if (switchesOver) await requireSwitchable(session, copies);
+    const agreed = await withConsent(session, application, copies);
+    const copyAll = () => (switchesOver ? switchOver(session, agreed, containers) : copyInTurn(session, agreed));
+    sizes = await whileStopped(session, shown, agreed, copyAll);
+  }
   const volumes = copies.map((copy, at) => ({ volume: copy.fullName, source: sourceText(copy), bytes: sizes[at] ?? null }));
   const lines = volumes.map(({ volume, source, bytes }) =>
     printable(`${bytes === null ? "would copy" : `copied ${bytesText(bytes)} of`} ${source} to ${volume}`),
@@ -68,8 +61,6 @@ export async function importData(session: Session): Promise<void> {
   const next = isDry ? [] : [`next: aether app show ${application}`];
   printResult(call, shell, { application, copied: !isDry, volumes }, [...lines, ...next].join("\n"));
 }
-
-const sourceText = ({ source: { mount } }: Copy): string => mount.Name ?? mount.Source;
 
 async function findProject({ call, docker }: Session, application: string): Promise<readonly DockerContainer[]> {
   const projects = Map.groupBy(await docker.listContainers(), ({ Config }) => Config.Labels?.[projectLabel] ?? "");
@@ -120,14 +111,14 @@ async function planCopies({ connection, call, shell }: Session, pairs: readonly 
   throw new Failure(exit.notFound, message, "deploy the Compose file first, then see: aether volume list");
 }
 
-function refuseRunning(call: Invocation, containers: readonly DockerContainer[]): void {
+/** A project that runs is copied in passes. That stops it in the end, so a person is asked, and a script must have said so. */
+async function chooseSwitchOver({ call, shell }: Session, containers: readonly DockerContainer[]): Promise<boolean> {
+  if (call.switched("switch-over")) return true;
   const running = containers.filter(({ State }) => State.Running).map(({ Name }) => printable(Name.slice(1)));
-  if (running.length > 0 && !call.switched("while-running"))
-    throw new Failure(
-      exit.rejected,
-      `containers of the project still run on the Docker host: ${running.join(", ")}`,
-      "run docker compose stop there; --while-running copies all the same, and a database's copy may then be damaged",
-    );
+  if (running.length === 0 || call.switched("while-running")) return false;
+  const what = `Containers still run on the Docker host: ${running.join(", ")}. This copies their data, stops them, and copies the last changes`;
+  await confirm(shell, what, false, "--switch-over");
+  return true;
 }
 
 /** Most services write at their first start. So at a terminal it asks, where a script is refused. The sizes that members know may be old. */
@@ -157,6 +148,7 @@ async function whileStopped(
   session: Session,
   shown: readonly ServiceShown[],
   copies: readonly Copy[],
+  copyAll: () => Promise<readonly number[]>,
 ): Promise<readonly number[]> {
   const { stops } = clientOf(session.connection.api);
   // Its stop would be refused, after others have been accepted.
@@ -172,14 +164,14 @@ async function whileStopped(
   const startAgain = async (): Promise<void> => {
     for (const { name } of running) await stops.startService(name, once());
   };
-  const sizes: number[] = [];
+  let sizes: readonly number[] = [];
   const filled: Copy[] = [];
   try {
     await awaitStop(session, shown);
     // An empty archive changes nothing, and the node first says whether the volume has data.
     for (const copy of copies.filter(({ replaces }) => !replaces))
       if ((await upload(session, copy, [tarEnd])).code === hasDataCode) filled.push(copy);
-    for (const copy of filled.length > 0 ? [] : copies) sizes.push(await copyVolume(session, copy));
+    if (filled.length === 0) sizes = await copyAll();
   } catch (error) {
     session.shell.err(`the services stay stopped; repeat the import, and then run: aether app start ${shown[0]?.application}\n`);
     throw error;
@@ -197,6 +189,13 @@ async function awaitStop({ connection, call, shell }: Session, shown: readonly S
     const late = services.find(({ state }) => state !== "stopped");
     return late === undefined ? { ready: null } : { waiting: `${nameInApplication(late)} stops` };
   }).finally(() => progress.end());
+}
+
+/** Through this computer, for a Docker host that the nodes cannot reach. */
+async function copyInTurn(session: Session, copies: readonly Copy[]): Promise<readonly number[]> {
+  const sizes: number[] = [];
+  for (const copy of copies) sizes.push(await copyVolume(session, copy));
+  return sizes;
 }
 
 /** Resolves with the size of its archive. */
@@ -233,11 +232,8 @@ async function copyVolume(session: Session, copy: Copy): Promise<number> {
 }
 
 async function upload({ connection, openStream: open }: Session, copy: Copy, archive: Iterable<Buffer> | AsyncIterable<Buffer>) {
-  const { workload, name, node, replaces } = copy;
-  const placement = `${workload}.0`;
-  const wholeVolume = { name, replaces };
-  const request = { t: "upload", placement, atRest: true, path: ".", name, wholeVolume } as const;
-  const stream = await open(connection.context, { workload, name: placement, node }, request);
+  const { instance, request } = placeOf(copy);
+  const stream = await open(connection.context, instance, { t: "upload", ...request, name: copy.name });
   const [, errors, code] = await Promise.all([stream.end.transmit(channels.stdin, archive), text(stream.stderr), stream.exited]);
   return { code, errors };
 }

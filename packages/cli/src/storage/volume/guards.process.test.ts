@@ -1,5 +1,5 @@
 /** A volume on a host that an operator and a program have arranged too, by the real commands. The tests build on each other. */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { canMount, mountShare } from "@aether/node/internal/testing/bind-mount";
@@ -51,6 +51,18 @@ describe.skipIf(!canMount)("a volume on a host", { timeout: 180_000 }, () => {
     writeFileSync(join(operator.folder, "site/uploads/photo"), "old");
     await aether(`workload cp ${join(operator.folder, "site")} web:`);
     expect(readFileSync(join(folder, "photo"), "utf8")).toBe("old");
+  });
+
+  it("shows what takes its room, and gives up a folder, while its workload is stopped", async () => {
+    await aether("workload stop web");
+    mkdirSync(join(folder, "tmp"));
+    writeFileSync(join(folder, "tmp/large"), Buffer.alloc(2 ** 20));
+    expect(await aether("workload files web:site/uploads")).toMatch(/1 MiB +tmp\n.* photo\n/);
+    await aether("workload files web:site/uploads/tmp --delete", exit.rejected);
+    expect(await aether("workload files web:site/uploads/. --delete --yes", exit.rejected)).toContain("the whole volume");
+    await aether("workload files web:site/uploads/tmp --delete --yes");
+    expect(readdirSync(folder)).toEqual(["photo"]);
+    await aether("workload start web");
   });
 
   it("starts empty after its removal while the host was away, and the old data can be brought back", async () => {

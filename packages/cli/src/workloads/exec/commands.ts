@@ -1,5 +1,5 @@
 import type { CommandSpec, Flag, NameSlot } from "../../base/terminal/command.ts";
-import { tableAndJson, text } from "../../base/terminal/flags.ts";
+import { tableAndJson, yes, text } from "../../base/terminal/flags.ts";
 
 export const workload = { name: "workload", about: "its name, or an instance such as web.1", completion: "workload" } as const;
 const instance = (otherwise: string): Flag => ({
@@ -92,5 +92,19 @@ export const accessCommands: readonly CommandSpec[] = [
     flags: [oneInstance],
     outputs: tableAndJson,
     load: () => import("./cp.ts"),
+  },
+  {
+    path: ["workload", "files"],
+    summary: "List or delete files in a volume",
+    about:
+      "It shows what takes the room in a folder, the largest first. The instance need\nnot run. PATH is the one that the instance sees.",
+    examples: [
+      { line: "aether workload files web:/uploads", about: "" },
+      { line: "aether workload files web:/uploads/tmp --delete", about: "with all that is in it" },
+    ],
+    args: [{ name: "path", about: "WORKLOAD:PATH", names: remotePath }],
+    flags: [oneInstance, { name: "delete", kind: "switch", about: "delete this file or folder" }, yes],
+    outputs: tableAndJson,
+    load: () => import("./files.ts"),
   },
 ];

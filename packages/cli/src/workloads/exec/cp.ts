@@ -17,7 +17,7 @@ import { moveInto, unpack } from "./unpack.ts";
 
 type Remote = Awaited<ReturnType<typeof findCopied>> & { readonly path: string };
 
-const remotePattern = /^([a-z0-9][a-z0-9.-]*):(.*)$/s;
+export const remotePattern = /^([a-z0-9][a-z0-9.-]*):(.*)$/s;
 const messageCharsMax = 1_000;
 
 export const run: Run = async (call, shell) => {
@@ -99,7 +99,10 @@ async function download({ context, instance, path, stale }: Remote, target: stri
   moveInto(Buffer.from(join(temporary, "item")), Buffer.from(to));
 }
 
-async function awaitRemoteSuccess({ stderr, exited }: Stream, { name, workload, atRest }: Remote["instance"]): Promise<void> {
+export async function awaitRemoteSuccess(
+  { stderr, exited }: Stream,
+  { name, workload, atRest }: Remote["instance"],
+): Promise<void> {
   let errorOutput = "";
   for await (const text of stderr.setEncoding("utf8")) errorOutput = (errorOutput + String(text)).slice(0, messageCharsMax);
   const code = await exited;

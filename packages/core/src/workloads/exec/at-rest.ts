@@ -1,5 +1,7 @@
 /** A copy from or to a volume whose instance does not run. Its path is the one that the instance would see. */
 import { memberAccessRefusal } from "../../identity/admin/openings.ts";
+import { scopeOf } from "../../identity/scope/rights.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -34,11 +36,15 @@ export function locateAtRest(
   if (refusal !== null) return refusal;
   const { kind, user } = template;
   if (kind === "vm") return reject("conflict", "only a machine that runs can read its disks", `aether workload start ${name}`);
-  const whole = request.t === "upload" ? request.wholeVolume : undefined;
+  // The node connects from its own network, which tenants and scopes are kept away from.
+  if (request.t === "pull" && (tenantOf(caller) ?? scopeOf(world, caller.name)) !== undefined)
+    return reject("forbidden", "only the cluster's operators can have a node fetch from another host", "leave out --switch-over");
+  const whole = "wholeVolume" in request ? request.wholeVolume : undefined;
   const found = whole === undefined ? entryAt(template, request.path) : entryNamed(template, whole.name);
   if (found === undefined) {
     const paths = template.volumes.map(({ path }) => path).join(", ") || "it has none";
-    return reject("not_found", `it is not running, so only its volumes can be reached: ${paths}`, "give a path in one of them");
+    const why = request.t === "files" ? "" : "it is not running, so ";
+    return reject("not_found", `${why}only its volumes can be reached: ${paths}`, "give a path in one of them");
   }
   const id = volumeIdOf(name, request.placement.slice(name.length + 1), found.entry);
   const volume = world.get(volumes, id);
@@ -48,7 +54,10 @@ export function locateAtRest(
   // Until the volume has been used, its folder may still hold data that another tenant's volume has left.
   if (volume.row.tenant !== null && !volume.row.used)
     return reject("conflict", `the volume ${id} has no data yet`, `see: aether workload show ${name}`);
-  const writes = request.t === "upload";
+  const deletes = request.t === "files" && request.deletes;
+  if (deletes && ["./", "."].includes(found.path))
+    return reject("invalid", "that is the whole volume", `name a file or folder in it, or see: aether volume remove --help`);
+  const writes = deletes || request.t === "upload" || request.t === "pull";
   if (writes && found.entry.readOnly === true)
     return reject("conflict", `the volume ${id} is read-only`, "change its access first");
   const { node, promotion } = volume.row;

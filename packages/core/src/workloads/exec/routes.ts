@@ -9,6 +9,7 @@ const placement = text(200);
 /** The member may go by its own rows if it has no leader. */
 const stale = Schema.optional(Schema.Boolean);
 const Word = matching(/^[^\0]*$/, "text without NUL");
+const FileName = matching(/^(?!\.\.$)[^/\0]+$/, "a file's name");
 const Cells = between(1, 65_535);
 
 const Cursor = Schema.Struct({ file: text(100), offset: Index });
@@ -75,13 +76,28 @@ export type ForwardRequest = typeof ForwardRequest.Type;
 /** With `atRest`: the archive becomes the whole content of the volume of this name, with its owners. */
 const WholeVolume = Schema.Struct({ name: Name, replaces: Schema.Boolean });
 
+/** Where a node fetches a volume's content by ssh. No value can be taken for an option. With `file`, the content is one file of that name. */
+const PullSource = Schema.Struct({
+  host: matching(/^(?:\w[\w.-]*|\[[\da-fA-F:.]+\])$/, "a host's name or address"),
+  port: between(1, 65_535),
+  user: matching(/^\w[\w.-]*$/, "a user's name"),
+  file: Schema.optionalKey(FileName),
+});
+export type PullSource = typeof PullSource.Type;
+
+const atRest = Schema.Literal(true);
+
 export const AccessRequest = Schema.Union([
   Exec,
+  // The answer is that of volume-files.sh.
+  Schema.Struct({ t: Schema.Literal("files"), placement, path: Word, atRest, deletes: Schema.Boolean }),
+  // The input is that of pull-volume.sh.
+  Schema.Struct({ t: Schema.Literal("pull"), placement, path: Word, atRest, wholeVolume: WholeVolume, source: PullSource }),
   Schema.Struct({ t: Schema.Literal("download"), ...copy }),
   Schema.Struct({
     t: Schema.Literal("upload"),
     ...copy,
-    name: matching(/^(?!\.\.$)[^/\0]+$/, "a file's name"),
+    name: FileName,
     wholeVolume: Schema.optionalKey(WholeVolume),
   }),
 ]);

@@ -20,6 +20,11 @@ const things: Record<string, Assignment> = {};
 const reportOf = (id: string) => work.observe().states[`placement/${id}`] as PlacementReport | undefined;
 const reaches = async (id: string, phase: string) =>
   assert.ok(await waitUntil(async () => reportOf(id)?.phase === phase, 60_000), `${id}: ${JSON.stringify(reportOf(id))}`);
+const awaitsRoom = async (id: string) =>
+  assert.ok(
+    await waitUntil(async () => reportOf(id)?.message.includes("it starts when there is room") === true, 60_000),
+    `${id}: ${JSON.stringify(reportOf(id))}`,
+  );
 
 // A refused placement deletes a volume that was made at its own index.
 let lastIndex = 0;
@@ -56,21 +61,17 @@ assert.deepEqual(phases(), ["running", "running", "running", "running"]);
 // The node's own files take most of the rest.
 writeFileSync(join(dataDir, "journal"), Buffer.alloc(83 * MiB));
 await work.relieveDiskPressure();
-for (const id of ["scratch.0.aa", "hoard.0.aa"]) await reaches(id, "failed");
-assert.deepEqual(phases(), ["running", "running", "failed", "failed"]);
-assert.match(reportOf("hoard.0.aa")?.message ?? "", /nearly full, and it has 50 MiB more than its reservations/);
+await reaches("scratch.0.aa", "failed");
+await awaitsRoom("hoard.0.aa");
+assert.deepEqual(phases(), ["running", "running", "failed", "restarting"]);
+assert.match(reportOf("hoard.0.aa")?.message ?? "", /nearly full, and volume hoard\.0\.data has 50 MiB more than its size/);
 
-// Its volume is still there, so the next instance waits for room.
-delete things["placement/hoard.0.aa"];
-place("hoard.0.bb", "mill");
-await reaches("hoard.0.bb", "refused");
-assert.match(reportOf("hoard.0.bb")?.message ?? "", /volume hoard\.0\.data has 50 MiB more than its size/);
+// Its volume is still there, so it waits for room, and then starts by itself.
 rmSync(join(dataDir, "journal"));
-place("hoard.0.cc", "mill");
-await reaches("hoard.0.cc", "running");
+await reaches("hoard.0.aa", "running");
 
 // Of the operator's own volumes, the one that takes the last room is stopped, and not the one that is furthest beyond its size.
-await write("hoard.0.cc", "data/file", 0);
+await write("hoard.0.aa", "data/file", 0);
 place("leak.0.aa", null);
 await reaches("leak.0.aa", "running");
 await work.relieveDiskPressure();
@@ -79,14 +80,14 @@ await write("leak.0.aa", "data/file", 20);
 await work.relieveDiskPressure();
 await write("leak.0.aa", "data/more", 6);
 await work.relieveDiskPressure();
-await reaches("leak.0.aa", "failed");
+await awaitsRoom("leak.0.aa");
 delete things["placement/leak.0.aa"];
 place("leak.0.bb", null);
 await reaches("leak.0.bb", "refused");
 assert.deepEqual(phases().slice(0, 2), ["running", "running"]);
 
 // Alone on its disk, it may take the rest.
-for (const id of ["modest.0.aa", "hoard.0.cc"]) delete things[`placement/${id}`];
+for (const id of ["modest.0.aa", "hoard.0.aa"]) delete things[`placement/${id}`];
 order(work, { ...things });
 assert.ok(await waitUntil(async () => work.observe().running.length === 1, 30_000));
 await write("own.0.aa", "data/rest", 2);
@@ -96,7 +97,7 @@ assert.equal(reportOf("own.0.aa")?.phase, "running");
 // Beside a member, it must not.
 mkdirSync(memberFolder);
 await work.relieveDiskPressure();
-await reaches("own.0.aa", "failed");
+await awaitsRoom("own.0.aa");
 delete things["placement/own.0.aa"];
 place("own.0.bb", null);
 await reaches("own.0.bb", "refused");
@@ -109,7 +110,7 @@ place("modest.0.bb", "bank");
 place("burst.0.aa", "mill");
 for (const id of ["modest.0.bb", "burst.0.aa"]) await reaches(id, "running");
 assert.throws(() => writeFileSync(join(dataDir, "volumes/burst.0.data/file"), Buffer.alloc(200 * MiB)), /ENOSPC/);
-await reaches("burst.0.aa", "failed");
+await awaitsRoom("burst.0.aa");
 assert.equal(reportOf("modest.0.bb")?.phase, "running");
 assert.equal(statSync(join(dataDir, "volumes/modest.0.data/file")).size, 9 * MiB);
 rmSync(join(dataDir, "volumes/burst.0.data/file"));

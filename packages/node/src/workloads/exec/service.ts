@@ -155,8 +155,7 @@ export class StreamService {
   #targetOf(name: string, workload: string, request: InstanceRequest): AtRest | { readonly node: string } | Rejection {
     const world = worldFor(this.#parts.store.world, { name });
     if (request.t === "backup") return locateBackupReader(world, { name }, workload, request);
-    if ((request.t === "download" || request.t === "upload") && request.atRest === true)
-      return locateAtRest(world, { name }, workload, request);
+    if ("atRest" in request) return locateAtRest(world, { name }, workload, request);
     const row = world.get(placements, request.placement)?.row;
     if (row?.workload !== workload || !sees({ name }, row.tenant))
       return reject("not_found", `${workload} has no placement ${request.placement}`, "aether workload list");

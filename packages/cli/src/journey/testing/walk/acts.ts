@@ -2,7 +2,7 @@
 import { volumeOf } from "./blueprint.ts";
 import { followMovedTag, serveComposeProject } from "./compose-procedures.ts";
 import { backUpApplication, dataActs, fillStage, newestBackup, restoreApplication } from "./data-acts.ts";
-import { fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
+import { deleteFileInVolume, fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
 import { attachNewComputer, changeAddress } from "./loss-procedures.ts";
 import * as expected from "./model.ts";
 import { type Application, type Model, type Store, isDeployed, isSettled } from "./model.ts";
@@ -289,6 +289,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
     export: { when: always, run: operator.compareExport },
     secret: { when: isSettled, run: operator.readKey },
+    files: { when: isSettled, run: deleteFileInVolume },
     protect: { when: always, run: operator.protectAgain },
     attach: { when: always, site: "hosts", run: attachNewComputer },
     compose: { when: always, site: "hosts", run: serveComposeProject },

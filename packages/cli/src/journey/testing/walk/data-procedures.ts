@@ -21,6 +21,20 @@ export async function removeSnapshot(
   if (await isListed()) throw new Fault("a removed snapshot is listed", `${name} of ${owner}`);
 }
 
+export async function deleteFileInVolume({ site, aether, name }: Scene): Promise<void> {
+  const folder = `${name}/worker:${site.image === null ? "" : "/"}state`;
+  const listNames = async (): Promise<string> => {
+    const { entries } = await site.terminal.readJson<{ entries: { name: string }[] }>(`workload files ${folder}`);
+    return entries.map((entry) => entry.name).join(" ");
+  };
+  await aether(`exec ${name}/worker -- touch state/junk`);
+  const before = await listNames();
+  await aether(`workload files ${folder}/junk --delete --yes`);
+  const after = await listNames();
+  if (!before.includes("junk") || after.includes("junk") || !after.includes("rows.db"))
+    throw new Fault("a volume's files are listed wrongly around a deletion", `${before}; then ${after}`);
+}
+
 export async function verifyApplication({ site, aether, name, before }: Scene): Promise<void> {
   await aether(`app backup verify ${name}`);
   const { period, hasReports } = before.backups.at(-1)!;

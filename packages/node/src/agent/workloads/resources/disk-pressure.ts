@@ -21,6 +21,8 @@ const dangerBytes = 2 ** 30;
 /** The pause between two checks shrinks with the free space, so that a writer of 1 GiB/s takes at most a quarter of that meanwhile. */
 const pause = { msPerFreeGiB: 250, msMin: 250, msMax: 5_000 };
 
+const waysToRoom = "it starts when there is room: delete files with aether workload files, or raise the size";
+
 /** Folders that share one reservation. */
 interface Allowance {
   readonly folders: readonly string[];
@@ -41,6 +43,8 @@ type VolumeAllowance = Allowance & { readonly id: string };
 interface Eviction {
   readonly task: Task;
   readonly why: string;
+  /** A volume outlives the run, so the task waits for room. Its other files are deleted with it. */
+  readonly isForVolume: boolean;
 }
 
 export const isWatched = ({ tenant, template }: Task): boolean => tenant !== null || template.volumes.length > 0;
@@ -90,7 +94,11 @@ export class DiskPressure {
     return [...Map.groupBy(largestFirst, ({ task, disk }) => `${task.tenant} ${disk}`).values()]
       .filter((ofTenant) => ofTenant.reduce((sum, excess) => sum + excess.share, 0) >= share.excess)
       .flatMap((ofTenant) => ofTenant.slice(0, 1))
-      .map(({ task, excessBytes }) => ({ task, why: `${describe("it has", excessBytes)} its reservations` }));
+      .map((excess) => ({
+        task: excess.task,
+        why: `${describe("it has", excess.excessBytes)} its reservations`,
+        isForVolume: "id" in excess,
+      }));
   }
 
   /** The task of the operators that is using up the room of its neighbours or its host. */
@@ -104,7 +112,8 @@ export class DiskPressure {
     this.#updateBaselines(excesses);
     for (const excess of excesses.filter((each) => this.#isRunaway(each))) {
       const task = watched.find((each) => this.#volumesOf(each).some(({ id }) => id === excess.id));
-      if (task !== undefined) return [{ task, why: `${describe(`volume ${excess.id} has`, excess.excessBytes)} its size` }];
+      if (task !== undefined)
+        return [{ task, why: `${describe(`volume ${excess.id} has`, excess.excessBytes)} its size`, isForVolume: true }];
     }
     return [];
   }
@@ -134,7 +143,7 @@ export class DiskPressure {
       this.#isRunaway(excess) && (this.#protectsDisk() || hasNeighbour(assignment, listRunning()));
     const volume = excesses.find((excess) => (isLikeTenant ? excess.share >= share.excess : endangersOthers(excess)));
     if (volume === undefined) return null;
-    return `${describe(`volume ${volume.id} has`, volume.excessBytes)} its size; free room on the node, or raise the size`;
+    return `${describe(`volume ${volume.id} has`, volume.excessBytes)} its size; ${waysToRoom}`;
   }
 
   async #isMemberInDanger(): Promise<boolean> {

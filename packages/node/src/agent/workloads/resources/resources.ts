@@ -83,7 +83,7 @@ export class Resources {
     const { template } = assignment;
     // Check again, because the bid may not have waited for a slow probe.
     await requireNeeds(this.#sources, [runtimeNameOf(assignment), ...listTriedNeeds(template)]);
-    const refusal = (await this.#sources.findRefusal?.(assignment)) ?? null;
+    const refusal = await this.findRefusal(assignment);
     if (refusal !== null) throw new Error(refusal);
     const account = await accountFor(assignment);
     const isOpen = account === undefined && (await opensFolder(template));
@@ -132,6 +132,10 @@ export class Resources {
   async drain(task: Task, isOver: () => boolean): Promise<void> {
     // A guest that has migrated away finishes no request here.
     if ((await (await this.#sources.runtimes.of(task)).isPaused?.(task)) !== true) await this.#sources.names.drain(task, isOver);
+  }
+
+  async findRefusal(assignment: Assignment): Promise<string | null> {
+    return (await this.#sources.findRefusal?.(assignment)) ?? null;
   }
 
   async renew(stored: Task): Promise<Task> {

@@ -7,9 +7,12 @@ import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-k
 import type { AgentPorts } from "../../ports.ts";
 import type { Inputs, NetworkJoin, NodeAssignment, Runtime, Task } from "../runtime/runtime.ts";
 
-/** Why the supervisor ends a run. `interrupted`: the node cannot keep it, through no fault of the workload. */
+/**
+ * Why the supervisor ends a run. `interrupted`: the node cannot keep it, through no fault of the workload. `no-room`: its volume fills the
+ * disk, so it waits for room.
+ */
 export interface StopCause {
-  readonly why: "ordered" | "rerun" | "interrupted" | "unhealthy" | "evicted";
+  readonly why: "ordered" | "rerun" | "interrupted" | "unhealthy" | "evicted" | "no-room";
   readonly message: string;
 }
 
@@ -36,6 +39,8 @@ export interface TaskRecord {
   readonly hasLeftFiles?: true;
   /** It has ended because it filled the node's disk. */
   readonly wasEvicted?: true;
+  /** It does not start again until the disk has room for its volumes. */
+  readonly awaitsRoom?: boolean;
   /** The `secretsChanged.at` that it has carried out. */
   readonly secretsAt?: number;
   /** Its files may have been rewritten, and it may not have had the signal. */
@@ -133,6 +138,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     renew(task: Task): Promise<Task>;
     /** Makes a running task the writer of its volumes, after a migration or before a disk is plugged in. */
     claimVolumes?(task: Task): Promise<Task["volumes"]>;
+    /** Why the node cannot take it now, such as a disk that its volume has filled. */
+    findRefusal?(assignment: Assignment): Promise<string | null>;
     /** Deletes the volumes that were made for a placement which has never run. */
     discardNewVolumes?(assignment: Assignment): Promise<void>;
     /** Reads secrets, and writes the template's files. */

@@ -14,6 +14,7 @@ export const unknownExit: Exit = { code: null, signal: null, oom: false };
 /**
  * The task's next record. The first outcome that applies wins:
  * - `stopped` or `failed`, if the agent ended it on an order or evicted it;
+ * - `restarting` uncounted once there is room, if its volume has filled the disk; a job fails;
  * - `restarting` at once and uncounted, if a restart was ordered or the node interrupted a task that is no job;
  * - `succeeded`, if it exited with 0 by itself and need not run always;
  * - `failed`, if it may not be restarted or has used up its attempts;
@@ -36,6 +37,7 @@ export function afterExit(record: TaskRecord, { type, template }: Assignment, ex
   const endedByItself = cause === null;
   if (cause?.why === "ordered") return next("stopped");
   if (cause?.why === "evicted") return { ...next("failed"), wasEvicted: true };
+  if (cause?.why === "no-room") return isJob ? next("failed") : { ...next("restarting"), awaitsRoom: true };
   if (cause?.why === "rerun" || (cause?.why === "interrupted" && !isJob)) return next("restarting");
   if (endedByItself && exit.code === 0 && (when !== "always" || isJob)) return next("succeeded");
   if (when === "never") return next("failed");

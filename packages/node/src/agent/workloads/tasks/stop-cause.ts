@@ -9,7 +9,7 @@ export const leaseLost: StopCause = { why: "interrupted", message: "the node's l
 export interface Findings {
   readonly lacksLease: boolean;
   readonly isOverdue: boolean;
-  readonly eviction: string | undefined;
+  readonly eviction: StopCause | undefined;
   /** Why the health check has failed. */
   readonly healthFault: string | undefined;
 }
@@ -25,7 +25,7 @@ export function causeToStop(
   if (isOverdue) return { why: "evicted", message: timeoutText(task) };
   if (wanted === "as-is") return null;
   if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
-  if (eviction !== undefined) return { why: "evicted", message: eviction };
+  if (eviction !== undefined) return eviction;
   if (healthFault !== undefined) return { why: "unhealthy", message: `its health check failed: ${healthFault}` };
   return null;
 }

@@ -146,8 +146,8 @@ export class Supervisor implements Work {
   }
 
   /** Stops a running task, which has then failed. */
-  evict(id: string, message: string): void {
-    this.#runners.get(id)?.evict(message);
+  evict(id: string, message: string, why: "evicted" | "no-room" = "evicted"): void {
+    this.#runners.get(id)?.evict({ why, message });
   }
 
   /** The workloads keep running. Resolves after the steps under way. */

@@ -17,7 +17,7 @@ import type { PlacementReport } from "@aether/core/internal/workloads/placement/
 import type { NodeAssignment, Task } from "../runtime/runtime.ts";
 import { firstStep, ifHooksAgree, type Step, type TaskHook } from "./hooks/hook.ts";
 import { createHooks } from "./hooks/list.ts";
-import type { TaskRecord, WorkPorts } from "./ports.ts";
+import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
 import { isLaunched, reasonOf } from "./record.ts";
 import { timeoutText } from "./restart-policy.ts";
 import { RunSupervisor } from "./run-supervisor.ts";
@@ -86,9 +86,9 @@ export class TaskRunner {
     this.#stepping ??= Promise.resolve().then(() => this.#takeDueSteps());
   }
 
-  /** Stops the present run, and the task has then failed. The eviction of a task that does not run is forgotten. */
-  evict(message: string): void {
-    if (this.#state.run !== null) this.#state.run.eviction = message;
+  /** Stops the present run. The eviction of a task that does not run is forgotten. */
+  evict(cause: StopCause): void {
+    if (this.#state.run !== null) this.#state.run.eviction = cause;
     this.wake();
   }
 
@@ -147,7 +147,7 @@ export class TaskRunner {
    * 5. Take up a new run number. This clears a job's time limit and the back-off, so it comes before both.
    * 6. Fail a job whose time is up. This comes before the remaining waits, because the time limit counts through them.
    * 7. Wait for the lease.
-   * 8. Wait for the end of the back-off.
+   * 8. Wait for the end of the back-off, and for room on the disk.
    * 9. Start, if the hooks agree. They are asked last, so that secrets are fetched just before they are used.
    */
   #chooseStepTowardsStart(assignment: NodeAssignment): Step {
@@ -165,6 +165,7 @@ export class TaskRunner {
       this.#failIfOverdue(task) ??
       this.#waitForLease(task) ??
       this.#waitForBackOff() ??
+      this.#waitForRoom(assignment) ??
       this.#startIfHooksAgree(task)
     );
   }
@@ -207,6 +208,16 @@ export class TaskRunner {
     const isBackingOff = boot === this.#ports.boot && startAt > clock.now();
     if (!isBackingOff) return undefined;
     return () => this.#wakeAfter(startAt - clock.now());
+  }
+
+  #waitForRoom(assignment: Assignment): Step | undefined {
+    if (this.#state.record.awaitsRoom !== true) return undefined;
+    return async () => {
+      const refusal = (await this.#ports.resources.findRefusal?.(assignment)) ?? null;
+      if (refusal === null) return this.#state.save({ awaitsRoom: false });
+      this.#state.report({ message: refusal });
+      this.#wakeAfter(retryMs);
+    };
   }
 
   /** The start takes one of the node's slots for starts, and may have to queue for it. */

@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { CheckStatus } from "./health.ts";
-import type { TaskRecord, WorkPorts } from "./ports.ts";
+import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
 import type { Supervision, Wanted } from "./supervision.ts";
 
 /** What the checks, or the end of `[init]`, have shown of a run. */
@@ -24,7 +24,7 @@ export interface WatchedRun {
   hasUnsavedReadiness: boolean;
   checkStatus?: CheckStatus;
   /** Why the node evicts the task. */
-  eviction?: string;
+  eviction?: StopCause;
   exit?: Exit;
   stopChecks?: () => void;
 }
