@@ -57,10 +57,10 @@ describe.skipIf(!canMount)("a volume on a host", { timeout: 180_000 }, () => {
     await aether("workload stop web");
     mkdirSync(join(folder, "tmp"));
     writeFileSync(join(folder, "tmp/large"), Buffer.alloc(2 ** 20));
-    expect(await aether("workload files web:site/uploads")).toMatch(/1 MiB +tmp\n.* photo\n/);
-    await aether("workload files web:site/uploads/tmp --delete", exit.rejected);
-    expect(await aether("workload files web:site/uploads/. --delete --yes", exit.rejected)).toContain("the whole volume");
-    await aether("workload files web:site/uploads/tmp --delete --yes");
+    expect(await aether("workload browse web:site/uploads")).toMatch(/1 MiB +tmp\n.* photo\n/);
+    await aether("workload browse web:site/uploads/tmp --delete", exit.rejected);
+    expect(await aether("workload browse web:site/uploads/. --delete --yes", exit.rejected)).toContain("the whole volume");
+    await aether("workload browse web:site/uploads/tmp --delete --yes");
     expect(readdirSync(folder)).toEqual(["photo"]);
     await aether("workload start web");
   });

@@ -94,17 +94,17 @@ export const accessCommands: readonly CommandSpec[] = [
     load: () => import("./cp.ts"),
   },
   {
-    path: ["workload", "files"],
+    path: ["workload", "browse"],
     summary: "List or delete files in a volume",
     about:
       "It shows what takes the room in a folder, the largest first. The instance need\nnot run. PATH is the one that the instance sees.",
     examples: [
-      { line: "aether workload files web:/uploads", about: "" },
-      { line: "aether workload files web:/uploads/tmp --delete", about: "with all that is in it" },
+      { line: "aether workload browse web:/uploads", about: "" },
+      { line: "aether workload browse web:/uploads/tmp --delete", about: "with all that is in it" },
     ],
     args: [{ name: "path", about: "WORKLOAD:PATH", names: remotePath }],
     flags: [oneInstance, { name: "delete", kind: "switch", about: "delete this file or folder" }, yes],
     outputs: tableAndJson,
-    load: () => import("./files.ts"),
+    load: () => import("./browse.ts"),
   },
 ];

@@ -45,7 +45,7 @@ export const fullVolume: Rule<Volume> = (volume, inquiry) => {
   const text = `volume ${name} ${state}: it holds ${bytesText(usedBytes)} of ${bytesText(row.sizeBytes)}`;
   const grow = isStandalone(id) ? `aether volume grow ${name} --size SIZE` : "raise its size in the file";
   return {
-    ...fault(link(`volume/${id}`, text, onset), `delete files with aether workload files, or ${grow}`),
+    ...fault(link(`volume/${id}`, text, onset), `delete files, or ${grow}; to find and delete them: aether workload browse --help`),
     gravity: fullness === "nearly-full" ? "mild" : undefined,
   };
 };

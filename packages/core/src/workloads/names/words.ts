@@ -45,7 +45,7 @@ export function chooseTypable(id: string, matches: readonly NameMatch[]): string
 const commandsByKind: Readonly<Record<NameKind, string>> = {
   workload: [
     "logs|exec|shell|forward|network (?:check|refusal list)|service show|volume (?:job )?list",
-    "workload (?:(?:snapshot|backup) [a-z]+|auction show|(?!import|network|cp|list|rebalance|snapshot|backup|auction)[a-z]+)",
+    "workload (?:(?:snapshot|backup) [a-z]+|auction show|(?!import|network|cp|browse|list|rebalance|snapshot|backup|auction)[a-z]+)",
   ].join("|"),
   app: [
     "import data|ingress maintenance o(?:n|ff)|app deployment show|app (?:backup|snapshot) [a-z]+|app (?!deployment|access|backup|snapshot)[a-z]+",

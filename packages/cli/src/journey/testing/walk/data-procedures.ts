@@ -24,12 +24,12 @@ export async function removeSnapshot(
 export async function deleteFileInVolume({ site, aether, name }: Scene): Promise<void> {
   const folder = `${name}/worker:${site.image === null ? "" : "/"}state`;
   const listNames = async (): Promise<string> => {
-    const { entries } = await site.terminal.readJson<{ entries: { name: string }[] }>(`workload files ${folder}`);
+    const { entries } = await site.terminal.readJson<{ entries: { name: string }[] }>(`workload browse ${folder}`);
     return entries.map((entry) => entry.name).join(" ");
   };
   await aether(`exec ${name}/worker -- touch state/junk`);
   const before = await listNames();
-  await aether(`workload files ${folder}/junk --delete --yes`);
+  await aether(`workload browse ${folder}/junk --delete --yes`);
   const after = await listNames();
   if (!before.includes("junk") || after.includes("junk") || !after.includes("rows.db"))
     throw new Fault("a volume's files are listed wrongly around a deletion", `${before}; then ${after}`);

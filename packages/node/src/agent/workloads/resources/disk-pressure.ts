@@ -21,7 +21,7 @@ const dangerBytes = 2 ** 30;
 /** The pause between two checks shrinks with the free space, so that a writer of 1 GiB/s takes at most a quarter of that meanwhile. */
 const pause = { msPerFreeGiB: 250, msMin: 250, msMax: 5_000 };
 
-const waysToRoom = "it starts when there is room: delete files with aether workload files, or raise the size";
+const waysToRoom = "it starts when there is room. Raise the size, or delete files: aether workload browse --help";
 
 /** Folders that share one reservation. */
 interface Allowance {

@@ -1,4 +1,4 @@
-/** `aether workload files`: what takes the room in a volume, and its deletion. The node does both, so the instance need not run. */
+/** `aether workload browse`: what takes the room in a volume, and its deletion. The node does both, so the instance need not run. */
 import { text } from "node:stream/consumers";
 import { posix } from "node:path";
 import { channels } from "@aether/node/internal/agent/workloads/streams/stream-end";
@@ -30,7 +30,7 @@ const columns: readonly Column<Entry>[] = [
 export const run: Run = async (call, shell) => {
   const [, workload, path] = remotePattern.exec(call.arg("path")) ?? [];
   if (workload === undefined || path === undefined)
-    throw usage("the path must be WORKLOAD:PATH", "for example: aether workload files web:/uploads");
+    throw usage("the path must be WORKLOAD:PATH", "for example: aether workload browse web:/uploads");
   const remote = await findCopied(call, shell, workload);
   const { name: instance, node } = remote.instance;
   const { bytes, entries } = await noteIfSlow(shell, "measuring …", askNode(remote, path, false));
