@@ -46,6 +46,18 @@ describe("the migrations", () => {
     expect(migrateWanted(registry, gitSources.name, "damaged", 6)).toBe("damaged");
   });
 
+  it("stop the log lines that a source has sent to its forge by default", () => {
+    const { world, raise } = clusterOf060();
+    const forge = { type: "github", url: "https://forge.example", token: "git/token" } as const;
+    const wanted = { spec: { ...plainSpec, forge: { ...forge, logs: true } }, commit: null } as const;
+    raise(8);
+    world.apply([GitSourceRestored.of("fleet", wanted)]);
+    raise(9);
+    expect(world.get(gitSources, "fleet")?.row.spec.forge).toEqual(forge);
+    expect(migrateWanted(registry, gitSources.name, wanted, 8)).toEqual({ ...wanted, spec: { ...plainSpec, forge } });
+    expect(migrateWanted(registry, gitSources.name, wanted, 9)).toEqual(wanted);
+  });
+
   it("miss no staged restore, because the raise drops it", () => {
     const { world, raise } = clusterOf060();
     raise(8);

@@ -3,6 +3,7 @@
  * an old meaning down as an ordinary setting. Add new steps at the end.
  */
 import type { Migration } from "../kernel/migration.ts";
+import { stopForgeLogs } from "./forge-logs.ts";
 import { writeDownPruning } from "./source-pruning.ts";
 
-export const migrations: readonly Migration[] = [writeDownPruning];
+export const migrations: readonly Migration[] = [writeDownPruning, stopForgeLogs];

@@ -39,6 +39,7 @@ const ofCluster = [
   "viewers and audit sinks get no values of variables, arguments or contents of files; a viewer's diff counts each as a change",
   "access to single applications no longer includes their unused secrets from before the cluster had such access, which may be keys of backups",
   "[volume_backup] gives each application a repository below its address, so each volume's next backup uploads all data",
+  "a git source sends no log lines to its forge; to get them back after --finalize, run aether git set NAME --forge-logs on",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",
