@@ -152,6 +152,8 @@ const agentApartRule = importRule(({ from, to }) => {
   if (from.startsWith("node/src/host/sinks/") && /^cloud\/src\/http\/(outbound|system-authorities)\.ts$/.test(to)) return null;
   // And these only for the first backup into a repository on S3.
   if (from.endsWith("/put-object.ts") && to === "cloud/src/aws/s3-bucket.ts") return null;
+  // And this one only for jobs on volumes, so that restic takes the same proxy.
+  if (from.endsWith("/backup/restic.ts") && to === "cloud/src/http/proxy.ts") return null;
   return `the agent may import only itself, core, system and libraries, not ${to}: have it passed in`;
 });
 

@@ -264,6 +264,7 @@ const entries = [
   ["VolumeJobReached", { noun: "volume-job", times: [] }],
   ["VolumeJobPassed", { noun: "volume-job", times: [] }],
   ["VolumeJobDeadHostsNamed", { noun: "volume-job", times: [] }],
+  ["VolumeJobChecksShared", { noun: "volume-job", times: [] }],
   ["VolumeScheduleAdvanced", { noun: "volume-backup", times: [] }],
   ["VolumeBackedUp", { noun: "volume-backup", times: [] }],
   ["VolumeBackupsListed", { noun: "volume-backup", times: [] }],

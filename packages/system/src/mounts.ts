@@ -29,6 +29,12 @@ export async function refuseMountsInside(folder: string): Promise<void> {
 export const isMountPoint = async (folder: string): Promise<boolean> =>
   listMountPoints().includes(await resolveLinks(`${folder}/`));
 
+/** The mount point that holds the path. It touches no file system, so it cannot hang, and it follows no link. */
+export function findMountPoint(path: string): string {
+  const holders = listMountPoints().filter((point) => `${path}/`.startsWith(`${point}/`));
+  return holders.toSorted((a, b) => b.length - a.length)[0] ?? "/";
+}
+
 /** The fifth field of proc_pid_mountinfo(5), which has octal escapes for white space. */
 function listMountPoints(): readonly string[] {
   const lines = readFileSync("/proc/self/mountinfo", "utf8").split("\n");

@@ -50,7 +50,7 @@ export const volumeBackup = is.struct({
     is.optional(is.whole([0, 100])),
     "10",
     String(volumeBackupDefaults.verify_percent),
-    "The share of its repository that is read back after each volume's backup.",
+    "The share of each repository that is read back after its backups.",
   ),
 });
 export type VolumeBackupSection = typeof volumeBackup.Type;

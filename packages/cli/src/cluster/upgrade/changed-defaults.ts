@@ -40,6 +40,8 @@ const ofCluster = [
   "access to single applications no longer includes their unused secrets from before the cluster had such access, which may be keys of backups",
   "[volume_backup] gives each application a repository below its address, so each volume's next backup uploads all data",
   "a git source sends no log lines to its forge; to get them back after --finalize, run aether git set NAME --forge-logs on",
+  "backups of volumes to S3 use their agent's HTTPS_PROXY; if a node with a proxy reaches the store directly, add the store to NO_PROXY",
+  "a restore cancels a backup of its instance that only waits for a slot, a lock or its store, also one that a person has requested",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",

@@ -28,7 +28,7 @@ import { stoppedOperation } from "./operation-rules.ts";
 import { explainCertificate, failingEntrance, noEntrance } from "./route-rules.ts";
 import { explainService, explainTakenBack } from "./service-rules.ts";
 import { sourceRules } from "./source-rules.ts";
-import { absentNode, failedJob, fullVolume, lackingCopy } from "./volume-rules.ts";
+import { absentNode, blockedJob, failedJob, fullVolume, lackingCopy } from "./volume-rules.ts";
 import { explainInstances, explainLongRun } from "./workload-rules.ts";
 
 const ofWorkload: Rule<string> = (id, inquiry) => {
@@ -108,6 +108,7 @@ export const causes: Readonly<Record<string, Rule<string>>> = {
   "volume-full": ofVolume(fullVolume),
   "volume-waits": ofVolume(absentNode),
   "volume-degraded": ofVolume(lackingCopy),
+  "volume-backup-blocked": ofVolume(blockedJob),
   "volume-backup-failing": ofVolume(failedJob),
   "volume-backup-overdue": ofVolume((volume, inquiry) => absentNode(volume, inquiry) ?? failedJob(volume, inquiry)),
   "drill-failed": failedDrill,

@@ -2,6 +2,7 @@
 import { AgentReported } from "../../cluster/agent/events.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
+import { isStoreStep, parseLockHost } from "../../storage/job/waits.ts";
 import { VolumeDeletionOrdered } from "../../storage/volume/events.ts";
 import { fullnessOf } from "../../storage/volume/fullness.ts";
 import { unbound, type Volume } from "../../storage/volume/state.ts";
@@ -45,7 +46,10 @@ export const fullVolume: Rule<Volume> = (volume, inquiry) => {
   const text = `volume ${name} ${state}: it holds ${bytesText(usedBytes)} of ${bytesText(row.sizeBytes)}`;
   const grow = isStandalone(id) ? `aether volume grow ${name} --size SIZE` : "raise its size in the file";
   return {
-    ...fault(link(`volume/${id}`, text, onset), `delete files, or ${grow}; to find and delete them: aether workload browse --help`),
+    ...fault(
+      link(`volume/${id}`, text, onset),
+      `delete files, or ${grow}; to find and delete them: aether workload browse --help`,
+    ),
     gravity: fullness === "nearly-full" ? "mild" : undefined,
   };
 };
@@ -90,4 +94,26 @@ export const failedJob: Rule<Volume> = ({ id }, inquiry) => {
   return { ...fault(link(`volume-job/${failed.id}`, text, failed), `aether volume job list ${name}`), gravity: "mild" };
 };
 
-export const volumeRules: readonly Rule<Volume>[] = [deleted, absentNode, fullVolume, fullNode, waiting, lackingCopy, failedJob];
+/** A job waits for its store, or for a lock in its repository. */
+export const blockedJob: Rule<Volume> = ({ id }, inquiry) => {
+  const name = volumeName(inquiry, id);
+  for (const job of inquiry.world.by(volumeJobs, "volume", id)) {
+    const { task, order, report } = job.row;
+    const step = report?.progress.step ?? "";
+    if (!isStoreStep(step) && parseLockHost(step) === undefined) continue;
+    const text = `the ${task.kind} of volume ${name} in ${order?.policy.repository?.location} is ${step}`;
+    return { ...fault(link(`volume-job/${job.id}`, text, job), `aether volume job list ${name}`), gravity: "mild" };
+  }
+  return undefined;
+};
+
+export const volumeRules: readonly Rule<Volume>[] = [
+  deleted,
+  absentNode,
+  fullVolume,
+  fullNode,
+  waiting,
+  lackingCopy,
+  blockedJob,
+  failedJob,
+];

@@ -1,33 +1,43 @@
-/** A job that waits for a lock fails only after 45 minutes, and its volume gets no backup meanwhile. */
+/** A job that waits for a lock or for its store fails only after many minutes, and its volume gets no backup meanwhile. */
 import { agents } from "../../cluster/agent/state.ts";
-import type { Condition } from "../../kernel/condition.ts";
+import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { statement } from "../../workloads/placement/fence-progress.ts";
-import { parseLockHost } from "../job/lock-step.ts";
-import { volumeJobs } from "../job/state.ts";
+import { volumeJobs, type VolumeJobRow } from "../job/state.ts";
+import { isStoreStep, parseLockHost } from "../job/waits.ts";
 import { isOff } from "./dead-hosts.ts";
 
 export const volumeBackupBlocked: Condition = {
   name: "volume-backup-blocked",
-  about: "a backup or a verification of a volume waits for a lock in its repository",
+  about: "a job on a volume waits for its store, or a backup or a verification waits for a lock in its repository",
   severity: "warning",
   forMs: 5 * 60_000,
   effect: "redundancy",
   // A volume has no catalog until a backup has succeeded.
   alsoOf: "volume",
-  check(_row, id, world) {
-    for (const { row } of world.by(volumeJobs, "volume", id)) {
-      const host = parseLockHost(row.report?.progress.step ?? "");
-      if (host === undefined || !["backup", "verify"].includes(row.task.kind)) continue;
-      const what = row.task.kind === "backup" ? "backup" : "verification of the backups";
-      const summary = `the ${what} of volume ${id} waits for a lock of the host ${host} in its repository`;
-      const node = findSilentNode(world, host);
-      const showEnd = { when: "it goes on by itself; to see when", command: `aether volume job list ${id}` };
-      return node === undefined ? { summary, next: showEnd } : { summary, next: statement(node), alternatives: [showEnd] };
-    }
-    return null;
-  },
+  check: (_row, id, world) => world.by(volumeJobs, "volume", id).flatMap(({ row }) => findWait(world, id, row) ?? [])[0] ?? null,
 };
+
+/** The origin of the findings of all volumes that one store holds up. */
+export const storeOrigin = (location: string): string => `store/${location}`;
+
+function findWait(world: World, volume: string, { task, report, order }: VolumeJobRow): Finding | undefined {
+  const step = report?.progress.step ?? "";
+  const job = `the ${task.kind === "verify" ? "verification of the backups" : task.kind} of volume ${volume}`;
+  const command = `aether volume job list ${volume}`;
+  if (isStoreStep(step)) {
+    const location = order?.policy.repository?.location ?? "";
+    const summary = `${job} waits for the store of ${location}, which does not answer`;
+    return { summary, next: { when: "check the store; to see the node's last error", command }, origin: storeOrigin(location) };
+  }
+
+  const host = parseLockHost(step);
+  if (host === undefined || !["backup", "verify"].includes(task.kind)) return undefined;
+  const summary = `${job} waits for a lock of the host ${host} in its repository`;
+  const node = findSilentNode(world, host);
+  const showEnd = { when: "it goes on by itself; to see when", command };
+  return node === undefined ? { summary, next: showEnd } : { summary, next: statement(node), alternatives: [showEnd] };
+}
 
 /** The node whose fence would release the host's locks. A name that several nodes have points at none of them. */
 function findSilentNode(world: World, host: string): string | undefined {

@@ -1,8 +1,11 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { volumeJobs } from "../job/state.ts";
+import { parseSilentStore } from "../job/waits.ts";
+import { storeOrigin } from "./blocked.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { catalogs } from "./state.ts";
 import { findFailure } from "./newest-backup.ts";
+import { resolveBackupPolicy } from "./target.ts";
 
 const watched = {
   backup: "backup",
@@ -23,20 +26,21 @@ export const volumeBackupFailing: Condition = {
     const ended = withoutStandIns(world.by(volumeJobs, "volume", id))
       .filter(({ row }) => row.state === "failed" || row.state === "succeeded")
       .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
-    const [, what] =
-      Object.entries(watched).find(([kind]) => {
-        const last = ended.find(({ row }) => row.task.kind === kind)?.row;
-        if (last === undefined || findFailure(last) === undefined) return false;
-        // Without a schedule no later drill would end the alert.
-        if (kind === "drill") return world.get(catalogs, id)?.row.next.drill != null;
-        // Whoever asks for a snapshot sees it fail, and may never ask again.
-        return kind !== "snapshot" || last.dueAt !== null;
-      }) ?? [];
-    if (what === undefined) return null;
-    return {
-      summary: `the last ${what} of volume ${id} has failed`,
-      next: { when: "to see why", command: `aether volume job list ${id}` },
-      needsPerson: true,
-    };
+    for (const [kind, what] of Object.entries(watched)) {
+      const last = ended.find(({ row }) => row.task.kind === kind)?.row;
+      const fault = last && findFailure(last);
+      if (last === undefined || fault === undefined) continue;
+      // Without a schedule no later drill would end the alert.
+      if (kind === "drill" && world.get(catalogs, id)?.row.next.drill == null) continue;
+      // Whoever asks for a snapshot sees it fail, and may never ask again.
+      if (kind === "snapshot" && last.dueAt === null) continue;
+      const summary = `the last ${what} of volume ${id} has failed`;
+      const finding = { summary, next: { when: "to see why", command: `aether volume job list ${id}` }, needsPerson: true };
+      const location = parseSilentStore(fault);
+      if (location === undefined) return finding;
+      const origin = storeOrigin(resolveBackupPolicy(world, id).repository?.location ?? location);
+      return { ...finding, summary: `${summary}: the store of ${location} does not answer`, origin };
+    }
+    return null;
   },
 };

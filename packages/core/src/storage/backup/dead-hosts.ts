@@ -7,7 +7,7 @@ import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { VolumeJobDeadHostsNamed } from "../job/events.ts";
 import { deadHostsMax } from "../job/limits.ts";
-import { lockLifeMs } from "../job/lock-step.ts";
+import { lockLifeMs } from "../job/waits.ts";
 import type { DeadHost } from "../job/shapes.ts";
 import { usesRepository, type VolumeJob } from "../job/state.ts";
 

@@ -27,9 +27,8 @@ import { isResponding } from "../failover/volume-failover.ts";
 import { AssignVolumeJob, CancelVolumeJob, ReportVolumeJob, RequestVolumeJob, ReviewVolumeJobs } from "../job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobProgressed, VolumeJobReached, VolumeJobStaged } from "../job/events.ts";
 import { isAllDisks } from "../job/limits.ts";
-import { parseLockHost } from "../job/lock-step.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { isOpen, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { isOpen, isWaitingBackup, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { lapsedConsentRefusal } from "./absent-node.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
@@ -73,7 +72,7 @@ function decideRequest(
  * So a restore, a rollback, and the list that precedes a restore cancel the instance's jobs on nodes that do not respond. A restore or a
  * rollback also cancels a running verification or drill. No task cancels a job that is still queued, or another restore or rollback.
  *
- * Nor must a restore wait for a dead host's lock, which can hold up a scheduled backup for 30 minutes. So it cancels one that waits for a lock.
+ * Nor must a restore wait behind a backup that only waits itself. review.ts cancels one that begins to wait after the restore's request.
  * If the volume's data is gone, the restore and its list cancel any scheduled backup or upkeep: that may wait for the slot of a blocked job.
  */
 export function findJobsInTheWay(world: World, volume: string, newTask: JobTask): readonly VolumeJob[] {
@@ -92,10 +91,9 @@ export function findJobsInTheWay(world: World, volume: string, newTask: JobTask)
     // The restore of a machine begins by reading its definition. A read that names a disk is for the guest's files.
     const readsDefinition = newTask.kind === "read" && isAllDisks(newTask.from) && newTask.disk === undefined;
     const isRestore = replacesData(newTask) || readsDefinition;
-    const waitsForLock = parseLockHost(job.report?.progress.step ?? "") !== undefined;
     // An undo must not wait for the upload of the data that it replaces.
     if (isRestore && "afterRestore" in job.task) return true;
-    return isRestore && (["verify", "drill"].includes(job.task.kind) || (isScheduledBackup && waitsForLock));
+    return isRestore && (["verify", "drill"].includes(job.task.kind) || isWaitingBackup(job));
   });
 }
 

@@ -39,6 +39,7 @@ import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./data-secrets.ts";
 import { keepingTerms } from "./replaced-data.ts";
+import { findJobBefore, isUpkeep, roundTerms } from "./rounds.ts";
 import { keptCopyRefusal } from "./set-aside.ts";
 import { catalogOf } from "./state.ts";
 import {
@@ -96,7 +97,8 @@ function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
   const first = stemsOfJob(job.row)
     .flatMap((stem) => firstInLine(world, stem, job.row.task) ?? [])
     .find((other) => other.id !== job.id && !areInStep(other, job));
-  if (first !== undefined) return { waits: `job ${first.id} comes first` };
+  const before = first ?? findJobBefore(world, job);
+  if (before !== undefined) return { waits: `job ${before.id} comes first` };
   const member = findRekeyingMember(world, volume, job.row.rekeys, job.row.requested.index);
   if (member !== undefined) return { node: member };
   const own = dispatchFor(world, job, volume);
@@ -143,11 +145,15 @@ function explainKeptCopy(world: World, arriving: readonly string[], node: string
   return refusal === undefined ? null : `${refusal.message}; ${refusal.hint}`;
 }
 
-/** An instance runs one job at a time, so that hooks do not overlap. Restores, and the lists that precede them, jump the queue. Drills come last. */
+/**
+ * An instance runs one job at a time, so that hooks do not overlap. Restores, and the lists that precede them, jump the queue. An upkeep
+ * lets others pass, because it may wait for its round. Drills come last.
+ */
 function firstInLine(world: World, instance: string, task: JobTask): VolumeJob | undefined {
   const rank = ({ row }: VolumeJob): number => {
     if (row.state !== "queued") return 0;
-    if (row.task.kind === "drill") return 3;
+    if (row.task.kind === "drill") return 4;
+    if (isUpkeep(row)) return 3;
     return replacesData(row.task) || row.task.kind === "list" || row.task.kind === "read" ? 1 : 2;
   };
   const open = world.by(volumeJobs, "instance", instance).filter(({ row }) => !runsBeside(task, row));
@@ -238,7 +244,8 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(definition !== undefined && { definition }),
     ...(task.kind === "drill" && { room: computeDrillRoom(world, job.row) }),
   };
-  return VolumeJobOrdered.of(job.id, { terms: { ...terms, ...storageTerms(world, job.row, terms) } });
+  const withStorage = { ...terms, ...storageTerms(world, job.row, terms) };
+  return VolumeJobOrdered.of(job.id, { terms: { ...withStorage, ...roundTerms(world, job, withStorage) } });
 }
 
 /** An agent without `ownRepositories` needs the password of the shared repository, which may not have the policy's yet. */

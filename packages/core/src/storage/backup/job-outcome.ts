@@ -28,6 +28,7 @@ import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./ev
 import { restoreSecrets } from "./data-secrets.ts";
 import { listKeptData } from "./replaced-data.ts";
 import { endJob, jobId, jobsOf, request } from "./review.ts";
+import { shareChecks } from "./rounds.ts";
 import { recordMissedSets } from "./sets/missed.ts";
 import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
@@ -50,6 +51,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
     ...catalogEvents,
     ...(isVmJob(row) && isVmBackupJob(row) ? recordVmBackups(world, row, outcome, jobId(row.volume, bits)) : []),
     ...recordRepositories(world, row, outcome),
+    ...shareChecks(world, job, outcome),
     ...listKeptData(world, row, outcome, now),
     ...secretEvents,
   ];

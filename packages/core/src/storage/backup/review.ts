@@ -27,7 +27,14 @@ import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { readerRefusal } from "../claim/volume-claims.ts";
-import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOrdered, type Terms } from "../job/events.ts";
+import {
+  VolumeJobCancelOrdered,
+  VolumeJobEnded,
+  VolumeJobForgotten,
+  VolumeJobRequested,
+  VolumeJobSwapOrdered,
+  type Terms,
+} from "../job/events.ts";
 import { faultCharsMax, unsureSwapAdvice } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { VolumeBound, VolumeDated, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
@@ -37,8 +44,10 @@ import {
   isOpen,
   isPartial,
   isVmBackupJob,
+  isWaitingBackup,
   parentOf,
   replacedBy,
+  replacesData,
   usesRepository,
   volumeJobs,
   type VolumeJob,
@@ -142,9 +151,13 @@ function advanceJob(world: World, job: VolumeJob): Events {
   // The jobs of a set swap together.
   if (row.state === "staged") return row.set === undefined && swapObstacle(world, job) === null ? orderSwap(world, job) : [];
   if (row.state === "queued") return dispatchJob(world, job);
+  if (isWaitingBackup(row) && holdsUpRestore(world, row)) return [VolumeJobCancelOrdered.of(id, {})];
   // A job that is running or swapping goes on by its node's receipts.
   return nameDeadHosts(world, job);
 }
+
+const holdsUpRestore = (world: World, { volume }: VolumeJobRow): boolean =>
+  world.by(volumeJobs, "instance", parentOf(volume)).some(({ row }) => replacesData(row.task));
 
 function dispatchJob(world: World, job: VolumeJob): Events {
   const { id, row } = job;

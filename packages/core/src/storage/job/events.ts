@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { hex, Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -11,6 +12,7 @@ import {
   snapshotsMax,
   carriedSecretsMax,
   deadHostsMax,
+  jobRepositoriesMax,
   ownerListMax,
   setVolumesMax,
 } from "./limits.ts";
@@ -76,6 +78,13 @@ export const Terms = Schema.Struct({
   exclude: Schema.optionalKey(listOf(text(255), excludedMax)),
   /** Of an upkeep: the sets whose backups stay, whatever the retention rules say of this volume alone. */
   keptSets: Schema.optionalKey(listOf(SetId, backupsListedMax)),
+  /** Of an upkeep: the repositories that others of its round have checked, and those that others will prune. Feature level 9. */
+  round: Schema.optionalKey(
+    Schema.Struct({
+      checked: listOf(RepositoryName, jobRepositoriesMax),
+      prunedLater: listOf(RepositoryName, jobRepositoriesMax),
+    }),
+  ),
   /** Of a set's backup: the digests of all volumes of nodes that the set has a job for. Feature level 9. */
   setNodeVolumes: Schema.optionalKey(listOf(hex(8, 8), setVolumesMax)),
   /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. */
@@ -129,6 +138,12 @@ export const VolumeJobDeadHostsNamed = defineEvent({
   type: "VolumeJobDeadHostsNamed",
   fields: { hosts: listOf(DeadHost, deadHostsMax) },
 });
+/** The queued upkeep need not check the repositories at these locations, and must check all others. */
+export const VolumeJobChecksShared = defineEvent({
+  type: "VolumeJobChecksShared",
+  level: levelFor("upkeepRounds"),
+  fields: { locations: listOf(text(1_024), jobRepositoriesMax) },
+});
 export const VolumeJobCancelOrdered = defineEvent({ type: "VolumeJobCancelOrdered", fields: {} });
 export const VolumeJobEnded = defineEvent({
   type: "VolumeJobEnded",
@@ -149,5 +164,6 @@ export const volumeJobEvents = [
   VolumeJobReached,
   VolumeJobPassed,
   VolumeJobDeadHostsNamed,
+  VolumeJobChecksShared,
 ];
 export type VolumeJobEvent = EventOf<(typeof volumeJobEvents)[number]>;

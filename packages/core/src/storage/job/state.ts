@@ -5,6 +5,7 @@ import type { Stored, Table, World } from "../../kernel/world.ts";
 import { locateRepository, sharedRepository } from "./repository-names.ts";
 import type { Terms, VolumeJobEvent } from "./events.ts";
 import type { DeadHost, CaptureStep, SetStep, SetTask, JobTask, Outcome, Progress, VmTask } from "./shapes.ts";
+import { isWaitingStep } from "./waits.ts";
 
 export const jobStates = ["queued", "running", "staged", "swapping", "succeeded", "failed", "cancelled"] as const;
 
@@ -20,6 +21,8 @@ export interface VolumeJobRow {
   readonly isByOperator?: boolean;
   /** In place of its task, the job gives this repository the policy's password. */
   readonly rekeys?: string;
+  /** Of an upkeep: the locations of the repositories that another upkeep of its round has checked. */
+  readonly checked?: readonly string[];
   readonly dueAt: number | null;
   readonly requested: { readonly index: number; readonly at: number };
   readonly state: (typeof jobStates)[number];
@@ -50,6 +53,9 @@ export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollbac
 /** Whether it backs up, verifies, tries or restores a whole machine. */
 export const isVmBackupJob = ({ vm, task }: Pick<VolumeJobRow, "vm" | "task">): boolean =>
   vm !== undefined && usesRepository(task);
+/** Whether it is a backup that waits for a slot of its node, for a lock or for its store. */
+export const isWaitingBackup = ({ task, report }: VolumeJobRow): boolean =>
+  task.kind === "backup" && isWaitingStep(report?.progress.step ?? "");
 /** Whether it restores one file or folder. */
 export const isPartial = (task: JobTask): boolean => task.kind === "restore" && task.path !== undefined;
 
@@ -175,6 +181,8 @@ export function evolveVolumeJob(
       return row.set === undefined ? row : { ...row, set: { ...row.set, passed: event.step } };
     case "VolumeJobDeadHostsNamed":
       return { ...row, order: row.order && { ...row.order, deadHosts: event.hosts } };
+    case "VolumeJobChecksShared":
+      return { ...row, checked: event.locations };
     case "VolumeJobCancelOrdered":
       return { ...row, cancelling: true, order: row.order && { ...row.order, index } };
     case "VolumeJobEnded": {

@@ -1,7 +1,7 @@
 import { agentFeatureLevel as level } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { volumeBackupBlocked } from "@aether/core/internal/storage/backup/blocked";
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
-import { formatLockStep } from "@aether/core/internal/storage/job/lock-step";
+import { formatLockStep } from "@aether/core/internal/storage/job/waits";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { describe, expect, it } from "vitest";

@@ -81,7 +81,7 @@ function findPlaceOfNote(world: World, job: VolumeJobRow): string | undefined {
   return names.find((name) => mayOpen(world, { ...job, task: { kind: "backup" } }, name));
 }
 
-function chooseRepositories(
+export function chooseRepositories(
   world: World,
   job: VolumeJobRow,
   rules: BackupPolicy["keep"],

@@ -25,4 +25,5 @@ export const samples = [
   events.VolumeJobReached.of(id, { step: "prepared" }),
   events.VolumeJobPassed.of(id, { step: "captured" }),
   events.VolumeJobDeadHostsNamed.of(id, { hosts: [{ name: "server-2", offAt: 1_795_261_400_000 }] }),
+  events.VolumeJobChecksShared.of(id, { locations: ["/mnt/backups/app.shop"] }),
 ];

@@ -20,7 +20,7 @@ import { backupsFor, ownerTags } from "./ownership.ts";
 import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { Omissions } from "./omissions.ts";
 import { asCount, parseMessage, setTags, shortId, type Stored } from "./restic-output.ts";
-import { prepareRepository, withRepository } from "./repositories/prepare.ts";
+import { prepareRepository } from "./repositories/prepare.ts";
 import { isIncomplete, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
 import { afterRestoreTags } from "./after-restore.ts";
@@ -51,15 +51,9 @@ export async function backUp(job: Job): Promise<void> {
   if (scheduled === true && (await notes.values("began")).includes("empty"))
     await refuseOverEarlier(job, (await job.repositories.list()).all, volume);
   await prepareRepository(job, restic);
-  if (job.order.set?.inStep === true) await prepareForSet(job, restic);
   await readAndStore(job, driver, restic);
   // The note says that the volume began empty. It has a backup of its own now, so the schedule need not wait any more.
   await notes.set("began", null);
-}
-
-/** The set's other jobs are ordered only when this one can no longer be making the repository. */
-async function prepareForSet(job: Job, restic: Restic): Promise<void> {
-  if (job.order.mayInit) await withRepository(job, restic, async () => void (await restic.list("--tag", `job=${job.id}`)));
 }
 
 /**
@@ -142,7 +136,7 @@ async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Prom
 }
 
 function store(job: Job, restic: Restic, reading: Reading): Promise<void> {
-  return job.inSlot(() => withRepository(job, restic, () => upload(job, restic, reading)));
+  return job.inSlot(() => upload(job, restic, reading));
 }
 
 async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll }: Reading): Promise<void> {

@@ -7,7 +7,7 @@ import { mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Epoch } from "@aether/core/internal/kernel/view";
 import { faultCharsMax, snapshotNamePattern, snapshotsMax } from "@aether/core/internal/storage/job/limits";
-import { formatLockStep } from "@aether/core/internal/storage/job/lock-step";
+import { formatLockStep, formatStoreStep, slotStep } from "@aether/core/internal/storage/job/waits";
 import type { CaptureStep, JobReport, Outcome, Progress } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
@@ -39,12 +39,14 @@ import { read } from "./read.ts";
 import { ReaderSlot } from "./reader.ts";
 import { reclaim } from "./reclaim.ts";
 import { noteRestore } from "./restore-notes.ts";
+import type { ResticSetting } from "./restic.ts";
 import { restorePaths } from "./restore-paths.ts";
 import { empty, restore } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
 import { fetchRepositoryKey, resolveSecret } from "./secrets.ts";
 import { snapshotInStep } from "./set-snapshot.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
+import { JobSlot } from "./store-slots.ts";
 import { carryOutVmJob, cloneDisks, undoVmAttempt } from "./vm-jobs.ts";
 import { refuseStrayData } from "../../workloads/runtime/volume-links.ts";
 
@@ -73,11 +75,16 @@ type State =
 
 export const jobsFolder = "volume-jobs";
 
-/** The longest time without progress. A limit on the whole job could make a large volume behind a slow link impossible to restore. */
+/**
+ * The longest time without progress. restic's own limits are shorter (silence.ts).
+ * A limit on the whole job could make a large volume behind a slow link impossible to restore.
+ */
 const stalledMsMax = 24 * 3_600_000;
 /** The interval between progress reports. It grows with the job's age, because each report is an entry of the cluster's log. */
 const progressMs = 1_000;
 const progressMsMax = 30_000;
+/** A job gives its slot up when it has reported for so long that it waits for its store. */
+const slotKeptMs = 60_000;
 const restartsMax = 3;
 const writerStarted = new Error("the instance keeps starting while its data is read");
 
@@ -94,8 +101,10 @@ export class JobRunner {
   #state: State | null = null;
   #reportedAt = { first: performance.now(), last: 0 };
   #isClosed = false;
-  /** The slots in which a job in step or a drill has yet to take its turn. */
-  #laterSlots: Slots | undefined;
+  /** The last progress of the job's own steps. */
+  #progress: Progress = { step: "starting" };
+  /** What the job waits for. It is reported in place of `#progress`, which restic goes on telling while it hangs. */
+  #wait: { readonly step: string; readonly since: number } | null = null;
 
   constructor(ports: JobPorts, id: string, order: JobOrder, record: JobRecord | null) {
     this.#ports = ports;
@@ -124,7 +133,8 @@ export class JobRunner {
 
   /** Never rejects. */
   async run(slots: Slots): Promise<void> {
-    const whole = this.#record?.outcome ?? (await this.#inTurn(slots));
+    const slot = new JobSlot(slots, (isWaiting) => this.#reportWait(isWaiting ? slotStep : null));
+    const whole = this.#record?.outcome ?? (await this.#inTurn(slot));
     if (this.#isClosed && whole.fault !== undefined) return;
     const outcome = fitIntoFrame(whole);
     // On a full disk the report matters more than the record.
@@ -133,38 +143,25 @@ export class JobRunner {
     if (outcome.fault !== undefined) this.#ports.log.warn("volume-job-failed", { job: this.#id, why: outcome.fault });
   }
 
-  /** Only backups, verifications and drills wait for one of the node's slots, and not even they if a hook is owed or the job is cancelled. */
-  async #inTurn(slots: Slots): Promise<Outcome> {
-    const { signal } = this.#ending;
-    if (this.#order.set?.inStep === true || this.#order.task.kind === "drill") {
-      this.#laterSlots = slots;
-      return this.#attempts();
-    }
-    if (!["backup", "verify"].includes(this.#order.task.kind) || this.#record?.owesHook === true || signal.aborted)
-      return this.#attempts();
-    const done: Outcome[] = [];
-    const waiting = setTimeout(() => this.#reportProgress({ step: "waiting for other jobs of this node" }), 0);
-    await slots.run(async () => {
-      clearTimeout(waiting);
-      done.push(await this.#attempts());
-    }, signal);
-    clearTimeout(waiting);
-    // A job that is aborted while it waits never gets its slot. It still needs an attempt, which cleans up and gives the outcome.
-    return done[0] ?? this.#attempts();
+  /** Backups and verifications wait for a slot, unless a hook is owed. A job in step and a drill take theirs later, by `inSlot`. */
+  #inTurn(slot: JobSlot): Promise<Outcome> {
+    const { task, set } = this.#order;
+    const needsSlot = ["backup", "verify"].includes(task.kind) && set?.inStep !== true && this.#record?.owesHook !== true;
+    return needsSlot ? slot.hold(() => this.#attempts(slot), this.#ending.signal) : this.#attempts(slot);
   }
 
   /** Begins again, up to `restartsMax` times, when the instance starts while its data is being read. */
-  async #attempts(): Promise<Outcome> {
+  async #attempts(slot: JobSlot): Promise<Outcome> {
     for (let restarts = 0; ; restarts++) {
-      const outcome = await this.#attempt();
+      const outcome = await this.#attempt(slot);
       if (outcome.fault !== writerStarted.message || restarts === restartsMax) return outcome;
     }
   }
 
-  async #attempt(): Promise<Outcome> {
+  async #attempt(slot: JobSlot): Promise<Outcome> {
     const restart = new AbortController();
     const stallTimer = setTimeout(() => restart.abort(new Error("it has made no progress for 24 hours")), stalledMsMax).unref();
-    const job = this.#jobOf(restart, stallTimer);
+    const job = this.#jobOf(slot, restart, stallTimer);
     try {
       // The hook needs a guest that runs.
       if (job.isResumed) await undoAttempt(job);
@@ -199,7 +196,7 @@ export class JobRunner {
     return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };
   }
 
-  #jobOf(restart: AbortController, stallTimer: NodeJS.Timeout): Job {
+  #jobOf(slot: JobSlot, restart: AbortController, stallTimer: NodeJS.Timeout): Job {
     let doneBytes = 0;
     const ports = this.#ports;
     const order = this.#order;
@@ -215,7 +212,8 @@ export class JobRunner {
       signal,
       cluster: order.cluster,
       deadHosts: () => this.#order.deadHosts ?? [],
-      onLocked: ({ host, expiresAt }) => this.#reportProgress({ step: formatLockStep(host, expiresAt) }),
+      replacedClusters: order.replacedClusters,
+      ...this.#followWaits(slot, signal),
     });
     const on = (volume: JobVolume): VolumeAccess => ({
       driver: () => ports.driver(volume),
@@ -256,8 +254,22 @@ export class JobRunner {
       refuseIfMoved: () => this.#refuseIfMoved(),
       awaitSwap: () => this.#awaitSwap(signal),
       awaitStep: (step, until) => this.#awaitStep(step, until),
-      inSlot: (work) => this.#laterSlots?.run(work, signal).then(() => signal.throwIfAborted()) ?? work(),
+      inSlot: (work) => slot.hold(() => (signal.aborted ? Promise.reject(signal.reason as Error) : work()), signal),
       acceptReader: () => this.reader.accept(signal),
+    };
+  }
+
+  #followWaits(slot: JobSlot, signal: AbortSignal): Pick<ResticSetting, "onLocked" | "beforeRetry" | "onSilence"> {
+    return {
+      onLocked: ({ host, expiresAt }) => {
+        this.#reportProgress({ step: formatLockStep(host, expiresAt) });
+        slot.giveUp();
+      },
+      beforeRetry: () => slot.retake(signal),
+      onSilence: (reason) => {
+        this.#reportWait(reason === null ? null : formatStoreStep(reason));
+        if (this.#wait !== null && performance.now() - this.#wait.since > slotKeptMs) slot.giveUp();
+      },
     };
   }
 
@@ -313,7 +325,16 @@ export class JobRunner {
     return { folder: join(this.#ports.folder.path, jobsFolder, this.#id) };
   }
 
+  /** Null ends the wait. */
+  #reportWait(step: string | null): void {
+    if (step === (this.#wait?.step ?? null)) return;
+    this.#wait = step === null ? null : { step, since: this.#wait?.since ?? performance.now() };
+    this.#set({ progress: step === null ? this.#progress : { step } });
+  }
+
   #reportProgress(progress: Progress): void {
+    this.#progress = progress;
+    if (this.#wait !== null) return;
     const now = performance.now();
     const { first, last } = this.#reportedAt;
     const isSameStep = this.#state !== null && "progress" in this.#state && this.#state.progress.step === progress.step;

@@ -68,8 +68,8 @@ export interface Job extends Instances, VolumeAccess {
   /** Reports that the job has reached the step, and resolves when its set has passed it. */
   readonly awaitStep: (step: CaptureStep, signal: AbortSignal) => Promise<void>;
   /**
-   * Runs the work in one of the node's slots. Only a drill and a job in step have none yet: they would hold one while they wait for a guest,
-   * or for a job that needs one.
+   * Runs the work in one of the slots of the job's store. Only a drill and a job in step have none yet: they would hold one while they wait
+   * for a guest, or for a job that needs one.
    */
   readonly inSlot: (work: () => Promise<void>) => Promise<void>;
   /** Resolves when a stream asks for the files of its backup. */

@@ -425,6 +425,9 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     await expect.poll(() => fs.existsSync(join(node.folder, "begun")), patiently).toBe(true);
     node.change({ cancelling: true });
     expect((await node.end()).fault).toBe("it was cancelled");
+    node.wrapRestic('[ $1 != backup ] || exit 1; exec $restic "$@"');
+    expect((await node.backup(hooked("true"))).fault).toContain("restic backup failed");
+    // No hook runs for a repository that does not open.
     node.secrets["password"] = "wrong";
     expect((await node.backup(hooked("true"))).fault).toContain("the password does not open the repository");
     expect([node.read(join(node.folder, "afters")), node.count()]).toEqual(["\n\n\n\n", 0]);
@@ -480,7 +483,7 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     node.policy = { ...node.policy, repository: { location: `s3:http://127.0.0.1:${server.port}/bucket/db`, ...keys } };
     Object.assign(node.secrets, { id: "planted-id", key: "planted-wrong" });
     const { fault } = await node.backup({ mayInit: true });
-    expect([fault, fault?.includes("planted")]).toEqual([expect.stringContaining("restic backup failed"), false]);
+    expect([fault, fault?.includes("planted")]).toEqual([expect.stringContaining("restic cat failed"), false]);
     node.secrets["key"] = "planted-key";
     await node.expectRoundTrip({ mayInit: true });
   });

@@ -8,17 +8,18 @@ import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Orders } from "../../ports.ts";
 import { listNames } from "../drivers/epoch-mark.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { Slots } from "../../workloads/tasks/slots.ts";
 import { isId } from "../../workloads/tasks/view.ts";
 import { writtenBy } from "./job.ts";
 import { JobRunner, jobsFolder, type JobPorts, type JobRecord } from "./job-runner.ts";
 import { removeAllScratch } from "./machine/scratch.ts";
+import { StoreSlots } from "./store-slots.ts";
 
+/** For each store. */
 const runningMax = 2;
 
 export class VolumeJobs {
   readonly #ports: JobPorts;
-  readonly #slots = new Slots(runningMax);
+  readonly #slots = new StoreSlots(runningMax);
   /** The records that an earlier agent has left, until their jobs begin again. */
   readonly #records: Map<string, JobRecord>;
   readonly #runners = new Map<string, { readonly runner: JobRunner; readonly done: Promise<void>; isOver: boolean }>();
@@ -92,7 +93,7 @@ export class VolumeJobs {
     const isReading = order.task.kind === "list" || order.task.kind === "read";
     const volumes = isReading ? [] : [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
     const done: Promise<void> = Promise.all(volumes.flatMap((volume) => this.#last.get(volume) ?? []))
-      .then(() => runner.run(this.#slots))
+      .then(() => runner.run(this.#slots.of(order.policy.repository?.location)))
       .finally(() => volumes.forEach((volume) => this.#last.get(volume) === done && this.#last.delete(volume)));
     this.#records.delete(id);
     for (const volume of volumes) this.#last.set(volume, done);

@@ -4,6 +4,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
+import type { ReplacedCluster } from "@aether/core/internal/storage/backup/replaced-clusters";
 import type { DeadHost } from "@aether/core/internal/storage/job/shapes";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { Restic, type ResticSetting } from "./restic.ts";
@@ -15,7 +16,10 @@ vi.mock("node:child_process", { spy: true });
 const patiently = { timeout: 30_000 };
 const canRun = pathOf("restic") !== undefined && spawnSync("unshare", ["--uts", "true"]).status === 0;
 
-async function openRepository(deadHosts: () => readonly DeadHost[] = () => []) {
+async function openRepository(
+  deadHosts: () => readonly DeadHost[] = () => [],
+  replacedClusters: readonly ReplacedCluster[] = [],
+) {
   const folder = fs.mkdtempSync(join(tmpdir(), "aether-locks-"));
   const ended = new AbortController();
   onTestFinished(() => {
@@ -36,6 +40,7 @@ async function openRepository(deadHosts: () => readonly DeadHost[] = () => []) {
     cluster: "ours",
     onLocked,
     deadHosts,
+    replacedClusters,
   });
   const listLocks = () => fs.readdirSync(join(location, "locks")).filter((name) => name.length === 64);
   /** The command holds its lock until its input ends. */
@@ -78,6 +83,22 @@ describe.skipIf(!canRun)("a job", { timeout: 120_000 }, () => {
       const checked = restic.run(["check"]).catch(() => undefined);
       await (cluster === "ours" ? checked : awaitWaiting());
       expect(listLocks()).toHaveLength(cluster === "ours" ? 0 : 1);
+    },
+  );
+
+  it.for([
+    { backupsOf: "lost", minutes: 11, left: 0 },
+    { backupsOf: "lost", minutes: 8, left: 1 },
+    { backupsOf: "theirs", minutes: 11, left: 1 },
+  ])(
+    "of a rebuilt cluster removes the old one's lock once its prune must have ended: %o",
+    async ({ backupsOf, minutes, left }) => {
+      const { restic, listLocks, leaveLock, awaitWaiting } = await openRepository(undefined, [{ id: "lost", at: Date.now() }]);
+      await restic.run(["backup", "--tag", `cluster=${backupsOf}`, import.meta.filename]);
+      leaveLock("old-host", Date.now() - minutes * 60_000);
+      const probed = restic.probe({ waitsForLock: true }).catch(() => undefined);
+      await (left === 0 ? probed : awaitWaiting());
+      expect(listLocks()).toHaveLength(left);
     },
   );
 

@@ -2,7 +2,7 @@
 import { getSystemErrorMap } from "node:util";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { labelVolumesMax } from "@aether/core/internal/storage/job/limits";
-import { lockLifeMs } from "@aether/core/internal/storage/job/lock-step";
+import { lockLifeMs } from "@aether/core/internal/storage/job/waits";
 import type { Consistency, SetLabel } from "@aether/core/internal/storage/job/shapes";
 import { wrongPasswordFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { hideSecrets } from "@aether/core/internal/kernel/text/hide-secrets";
@@ -117,8 +117,31 @@ const keysRefused =
 
 const bucketMissing = /^Stat\(<config\/>\).*specified bucket does not exist/im;
 
+/** A lock is the first file that restic writes. */
+const lockRefused = /^Save\(<lock\/.*(?:read-only file system|permission denied|access denied|forbidden|not entitled)/im;
+const lockWithoutRoom = /^Save\(<lock\/.*(?:no space left on device|quota exceeded)/im;
+
 /** Whether this line shows that retries are useless. From 0.17 on, restic would retry for 15 minutes after these answers. */
-export const isHopeless = (line: string): boolean => keysRefused.test(line) || bucketMissing.test(line);
+export const isHopeless = (line: string): boolean =>
+  [keysRefused, bucketMissing, lockRefused, lockWithoutRoom].some((pattern) => pattern.test(line));
+
+export const hasFailedToLock = (errors: string): boolean => /^Save\(<lock\//m.test(errors) && !isLocked(errors);
+
+/** The last words of restic before 0.17, which gives up by itself, and those of ssh. */
+export const isUnreachable = (errors: string): boolean =>
+  /^Fatal: .*dial tcp|^ssh: (?:connect to host|Could not resolve)/m.test(errors);
+
+/** Why restic has last retried a request, or "". A request that it has cancelled itself explains nothing. */
+export function retryReasonIn(errors: string, secrets: readonly string[]): string {
+  const reasons = Array.from(errors.matchAll(/returned error, retrying after \S+: (.*)/g), ([, reason = ""]) => reason);
+  const last = reasons.findLast((reason) => !reason.includes("context canceled")) ?? "";
+  return asOneLine(hideSecrets(last, secrets, "[secret]")).slice(-200);
+}
+
+/** The count in the last line of status, such as "[0:05] 12.50%  100 / 800 files deleted". */
+export const countIn = (printed: string): string | undefined => /(\d+ \/ \d+) [a-z ]+\n$/.exec(printed.slice(-200))?.[1];
+
+const asOneLine = (text: string): string => text.replaceAll(/[\s\p{Cc}]+/gu, " ");
 
 /** Whether restic has listed a file, and another job has removed it since. Before 0.17, restic retries for about 40 s (its issue 1523). */
 export const isVanished = (line: string): boolean =>
@@ -126,6 +149,7 @@ export const isVanished = (line: string): boolean =>
 
 const remedies: readonly (readonly [RegExp, string])[] = [
   [keysRefused, "the server refuses `access_key` or `secret_key`"],
+  [lockRefused, "the repository is read-only for this node; mount it writable, or give its key the right to write"],
   [/Host key verification failed/, "the server's key is not `host_key`"],
   [/Permission denied \(/, "the server refuses the user or `ssh_key`"],
   [/no space left on device|disk quota exceeded/i, "a disk is full; make room, and try again"],
@@ -144,7 +168,7 @@ export function faultIn(errors: string, secrets: readonly string[]): string {
   const [known] = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])));
   const fatal = lines.findLastIndex((line) => line.startsWith("Fatal: "));
   const last = fatal < 0 ? lines.slice(-2) : lines.slice(Math.max(0, fatal - 1), fatal + 1);
-  const words = (known ? known.line : last.join("; ")).replaceAll(/[\s\p{Cc}]+/gu, " ").slice(-350);
+  const words = asOneLine(known ? known.line : last.join("; ")).slice(-350);
   return known ? `${known.remedy} (${words})` : words;
 }
 

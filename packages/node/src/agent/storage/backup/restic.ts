@@ -1,12 +1,14 @@
 /** Runs restic on one repository. Secrets reach it through its environment and a file in memory, and are cut out of its messages. */
 import { spawn } from "node:child_process";
 import { addAbortListener } from "node:events";
+import type { Socket } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { PassThrough, type Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
+import { proxyFor } from "@aether/cloud/internal/http/proxy";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
-import type { DeadHost } from "@aether/core/internal/storage/job/shapes";
+import { formatStoreFault } from "@aether/core/internal/storage/job/waits";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { explainMissingProgram } from "../../workloads/runtime/missing-program.ts";
@@ -14,10 +16,13 @@ import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 import { forwardOnce } from "./forward-once.ts";
 import { writeSparse } from "./holes.ts";
 import {
+  countIn,
   faultIn,
+  hasFailedToLock,
   isHopeless,
   isLocked,
   isMissing,
+  isUnreachable,
   lockHolderIn,
   parseMessage,
   storedIn,
@@ -25,10 +30,13 @@ import {
   type Stored,
   isVanished,
   refusesPassword,
+  retryReasonIn,
 } from "./restic-output.ts";
+import { watchSilence } from "./silence.ts";
 import { prepareSsh } from "./ssh.ts";
+import { removeStaleLocks, type LockEvidence } from "./stale-locks.ts";
 
-export interface ResticSetting {
+export interface ResticSetting extends LockEvidence {
   readonly repository: Repository;
   /** They are tried in this order. The `password` of `repository` does not count. */
   readonly passwords: readonly string[];
@@ -40,10 +48,10 @@ export interface ResticSetting {
   readonly signal: AbortSignal;
   /** Called while restic waits for another user's lock on the repository. */
   readonly onLocked: (holder: LockHolder) => void;
-  /** The id in the tags of this cluster's backups. */
-  readonly cluster?: string;
-  /** The hosts that are proven to be off by now. */
-  readonly deadHosts?: () => readonly DeadHost[];
+  /** Awaited after each pause for a lock. */
+  readonly beforeRetry?: () => Promise<void>;
+  /** Called while restic gets nowhere, with the reason of its last retry or "", and with null when that is over. */
+  readonly onSilence?: (reason: string | null) => void;
 }
 
 export interface Call {
@@ -64,8 +72,8 @@ class ResticError extends Error {
   readonly code: number | null;
   readonly #errors: string;
 
-  constructor(verb: string, code: number | null, errors: string, secrets: readonly string[]) {
-    super(`restic ${verb} failed: ${faultIn(errors, secrets) || `it ended with ${code ?? "a signal"}`}`);
+  constructor(message: string, code: number | null, errors: string) {
+    super(message);
     this.code = code;
     this.#errors = errors;
   }
@@ -91,8 +99,6 @@ export const timeText = (at: number): string => new Date(at).toISOString().repla
 
 /** restic takes another computer's lock for stale after 30 minutes. */
 const lockedMsMax = 45 * 60_000;
-/** A living restic renews its lock every five minutes. */
-const renewedMs = 7 * 60_000;
 /** After so many new beginnings, a file that is missing is taken for lost, and restic is left to report that. */
 const vanishedMax = 5;
 const retryMs = 250;
@@ -102,12 +108,19 @@ const errorCharsMax = 64 * 1024;
 const outputCharsMax = 64 * 2 ** 20;
 
 /**
- * restic cannot remove one lock, and `--remove-all` would take those of living jobs too. But a lock of its own host is stale if the lock's
- * process is gone (`Stale` in its internal/restic/lock.go). So restic gets the dead host's name, in namespaces that have no other process.
+ * The agent's proxy and authorities, as its own HTTP client uses them. Go would read the proxy's variables by other rules, and knows no
+ * ALL_PROXY, so restic gets only the result. It reads the system's folder of certificates besides SSL_CERT_FILE.
  */
-function asHost(host: string): NonNullable<Call["through"]> {
-  const user = process.getuid?.() === 0 ? "" : "--map-root-user";
-  return [`exec unshare ${user} --uts --pid --kill-child sh -c 'hostname -- "$0" && exec "$@"' "$0" "$@"`, host];
+function networkEnvironment(location: string): Record<string, string> {
+  if (!location.startsWith("s3:")) return {};
+  const proxy = proxyFor(new URL(location.slice("s3:".length)), process.env);
+  const file = process.env["SSL_CERT_FILE"] ?? process.env["NODE_EXTRA_CA_CERTS"];
+  const folder = process.env["SSL_CERT_DIR"];
+  return {
+    ...(proxy !== null && { HTTPS_PROXY: proxy.url, HTTP_PROXY: proxy.url }),
+    ...(file !== undefined && { SSL_CERT_FILE: file }),
+    ...(folder !== undefined && { SSL_CERT_DIR: folder }),
+  };
 }
 
 export class Restic {
@@ -143,6 +156,7 @@ export class Restic {
       RESTIC_CACHE_DIR: setting.cacheFolder,
       RESTIC_PROGRESS_FPS: "1",
       ...(region !== undefined && { AWS_DEFAULT_REGION: region }),
+      ...networkEnvironment(location),
     };
   }
 
@@ -158,38 +172,23 @@ export class Restic {
         holder = lockHolderIn(fatalOf(error), Date.now());
       }
       await this.#once(["unlock"], {});
-      // restic names only one of the locks. A node that may make no namespaces waits for a dead host's, as for any other.
-      await this.#unlockDeadHosts().catch(() => undefined);
+      await this.#removeStaleLocks();
       // `unlock` removes only stale locks. Try again at once, and wait only if the lock is still there.
       if (tries === 0) continue;
       this.#setting.onLocked(holder);
       await sleep(backoffMs(retryMs, tries, retryMsMax) * (0.5 + Math.random()), undefined, { signal: this.#setting.signal });
+      await this.#setting.beforeRetry?.();
     }
   }
 
-  /**
-   * A living host of another cluster may have the dead host's name. So each lock of that name must be from before the fence, and must have
-   * missed its renewal. An exclusive lock need not have, if all backups are this cluster's: nobody else has a reason to prune.
-   */
-  async #unlockDeadHosts(): Promise<void> {
-    const hosts = this.#setting.deadHosts?.() ?? [];
-    if (hosts.length === 0) return;
-    const listing = await this.#once(["list", "locks", "--no-lock", "--quiet"], {});
-    const locks = [];
-    for (const id of listing.match(/^[0-9a-f]{64}$/gm) ?? [])
-      locks.push(parseMessage(await this.#once(["cat", "lock", id, "--no-lock", "--quiet"], {})));
-    for (const { name, offAt } of hosts) {
-      const named = locks.filter((lock) => lock["hostname"] === name);
-      const newestAt = Math.max(...named.map((lock) => Date.parse(String(lock["time"]))));
-      if (named.length === 0 || !(newestAt <= offAt)) continue;
-      const isExclusive = named.every((lock) => lock["exclusive"] === true);
-      const isDead = Date.now() - newestAt > renewedMs || (isExclusive && (await this.#hasOnlyOwnBackups()));
-      if (isDead) await this.#once(["unlock"], { through: asHost(name) });
+  /** Proves that the store answers, that the password fits, and that a file can be written and removed, which is the command's lock. */
+  async probe({ waitsForLock }: { readonly waitsForLock: boolean }): Promise<void> {
+    const words = ["cat", "config"];
+    try {
+      await (waitsForLock ? this.run(words) : this.#once(words, {}));
+    } catch (error) {
+      if (waitsForLock || !metLock(error)) throw error;
     }
-  }
-
-  async #hasOnlyOwnBackups(): Promise<boolean> {
-    return (await this.list()).every(({ tags }) => tags.get("cluster") === this.#setting.cluster);
   }
 
   /**
@@ -200,10 +199,12 @@ export class Restic {
     try {
       return await this.#once(words, call);
     } catch (error) {
+      // The last good copy of a repository is often mounted read-only, or opened with a key that may only read.
+      if (hasFailedToLock(fatalOf(error))) return this.#once([...words, "--no-lock"], call);
       if (!metLock(error)) throw error;
     }
     // The node's new host may take the dead one's name, and then no later job could tell that the lock is dead.
-    await this.#unlockDeadHosts().catch(() => undefined);
+    await this.#removeStaleLocks();
     try {
       return await this.#once([...words, "--no-lock"], call);
     } catch (error) {
@@ -247,6 +248,11 @@ export class Restic {
     const { mac, encrypt } = parseMessage(await this.run(["cat", "masterkey", "--no-lock", "--quiet"]));
     if (typeof encrypt !== "string") throw new Error("restic has printed no master key");
     return { mac, encrypt };
+  }
+
+  /** A node that may make no namespaces waits for a dead host's lock, as for any other. */
+  async #removeStaleLocks(): Promise<void> {
+    await removeStaleLocks((words, call) => this.#once(words, call), this.#setting).catch(() => undefined);
   }
 
   async #secret(reference: string): Promise<string> {
@@ -300,6 +306,7 @@ export class Restic {
   ): Promise<string> {
     const { through, into, onOutput, onLine, onErrorLine, onStart } = call;
     const { signal } = this.#setting;
+    const [verb = ""] = words;
     signal.throwIfAborted();
     const shell = through === undefined ? [] : ["sh", "-c", ...through];
     const child = spawn("setpriv", ["--pdeathsig", "INT", ...shell, "restic", ...this.#options, ...words], {
@@ -309,6 +316,7 @@ export class Restic {
     });
     let printed = "";
     let errors = "";
+    let silentMs: number | undefined;
     const end = (): void => {
       child.kill("SIGINT");
       setTimeout(() => (child.kill("SIGKILL"), child.stderr.destroy()), killMs).unref();
@@ -316,7 +324,7 @@ export class Restic {
     child.stderr.setEncoding("utf8").on("data", (text: string) => (errors = (errors + text).slice(-errorCharsMax)));
     // `init` is left to run, because it makes the bucket that is missing.
     createInterface({ input: child.stderr }).on("line", (line) =>
-      words[0] !== "init" && isUselessRetry(line) && !child.killed ? end() : onErrorLine?.(line),
+      verb !== "init" && isUselessRetry(line) && !child.killed ? end() : onErrorLine?.(line),
     );
     const written = into === undefined ? null : writeSparse(child.stdout, into);
     if (onOutput) onOutput(child.stdout);
@@ -324,14 +332,42 @@ export class Restic {
     else if (written === null)
       child.stdout.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
     if (child.pid !== undefined) onStart?.(child.pid);
+    const endWatch = watchSilence({
+      pid: child.pid ?? 0,
+      verb,
+      printedBytes: () => (child.stdout as Socket).bytesRead + (child.stderr as Socket).bytesRead,
+      printedCount: () => countIn(printed),
+      isHeldBack: () => child.stdout.readableLength > 0,
+      onSilence: (isSilent) => this.#setting.onSilence?.(isSilent ? retryReasonIn(errors, this.#secrets) : null),
+      onLimit(limitMs) {
+        silentMs = limitMs;
+        end();
+      },
+    });
     const listener = addAbortListener(signal, end);
     const code = await new Promise<number | null>((resolve, reject) =>
       child.once("close", resolve).once("error", reject),
-    ).finally(() => listener[Symbol.dispose]());
+    ).finally(() => {
+      listener[Symbol.dispose]();
+      endWatch();
+    });
     signal.throwIfAborted();
     const writeFault = (await written) ?? "";
     if (code === 0 && !child.killed && writeFault === "") return printed;
-    throw new ResticError(words[0] ?? "", code, textIn(this.#sshLog).slice(-errorCharsMax) + errors + writeFault, this.#secrets);
+    const allErrors = textIn(this.#sshLog).slice(-errorCharsMax) + errors + writeFault;
+    throw new ResticError(this.#explain(verb, code, allErrors, silentMs), code, allErrors);
+  }
+
+  /** `silentMs` is given if restic was ended for its silence. */
+  #explain(verb: string, code: number | null, errors: string, silentMs: number | undefined): string {
+    const { location } = this.#setting.repository;
+    if (silentMs !== undefined) {
+      const reason = retryReasonIn(errors, this.#secrets);
+      const silence = `no progress for ${Math.round(silentMs / 1_000)} s`;
+      return formatStoreFault(location, reason === "" ? silence : `${silence}: ${reason}`);
+    }
+    const fault = faultIn(errors, this.#secrets) || `it ended with ${code ?? "a signal"}`;
+    return isUnreachable(errors) ? formatStoreFault(location, fault.slice(-200)) : `restic ${verb} failed: ${fault}`;
   }
 
   /** ssh logs to a file, because restic may end before it has passed on why ssh has failed. */

@@ -34,32 +34,57 @@ export async function list(job: Job, from: string): Promise<void> {
     .slice(0, othersMax);
 }
 
-/** `isUpkeep` also applies the retention rules. Backups are removed only after the check has passed, and only those of this cluster. */
+/**
+ * `isUpkeep` also applies the retention rules. Backups are removed only after the check has passed, and only those of this cluster. The
+ * order says which checks and prunes other jobs of the round take over.
+ */
 export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
-  const { volume, vm, tenant, policy } = job.order;
+  const { volume, vm, tenant, policy, round } = job.order;
+  const { names } = job.repositories;
   const percent = isUpkeep ? policy.verifyPercent : 100;
   const from = vm === undefined ? volume : allDisksOf(vm.instance);
+  // A list gives up within a minute if the store does not answer, and a check only after ten.
+  job.reportProgress({ step: "reading the repository" });
+  let { all } = await job.repositories.list();
+
   job.reportProgress({ step: `verifying, with ${percent}% of the data` });
-  const reading = percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`];
-  for (const name of job.repositories.names) await (await job.repositories.open(job.signal, name)).run(["check", ...reading]);
+  for (const name of names) if (!round?.checked.includes(name)) await runIn(job, name, ["check", ...readingOptions(percent)]);
   job.outcome.verifiedPercent = percent;
+
   const removes = isUpkeep && Object.keys(policy.keep).length > 0;
-  if (removes) await applyRetention(job, hostOf(vm?.instance ?? volume, tenant), from);
-  const { all: found } = await job.repositories.list();
-  const all = removes ? await forgetSpent(job, found, from) : found;
+  if (removes) {
+    await applyRetention(job, all, hostOf(vm?.instance ?? volume, tenant), from);
+    all = await forgetSpent(job, (await job.repositories.list()).all, from);
+  }
+  // The catalog loses the forgotten backups also if a prune fails.
   job.outcome.backups = listed(markLeftBehind(job.order, all, backupsFor(job.order, all, from), from));
+  if (removes) await prune(job);
+}
+
+function readingOptions(percent: number): readonly string[] {
+  if (percent === 0) return [];
+  return [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`];
+}
+
+async function prune(job: Job): Promise<void> {
+  job.reportProgress({ step: "freeing the space of old backups" });
+  for (const name of job.repositories.names) if (!job.order.round?.prunedLater.includes(name)) await runIn(job, name, ["prune"]);
+}
+
+async function runIn(job: Job, repository: string, words: readonly string[]): Promise<void> {
+  await (await job.repositories.open(job.signal, repository)).run(words);
 }
 
 /**
  * restic applies the rules in the repository of the last backup. In an earlier repository it would keep the last backups for ever, because
  * it does not see those that have followed. So the same rules are applied to the whole series, and name what goes there.
  */
-async function applyRetention(job: Job, host: string, from: string): Promise<void> {
+async function applyRetention(job: Job, all: readonly Stored[], host: string, from: string): Promise<void> {
   const { order, repositories } = job;
   const { policy, at, cluster, lastBackup, keptSets = [] } = order;
   const isInFirst = (backup: Stored): boolean => repositoryOf(backup) === repositories.names[0];
   job.reportProgress({ step: "removing old backups" });
-  const series = (await repositories.list()).all.filter((backup) => backup.host === host);
+  const series = all.filter((backup) => backup.host === host);
   const removable = claimBackups(
     order,
     series.filter(({ tags }) => tags.get("cluster") === cluster),
@@ -69,16 +94,15 @@ async function applyRetention(job: Job, host: string, from: string): Promise<voi
   const scope = retentionScope(order, series.filter(isInFirst), removable.filter(isInFirst));
   const rules = Object.entries(withRecentBackups(policy.keep, series.filter(isInFirst), at));
   const options = rules.flatMap(([rule, count]) => [`--keep-${rule}`, String(count)]);
-  if (scope !== null)
-    await (await job.restic()).run(["forget", "--host", host, ...scope, "--group-by", "host", ...options, "--prune"]);
+  if (scope !== null) await (await job.restic()).run(["forget", "--host", host, ...scope, "--group-by", "host", ...options]);
 
   const isProtected = ({ id, tags }: Stored): boolean =>
     id.slice(0, 8) === lastBackup || keptSets.includes(tags.get("set") ?? "");
   const due = listUnkept(removable, policy.keep, at).filter((backup) => !isInFirst(backup) && !isProtected(backup));
-  await forget(job, due, "--prune");
+  await forget(job, due);
 }
 
-/** Forgets what restores have added and nothing needs any more, and resolves with the rest. The next upkeep prunes the data. */
+/** Forgets what restores have added and nothing needs any more, and resolves with the rest. */
 async function forgetSpent(job: Job, all: readonly Stored[], from: string): Promise<readonly Stored[]> {
   const { order } = job;
   const backups = backupsFor(order, all, from);
@@ -88,9 +112,9 @@ async function forgetSpent(job: Job, all: readonly Stored[], from: string): Prom
   return all.filter(({ id }) => !spent.some((each) => each.id === id));
 }
 
-async function forget(job: Job, backups: readonly Stored[], ...options: readonly string[]): Promise<void> {
+async function forget(job: Job, backups: readonly Stored[]): Promise<void> {
   for (const [name, group] of Map.groupBy(backups, repositoryOf))
-    await (await job.repositories.open(job.signal, name)).run(["forget", ...group.map(({ id }) => id), ...options]);
+    await runIn(job, name, ["forget", ...group.map(({ id }) => id)]);
 }
 
 /**

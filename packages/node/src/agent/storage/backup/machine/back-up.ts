@@ -12,8 +12,8 @@ import { packSecrets } from "../data-secrets.ts";
 import { hostOf, type Job } from "../job.ts";
 import { diskTag, machineOf } from "../machine-tags.ts";
 import type { Stored } from "../restic-output.ts";
-import { makeRepository, prepareRepository } from "../repositories/prepare.ts";
-import { lacksRepository, type Restic } from "../restic.ts";
+import { prepareRepository } from "../repositories/prepare.ts";
+import type { Restic } from "../restic.ts";
 import { endLeftCapture, listNamedVolumes, withCapture, type Captured } from "./capture.ts";
 import { diskFolder, firmwareNames, indexFile, isNamedByContent, manifestFile, type Manifest } from "./format.ts";
 import { ChunkReader } from "./read-chunks.ts";
@@ -38,7 +38,6 @@ const workFolderOf = (job: Job): string => join(job.folder.path, "machine-backup
 
 export async function backUpMachine(job: Job): Promise<void> {
   const restic = await job.restic();
-  job.reportProgress({ step: "reading the repository" });
   await prepareRepository(job, restic);
   const stored = await listWithoutLeftovers(job, restic);
   for (const volume of job.order.scheduled === true ? listNamedVolumes(job) : [])
@@ -61,13 +60,9 @@ export async function endLeftBackup(job: Job): Promise<void> {
   }
 }
 
-/** Makes the repository if it is missing. Forgets what earlier attempts of this job have stored, and the parts of any that failed. */
+/** Forgets what earlier attempts of this job have stored, and the parts of any that failed. */
 async function listWithoutLeftovers(job: Job, restic: Restic): Promise<readonly Stored[]> {
-  const stored = await restic.list().catch(async (error: unknown) => {
-    if (!lacksRepository(error)) throw error;
-    await makeRepository(job, restic, error);
-    return [];
-  });
+  const stored = await restic.list();
   const isOurs = ({ tags }: Stored): boolean => tags.get("cluster") === job.order.cluster;
   const left = stored.filter((each) => isOurs(each) && (each.tags.get("job") === job.id || each.host === partialHostOf(job)));
   if (left.length > 0) await restic.run(["forget", ...left.map(({ id }) => id)]);

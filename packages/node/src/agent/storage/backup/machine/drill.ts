@@ -44,7 +44,6 @@ export async function drillMachine(job: Job, named: string | undefined): Promise
   try {
     const task = await buildTask(job, scratch, template, manifest);
     // Only the restore needs one of the node's slots. The guest has its own room, and may be waited for as long as its owner likes.
-    job.reportProgress({ step: "waiting for other jobs of this node" });
     await job.inSlot(() => withScratchRoom(scratch, job.signal, (signal) => restoreCopy(job, task, backup, manifest, signal)));
     await withScratchRoom(scratch, job.signal, async (signal) => {
       // Only now, because the node's cache drops what no task needs.

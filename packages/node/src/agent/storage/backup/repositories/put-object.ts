@@ -11,8 +11,7 @@ export async function putObject(
   const accessKey = await secret(repository.accessKey ?? "");
   const secretKey = await secret(repository.secretKey ?? "");
   try {
-    // restic gets no proxy from the node's environment either.
-    await new Bucket({ location, accessKey, secretKey, region, signal, env: {} }).put(path, content);
+    await new Bucket({ location, accessKey, secretKey, region, signal }).put(path, content);
   } catch (cause) {
     if (!(cause instanceof BucketRefusal)) throw cause;
     throw new Error(`${cause.message}; check \`region\` and what \`access_key\` may do`, { cause });

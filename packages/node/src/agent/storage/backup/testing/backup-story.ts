@@ -77,11 +77,9 @@ export interface JobSetting {
 
 let jobCount = 0;
 
-/** A swap is ordered from the start. Call `tasksChanged` when the instance has come or gone. */
-export function startJob(setting: JobSetting, task: JobTask, changes: Partial<JobOrder>) {
-  const { folder, driver, instance, isResumed, password = "password" } = setting;
-  const repository = { location: join(folder, "repository"), password: "${secrets:password}" };
-  const ports: JobPorts = {
+export function portsOf(setting: JobSetting): JobPorts {
+  const { folder, driver, instance, password = "password" } = setting;
+  return {
     folder: new AgentFolder(folder, { writeDurably: writeFile } as unknown as AgentDisk),
     log: { info: () => undefined, warn: () => undefined },
     launcher: { locate: () => ({ cgroups: [], mark: "", pid: instance()?.pid, start: 0 }) },
@@ -97,11 +95,17 @@ export function startJob(setting: JobSetting, task: JobTask, changes: Partial<Jo
     ...(setting.fetchSecrets && { fetchSecrets: setting.fetchSecrets }),
     onChange: () => undefined,
   };
+}
+
+/** A swap is ordered from the start. Call `tasksChanged` when the instance has come or gone. */
+export function startJob(setting: JobSetting, task: JobTask, changes: Partial<JobOrder>) {
+  const { folder, isResumed } = setting;
+  const repository = { location: join(folder, "repository"), password: "${secrets:password}" };
   const policy = { ...(changes.policy ?? defaultBackupPolicy), ...(setting.fetchSecrets === undefined && { repository }) };
   const order = orderOf(task, { swap: epoch, ...changes, policy });
   jobCount += 1;
   const runner = new JobRunner(
-    ports,
+    portsOf(setting),
     `${order.volume}.${jobCount}`,
     order,
     isResumed ? { order, owesHook: false, outcome: null } : null,
