@@ -1,15 +1,24 @@
 /** Volumes' replicas, snapshots, backups and migrations on a member. */
 import { defineModule } from "../cluster/module-contract.ts";
+import type { OperationDeps } from "../cluster/gateway/operations.ts";
 import { attachmentController } from "./attachments/controller.ts";
 import { volumeJobController } from "./jobs/controller.ts";
+import { volumeBackupHandlers } from "./jobs/handlers.ts";
 import { volumeTargetController } from "./migration/auctions.ts";
 import { replicationController } from "./replication/controller.ts";
 import { relayCopy } from "./replication/relay.ts";
 import { StreamService } from "../workloads/exec/service.ts";
 import type { AuctionPorts } from "../workloads/scheduler/controller.ts";
+import type { MemberSecrets } from "../workloads/secrets/service.ts";
+
+interface Needs extends AuctionPorts {
+  readonly access: StreamService;
+  readonly operations: OperationDeps;
+  readonly secrets: MemberSecrets;
+}
 
 export const storageModule = defineModule({
-  start: ({ timers, askAgents, access }: AuctionPorts & { readonly access: StreamService }) => ({
+  start: ({ timers, askAgents, access }: Needs) => ({
     controllers: [
       replicationController({
         timers,
@@ -19,4 +28,5 @@ export const storageModule = defineModule({
     ],
   }),
   controllers: (p: AuctionPorts) => [volumeJobController(p), attachmentController(p), volumeTargetController(p)],
+  handlers: (serve) => serve(volumeBackupHandlers, (s) => ({ ...s.operations, secrets: s.secrets })),
 });

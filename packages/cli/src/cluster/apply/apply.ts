@@ -33,6 +33,7 @@ import { tryChangedRemote } from "./first-push.ts";
 import { followRoleChanges, refuseRoleChanges } from "./role-changes.ts";
 import { parseProcessor } from "../../base/bundle/bundle-files.ts";
 import { provideRepositorySecrets } from "../../workloads/secret/provide.ts";
+import { tryBucket } from "../../storage/backup/try-bucket.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 const waitMs = 120_000;
@@ -56,8 +57,10 @@ export const run: Run = async (call, shell) => {
     const done = await (call.switched("dry-run") ? work() : withJournalLock(shell.home, plan.name, work));
     if (!call.switched("dry-run")) await syncJournal(shell, plan.name);
     const remoteWarning = call.switched("dry-run") ? "" : await tryChangedRemote(applying, done);
+    // A key can change while the file stays the same, so every run tries the bucket.
+    const bucketWarning = call.switched("dry-run") ? "" : await tryBucket(connection.api, plan.configuration, applying.inform);
     progress.end();
-    shell.err(remoteWarning);
+    shell.err(remoteWarning + bucketWarning);
     const shown = done.changes.map((one) => ({ ...one, change: undefined, takesEffect: changeText(one.change, one) }));
     printResult(
       call,

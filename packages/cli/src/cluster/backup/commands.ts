@@ -150,7 +150,8 @@ const actionCommands: readonly CommandSpec[] = [
       "The file has the cluster secret, and the address and token of [backup] remote.\n" +
       "Write a new one when one of these changes. The command asks for a passphrase, or\n" +
       "takes AETHER_RECOVERY_PASSPHRASE. It also backs up the cluster's state, and each\n" +
-      "volume that still waits for its first scheduled backup.",
+      "volume that still waits for its first scheduled backup. If one of these fails,\n" +
+      "the file is written, and the exit code is 1.",
     examples: [{ line: "aether backup recovery-file prod.recovery", about: "keep it in a password manager" }],
     args: [{ name: "file", about: "a new file", completion: "file" }],
     flags: [timeout("longest wait in one step")],

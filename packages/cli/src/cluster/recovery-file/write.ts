@@ -15,7 +15,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
-import { makeFirstBackups } from "../../storage/recovery/first-backups.ts";
+import { makeFirstBackups, type VolumeWithoutBackup } from "../../storage/recovery/first-backups.ts";
 import { withBackups, type Session } from "../../storage/backup/api.ts";
 import { sealRecovery, type Recovery } from "./format.ts";
 import { choosePassphrase } from "./passphrase.ts";
@@ -45,14 +45,27 @@ export const run = withBackups(async (session) => {
     shell.err(`note: a rebuild needs the folder ${printable(recovery.remote)}, or a copy of it, on the computer that runs it\n`);
   await writeDurably(file, sealRecovery(recovery, passphrase), 0o600);
 
-  const withoutBackup = await makeFirstBackups(session);
-  for (const name of withoutBackup) shell.err(`warning: ${name} has no backup; see: aether volume show ${name}\n`);
+  const uncovered = await makeFirstBackups(session);
+  const withoutBackup = uncovered.map(({ name }) => name);
+  for (const { name, fault } of uncovered)
+    if (fault === undefined) shell.err(`warning: ${name} has no backup; see: aether volume show ${name}\n`);
   await awaitArtifacts(session, file, timeoutMs);
   const words =
     `wrote ${file}; keep it and its passphrase away from the cluster and this computer\n` +
     `next: aether backup drill --recovery-file ${shellWord(call.arg("file"))}`;
   printResult(call, shell, { file, name: recovery.name, remote: recovery.remote, withoutBackup }, words);
+  requireFirstBackups(file, uncovered);
 });
+
+function requireFirstBackups(file: string, uncovered: readonly VolumeWithoutBackup[]): void {
+  const lines = uncovered.flatMap(({ name, fault }) => (fault === undefined ? [] : `\n  ${name}: ${printable(fault)}`));
+  if (lines.length === 0) return;
+  throw new Failure(
+    exit.failed,
+    `a rebuild would lose these volumes, because their first backups have failed:${lines.join("")}`,
+    `keep ${file}, which also opens later backups; remove the cause, and then: aether app backup create APP, or aether volume backup create VOLUME`,
+  );
+}
 
 async function gatherRecovery({ api, context, shell }: Session): Promise<Recovery> {
   const cluster = await clientOf(api).cluster.get();

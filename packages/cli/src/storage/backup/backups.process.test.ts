@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, truncateSyn
 import { join } from "node:path";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
-import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { canRunS3, pathOf, startS3 } from "@aether/node/internal/agent/storage/backup/testing/servers";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";
 
@@ -33,6 +33,42 @@ beforeAll(async () => {
   await aether("cluster scale --agents 1");
 });
 afterAll(() => operator.dispose());
+
+it.skipIf(pathOf("restic") === undefined || !canRunS3())(
+  "a key that the bucket refuses is named by cluster apply, and by the recovery file, which fails",
+  async () => {
+    mkdirSync(at("s3/bucket"), { recursive: true });
+    const server = await startS3(at("s3"), "planted-id", "planted-key");
+    onTestFinished(() => server.stop());
+    spawnSync("git", ["init", "--bare", at("remote.git")]);
+    const keys = ["password", "access_key", "secret_key"].map((key) => `${key} = "\${secrets:s3/${key}}"`).join("\n");
+    const sections = `[backup]\nremote = "${at("remote.git")}"\n[volume_backup]\nrepository = "s3:http://127.0.0.1:${server.port}/bucket"`;
+    writeFileSync(at("bucket.toml"), `${readFileSync(operator.file, "utf8")}\n${sections}\n${keys}\n`);
+    async function setSecret(key: string, value: string): Promise<void> {
+      writeFileSync(at("value"), `${value}\n`);
+      await aether(`secret set s3/${key} @${at("value")}`);
+    }
+    for (const key of ["password", "access_key", "secret_key"]) await setSecret(key, "planted-id");
+    const apply = `cluster apply ${at("bucket.toml")} --yes`;
+    expect(await aether(apply)).toMatch(/no volume can be backed up to s3:.*`secret_key` does not belong to `access_key`/);
+
+    await aether(`run ${workloadFile("notes", "true", 'size = "1MiB"')}`);
+    operator.env["AETHER_RECOVERY_PASSPHRASE"] = "five words that nobody guesses";
+    const printed = await aether(`backup recovery-file ${at("recovery")}`, exit.failed);
+    expect([printed, existsSync(at("recovery"))]).toEqual([
+      expect.stringMatching(/have failed: notes.0.data: .*restic cat failed/),
+      true,
+    ]);
+
+    await setSecret("secret_key", "planted-key");
+    expect([await aether(apply), readdirSync(at("s3/bucket"), { recursive: true }).join()]).toEqual([
+      expect.not.stringContaining("warning"),
+      expect.not.stringContaining("locks/"),
+    ]);
+    await aether("workload remove notes --purge --volumes --yes");
+    await aether(`cluster apply ${operator.file} --yes`);
+  },
+);
 
 describe("a volume at a location", { timeout: 180_000 }, () => {
   const disk = at("ssd");
@@ -121,6 +157,8 @@ ${more}`;
     writeFileSync(fileOf("a1", "endless"), "");
     truncateSync(fileOf("a1", "endless"), 2 ** 36);
     const backup = operator.begin(["volume", "backup", "create", "db.0.data"]);
+    // The lock before the hook is only that of the repository's opening.
+    await expect.poll(() => existsSync(fileOf("a1", "dump")), patiently).toBe(true);
     await expect.poll(() => readdirSync(at("repository/locks")).join(), patiently).toMatch(/^\w{64}$/);
     await operator.killMember("n1");
     process.kill(operator.instances("agent-instances")[0]!.process!.pid, "SIGKILL");

@@ -1,25 +1,53 @@
+import { parseSilentStore } from "@aether/core/internal/storage/job/waits";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
-import { orNull, readWorkload } from "../../base/placement/read.ts";
+import { readWorkload } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
+import { Failure } from "../../base/terminal/failure.ts";
 import { readCatalog, readCatalogs, requestJob, type Session } from "../backup/api.ts";
 import { awaitJob } from "./bring-back.ts";
 
+export interface VolumeWithoutBackup {
+  readonly name: string;
+  /** Absent if no backup was due, because the volume has no schedule. */
+  readonly fault?: string;
+}
+
 /**
  * Backs up each volume that still waits for its first scheduled backup, as the schedule would: with its application or machine if it can, and
- * else alone. Returns the names of the volumes that have no backup afterwards. Their jobs say why.
+ * else alone. Returns the volumes that have no backup afterwards.
  */
-export async function makeFirstBackups(session: Session): Promise<readonly string[]> {
+export async function makeFirstBackups(session: Session): Promise<readonly VolumeWithoutBackup[]> {
   const { api } = session;
+  const faults = new Map<string, string | undefined>();
+  /** By repository. Each further attempt there would take another minute. */
+  const silences = new Map<string | null, string>();
   for (const volume of await listWithoutBackup(api)) {
     for (const request of [requestWhole, requestAlone]) {
-      const { backups, nextBackupAt } = await readCatalog(api, volume.id);
+      const { backups, nextBackupAt, repository } = await readCatalog(api, volume.id);
       if (backups.length > 0 || nextBackupAt === null) break;
-      for (const job of (await orNull(request(api, volume))) ?? []) await orNull(awaitJob(session, job));
+      const fault = silences.get(repository) ?? (await findFault(session, request(api, volume)));
+      faults.set(volume.id, fault);
+      if (fault !== undefined && parseSilentStore(fault) !== undefined) silences.set(repository, fault);
     }
   }
-  return (await listWithoutBackup(api)).map(({ id, fullName }) => fullName ?? id);
+  return (await listWithoutBackup(api)).map(({ id, fullName }) => {
+    const fault = faults.get(id);
+    return { name: fullName ?? id, ...(fault !== undefined && { fault }) };
+  });
+}
+
+/** Waits for all jobs. Resolves with the refusal of their request, or with the first fault. */
+async function findFault(session: Session, requested: Promise<readonly string[]>): Promise<string | undefined> {
+  const faults: string[] = [];
+  const note = (error: unknown): readonly [] => {
+    if (!(error instanceof Failure)) throw error;
+    faults.push(error.message);
+    return [];
+  };
+  for (const job of await requested.catch(note)) await awaitJob(session, job).catch(note);
+  return faults[0];
 }
 
 async function listWithoutBackup(api: Api): Promise<readonly VolumeShown[]> {

@@ -60,6 +60,17 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
       };
     },
   }),
+  checkBucket: route({
+    method: "POST",
+    path: "/v1/volume-backup-bucket/check",
+    roles: ["operator"],
+    summary: "Have this member write, read, list and delete an object in the bucket of [volume_backup]",
+    description: "`checkedBy` is null if the repository is not on S3, or if the members do not have its keys.",
+    success: named(
+      "BucketCheck",
+      Schema.Struct({ checkedBy: Schema.NullOr(Schema.String), fault: Schema.NullOr(Schema.String) }),
+    ),
+  }),
   request: route({
     ...write,
     path: "/v1/volumes/{id}/jobs",
