@@ -10,7 +10,7 @@ import type { Command } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Stakes, VolumeAtStake } from "../../cluster/consent/shapes.ts";
-import { RevertVm } from "../../storage/backup/sets/machine/snapshot-commands.ts";
+import { RevertVm } from "../../storage/backup/sets/machine/commands.ts";
 import { DeleteVolume } from "../../storage/volume/commands.ts";
 import { RecoverWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
 import { ApplyObjects } from "../apply/commands.ts";

@@ -9,7 +9,7 @@ import { declarationRoutes } from "../../metal/fleet-file/routes.ts";
 import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { PauseReceiver, RemoveReceiver } from "../../monitoring/receiver/commands.ts";
 import { registry } from "../../registry.ts";
-import { RevertVm } from "../../storage/backup/sets/machine/snapshot-commands.ts";
+import { RevertVm } from "../../storage/backup/sets/machine/commands.ts";
 import { memberOf, operator } from "../../testing/rules-bench.ts";
 import { RemovePool } from "../../workloads/pool/commands.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";

@@ -21,17 +21,19 @@ const givesUpNode = (task: JobTask, node: string): boolean =>
 /** The data may be back because its node has returned, or because a replica has taken over. */
 export function lapsedConsentRefusal(
   world: World,
-  volume: string,
-  task: JobTask,
+  replaced: readonly string[],
+  taskOf: (volume: string) => JobTask,
   plannedVolumes: readonly AgreedVolume[] = [],
 ): Rejection | null {
-  const deadNode = plannedVolumes.find((each) => each.volume === volume)?.staysOn;
-  if (deadNode === undefined || !givesUpNode(task, deadNode)) return null;
-  const plan = planRestore(world, volume);
-  if (plan === undefined || plan.staysOn === deadNode) return null;
+  const lapsed = plannedVolumes.find(({ volume, staysOn }) => {
+    if (staysOn === undefined || !replaced.includes(volume) || !givesUpNode(taskOf(volume), staysOn)) return false;
+    const plan = planRestore(world, volume);
+    return plan !== undefined && plan.staysOn !== staysOn;
+  });
+  if (lapsed === undefined) return null;
   return reject(
     "conflict",
-    `${volume} is available again, and its data may be newer; nothing was replaced`,
+    `${lapsed.volume} is available again, and its data may be newer; nothing was replaced`,
     "if you still want to replace that data, restore again",
   );
 }

@@ -13,8 +13,7 @@ import { isStandalone, slotOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
-import { VolumeJobRequested } from "../job/events.ts";
-import { isOpen, jobsOfSet, parentOf, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { isOfSet, isOpen, jobsOfSet, parentOf, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { entryOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
 import { hasWaitingSecret } from "./data-secrets.ts";
@@ -22,6 +21,7 @@ import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups } from "./set
 import { listMembers, scopeOfVolume, type Member } from "./sets/scope.ts";
 import { continuesBackups, findRestoreAfterBackup, listJobsOn } from "./timeline.ts";
 import { findMachineTask } from "./sets/machine/disks.ts";
+import { request } from "./request.ts";
 
 const task = { kind: "backup", afterRestore: true } as const;
 const attemptsMax = 2;
@@ -35,13 +35,11 @@ export function requestBackupAfterRestore(world: World, volume: string, newId: s
   );
   if (attempts.length >= attemptsMax || attempts.some(({ row }) => row.state !== "failed")) return [];
 
-  const { tenant } = restore.row;
   const vm = findMachineTask(world, volume);
-  if (vm !== undefined) return [VolumeJobRequested.of(`${vm.disks[0]}.${newId}`, { task, tenant, dueAt: null, vm })];
+  if (vm !== undefined) return [request(world, `${vm.disks[0]}.${newId}`, task, null, { vm })];
   // One volume's fault must not leave the others without their backups, so the second attempt takes each alone.
   const members = attempts.length === 0 ? listSetMembers(world, volume, restore) : [];
-  if (members.length === 0 || explainUnfit(world, members) !== null)
-    return [VolumeJobRequested.of(`${volume}.${newId}`, { task, tenant, dueAt: null })];
+  if (members.length === 0 || explainUnfit(world, members) !== null) return [request(world, `${volume}.${newId}`, task)];
   const mayBegin = members.every((member) => isAtRest(world, member.volume)) && listOpenSetJobs(world, members).length === 0;
   return mayBegin ? requestBackups(world, members, newId, null, task) : [];
 }
@@ -50,7 +48,7 @@ export function requestBackupAfterRestore(world: World, volume: string, newId: s
 function listSetMembers(world: World, volume: string, restore: VolumeJob): readonly Member[] {
   const scope = scopeOfVolume(world, volume);
   if (scope === undefined) return [];
-  if (restore.row.set === undefined) {
+  if (!isOfSet(restore.row)) {
     const { members } = listMembers(world, scope);
     return members.every((member) => member.volume === volume) ? members : [];
   }

@@ -28,7 +28,16 @@ import { AssignVolumeJob, CancelVolumeJob, ReportVolumeJob, RequestVolumeJob, Re
 import { VolumeJobCancelOrdered, VolumeJobProgressed, VolumeJobReached, VolumeJobStaged } from "../job/events.ts";
 import { isAllDisks } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { isOpen, isWaitingBackup, parentOf, replacedBy, replacesData, volumeJobs, type VolumeJob } from "../job/state.ts";
+import {
+  isMachineJob,
+  isOpen,
+  isWaitingBackup,
+  parentOf,
+  replacedBy,
+  replacesData,
+  volumeJobs,
+  type VolumeJob,
+} from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { lapsedConsentRefusal } from "./absent-node.ts";
 import { endBlankJob } from "./blank-snapshots.ts";
@@ -37,8 +46,10 @@ import { drillExcess } from "./drills.ts";
 import { isDataGone } from "./gone-data.ts";
 import { recordOutcome } from "./job-outcome.ts";
 import { requestRefusal } from "./request-refusals.ts";
-import { cancellation, endJob, failure, jobId, request, reviewVolume } from "./review.ts";
+import { cancellation, endJob, failure, jobId, reviewVolume } from "./review.ts";
 import { maySeeVolume } from "./target.ts";
+import { request } from "./request.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 
 export const volumeJobRules = [
   RequestVolumeJob.decidedBy(decideRequest),
@@ -57,14 +68,24 @@ function decideRequest(
 ): Decision {
   // Another tenant's volume gets the same answer as a volume that does not exist.
   if (!maySeeVolume(world, context.actor, volume)) return noVolume(volume);
-  const refusal = requestRefusal(world, context, volume, task) ?? lapsedConsentRefusal(world, volume, task, plannedVolumes);
+  const refusal =
+    requestRefusal(world, context, volume, task) ?? lapsedConsentRefusal(world, [volume], () => task, plannedVolumes);
   if (refusal !== null) return refusal;
 
   const newJobId = jobId(volume, context.bits);
-  const cancelOrders = findJobsInTheWay(world, volume, task).map((job) => VolumeJobCancelOrdered.of(job.id, {}));
+  const cancelOrders = cancelJobsInTheWay(world, [volume], () => task);
   // A standalone volume without data has blank snapshots, which no node stores. A job that takes or removes one succeeds in this very entry.
   const blankJobEnd = endBlankJob(world, volume, newJobId, task, context.at);
   return { events: [...cancelOrders, request(world, newJobId, task), ...blankJobEnd], answer: { job: newJobId } };
+}
+
+export function cancelJobsInTheWay(
+  world: World,
+  requested: readonly string[],
+  taskOf: (volume: string) => JobTask,
+): readonly DomainEvent[] {
+  const ids = requested.flatMap((volume) => findJobsInTheWay(world, volume, taskOf(volume)).map(({ id }) => id));
+  return [...new Set(ids)].map((id) => VolumeJobCancelOrdered.of(id, {}));
 }
 
 /**
@@ -75,7 +96,7 @@ function decideRequest(
  * Nor must a restore wait behind a backup that only waits itself. review.ts cancels one that begins to wait after the restore's request.
  * If the volume's data is gone, the restore and its list cancel any scheduled backup or upkeep: that may wait for the slot of a blocked job.
  */
-export function findJobsInTheWay(world: World, volume: string, newTask: JobTask): readonly VolumeJob[] {
+function findJobsInTheWay(world: World, volume: string, newTask: JobTask): readonly VolumeJob[] {
   if (!replacesData(newTask) && newTask.kind !== "list" && newTask.kind !== "read") return [];
   const instance = parentOf(volume);
   const openJobs = world.by(volumeJobs, "instance", instance);
@@ -168,7 +189,7 @@ function decideAssignment(world: World, { id, bids }: typeof AssignVolumeJob.Typ
 
   // A job that no node can take stays queued, except for the clone and the restore of a whole machine. While these waited for room they
   // would hold up the machine's backups or its start, so they fail once every node that was asked has answered.
-  const failsWithoutNode = job.row.vm !== undefined && replacedBy(job.row).length > 0;
+  const failsWithoutNode = isMachineJob(job.row) && replacedBy(job.row).length > 0;
   if (failsWithoutNode && "why" in event && Object.values(bids).every(isFinalAnswer))
     return { events: endJob(world, job, failure(id, String(event["why"]))) };
   return { events: [event] };

@@ -23,6 +23,7 @@ import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import {
   copyTargetsOf,
+  disksOf,
   parentOf,
   replacesData,
   stemsOfJob,
@@ -31,7 +32,7 @@ import {
   type VolumeJob,
   type VolumeJobRow,
 } from "../job/state.ts";
-import { volumes, type Volume } from "../volume/state.ts";
+import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
@@ -40,7 +41,7 @@ import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./data-secrets.ts";
 import { keepingTerms } from "./replaced-data.ts";
 import { findJobBefore, isUpkeep, roundTerms } from "./rounds.ts";
-import { keptCopyRefusal } from "./set-aside.ts";
+import { keptCopyRefusal, listSiblings } from "./set-aside.ts";
 import { catalogOf } from "./state.ts";
 import {
   borrowsClusterSecrets,
@@ -51,7 +52,7 @@ import {
   resolveBackupPolicy,
   listSnapshots,
 } from "./target.ts";
-import { diskTermsOf } from "./sets/machine/jobs.ts";
+import { diskTermsOf } from "./sets/machine/disks.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
 import { findMismatch, volumesOfGroup } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
@@ -108,7 +109,8 @@ function planOwnDispatch(world: World, job: VolumeJob): Dispatch {
   return other ?? (vm.clone === undefined || !("node" in own) ? own : { among: [own.node] });
 }
 
-function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: string): Dispatch {
+function dispatchFor(world: World, job: VolumeJob, volume: string): Dispatch {
+  const { task, vm } = job.row;
   // A migration lists no shared volume, but a guest that was frozen during it would arrive frozen.
   const moves = [...world.by(migrations, "volume", volume), ...(vm ? world.by(migrations, "instance", vm.instance) : [])];
   const migration = moves.find(({ row }) => isOpen(row)) ?? openMoveOf(world, volume);
@@ -121,7 +123,7 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   if (protection !== null) return { waits: protection };
   if (task.kind === "reclaim") {
     // A migration may have left its copy there since the request.
-    const keptCopy = explainKeptCopy(world, [volume], task.node);
+    const keptCopy = explainKeptCopy(world, job, task.node);
     if (keptCopy !== null) return { waits: keptCopy };
     return isResponding(world, task.node) ? { node: task.node } : { waits: `${task.node} does not answer` };
   }
@@ -137,12 +139,6 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
   if (unfit !== null) return { waits: `the agent of ${home} ${unfit}` };
   const other = task.kind === "backup" ? findInitialisingJob(world, volume, home) : undefined;
   return other === undefined ? { node: home } : { waits: `job ${other.id} may be making the repository` };
-}
-
-/** Why no data of these volumes may be put on the node, or null. */
-function explainKeptCopy(world: World, arriving: readonly string[], node: string): string | null {
-  const [refusal] = arriving.flatMap((volume) => keptCopyRefusal(world, volume, node) ?? []);
-  return refusal === undefined ? null : `${refusal.message}; ${refusal.hint}`;
 }
 
 /**
@@ -166,17 +162,14 @@ export function runsBeside(task: JobTask, running: VolumeJobRow): boolean {
   return isCheck && running.node !== null && ["list", "read"].includes(task.kind);
 }
 
+/** Why the job may not put its data on the node, or null. */
+function explainKeptCopy(world: World, { row }: VolumeJob, node: string): string | null {
+  const refusal = replacesData(row.task) ? keptCopyRefusal(world, disksOf(row), node) : null;
+  return refusal && `${refusal.message}; ${refusal.hint}`;
+}
+
 const nodeOfSiblings = (world: World, volume: string): string | undefined =>
   listSiblings(world, volume).find(({ row }) => isResponding(world, row.node))?.row.node;
-
-/** The local volumes of the volume's instance and of its group. They all need one node. */
-function listSiblings(world: World, volume: string): readonly Volume[] {
-  const own = world
-    .by(volumes, "workload", workloadOfVolume(world, volume))
-    .filter(({ id }) => parentOf(id) === parentOf(volume));
-  const siblings = [...own, ...volumesOfGroup(world, groupOfVolume(world, volume))];
-  return siblings.filter(({ row }) => !isShared(row.driver));
-}
 
 /** Where the node puts the volume's backups. A repository that a workload names is at its address itself, as the shared one is. */
 function findTarget(world: World, volume: string, node: string): string {
@@ -336,10 +329,7 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   if (agentFault !== null) return agentFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;
-  // The siblings must follow to this node. One that was made after a migration has no kept copy, while the others have.
-  const following = listSiblings(world, job.row.volume).flatMap(({ id, row }) => (row.node === node ? [] : id));
-  const arriving = [...(job.row.vm?.disks ?? [job.row.volume]), ...following];
-  const keptCopy = job.row.task.kind === "restore" ? explainKeptCopy(world, arriving, node) : null;
+  const keptCopy = explainKeptCopy(world, job, node);
   if (keptCopy !== null) return keptCopy;
   const [lack] = Object.values(bid.lacks);
   if (lack !== undefined) return lack;

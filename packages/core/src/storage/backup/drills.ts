@@ -7,44 +7,31 @@ import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { slotOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { VolumeJobRequested, type Terms } from "../job/events.ts";
+import type { Terms } from "../job/events.ts";
 import { parentOf, type VolumeJobRow } from "../job/state.ts";
 import { runningSpecOf } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
-import { listMachineDisks, machineTaskOf } from "./sets/machine/disks.ts";
+import { listMachineDisks, machineTaskOf, type MachineDisk } from "./sets/machine/disks.ts";
+import { request } from "./request.ts";
+import type { VmTask } from "../job/shapes.ts";
+import type { Workload } from "../../workloads/placement/instances.ts";
 
-/** The volume that has the schedule of the instance's drills, and their jobs: its first disk that the schedule backs up. */
-export function findDrillVolume(world: World, workload: string, slot: string): string | undefined {
-  const spec = world.get(workloads, workload)?.row.spec;
-  if (spec === undefined) return undefined;
-  return listMachineDisks(workload, slot, spec).find(({ name }) => spec.backup?.volumes?.includes(name) !== false)?.volume;
-}
+/** The disk that has the schedule of the instance's drills, and their jobs: the first that the schedule backs up. */
+export const findDrillDisk = ({ id, row: { spec } }: Workload, slot: string): MachineDisk | undefined =>
+  listMachineDisks(id, slot, spec).find(({ name }) => spec.backup?.volumes?.includes(name) !== false);
 
-export const isDrillVolume = (world: World, volume: string): boolean =>
-  findDrillVolume(world, workloadOfVolume(world, volume), slotOf(volume)) === volume;
-
-/** `jobId` begins with the drill volume. */
-export function requestDrill(
-  world: World,
-  jobId: string,
-  backup: string | undefined,
-  dueAt: number | null,
-): readonly DomainEvent[] {
-  const volume = parentOf(jobId);
+/** Undefined unless the volume is the disk that has its machine's drills. */
+export function findDrillTask(world: World, volume: string): VmTask | undefined {
   const workload = world.get(workloads, workloadOfVolume(world, volume));
-  if (workload === undefined) return [];
-  const { spec } = workload.row;
-  const disk = listMachineDisks(workload.id, slotOf(volume), spec).filter((each) => each.volume === volume);
-  const task = { kind: "drill", ...(backup !== undefined && { backup }) } as const;
-  return [
-    VolumeJobRequested.of(jobId, { task, tenant: spec.tenant ?? null, dueAt, vm: machineTaskOf(workload, slotOf(volume), disk) }),
-  ];
+  const disk = workload && findDrillDisk(workload, slotOf(volume));
+  return workload !== undefined && disk?.volume === volume ? machineTaskOf(workload, slotOf(volume), [disk]) : undefined;
 }
 
 /** A due time passes without a drill until the machine has its first backup. */
 export function planScheduledDrill(world: World, jobId: string, dueAt: number): readonly DomainEvent[] {
+  const vm = findDrillTask(world, parentOf(jobId));
   const hasBackup = catalogOf(world, parentOf(jobId)).backups.some(({ machine }) => machine !== undefined);
-  return hasBackup ? requestDrill(world, jobId, undefined, dueAt) : [];
+  return hasBackup && vm !== undefined ? [request(world, jobId, { kind: "drill" }, dueAt, { vm })] : [];
 }
 
 /** Why the tenant's quota has no room for the drill, or null. */

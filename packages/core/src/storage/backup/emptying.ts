@@ -7,15 +7,16 @@ import type { Workload } from "../../workloads/placement/instances.ts";
 import { instanceNameOf } from "../../workloads/workload/stopped-instances.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { volumeIdOf } from "../../workloads/spec/storage.ts";
-import { VolumeJobCancelOrdered, VolumeJobRequested } from "../job/events.ts";
+import { VolumeJobRequested } from "../job/events.ts";
 import { parentOf } from "../job/state.ts";
 import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { describeVolume } from "../consent/volume.ts";
 import { volumes, writerOf, type Volume } from "../volume/state.ts";
-import { findJobsInTheWay } from "./decide.ts";
+import { cancelJobsInTheWay } from "./decide.ts";
 import { whyNotKept } from "./replaced-data.ts";
-import { queueRefusal, taskRefusal } from "./request-refusals.ts";
-import { jobId, request } from "./review.ts";
+import { jobRefusal } from "./request-refusals.ts";
+import { request } from "./request.ts";
+import { jobId } from "./review.ts";
 
 const task = { kind: "empty" } as const;
 
@@ -46,16 +47,19 @@ export function requestEmptying(
   const [refusal] = own.flatMap((volume) => emptyingRefusal(world, workload, volume) ?? []);
   if (refusal !== undefined) return refusal;
 
-  const inTheWay = new Set(own.flatMap(({ id }) => findJobsInTheWay(world, id, task).map((job) => job.id)));
   const jobs = own.map(({ id }) => jobId(id, bits));
-  const cancellations = [...inTheWay].map((id) => VolumeJobCancelOrdered.of(id, {}));
+  const cancellations = cancelJobsInTheWay(
+    world,
+    own.map(({ id }) => id),
+    () => task,
+  );
   return { events: [...cancellations, ...jobs.map((id) => request(world, id, task))], jobs };
 }
 
 function emptyingRefusal(world: World, workload: Workload, { id, row: { node } }: Volume): Rejection | null {
   if (!isResponding(world, node))
     return reject("conflict", `${id} is on ${node}, which does not answer`, `to give its data up: aether volume remove ${id}`);
-  return taskRefusal(world, workload, id, task) ?? queueRefusal(world, id, task);
+  return jobRefusal(world, workload, id, task);
 }
 
 /** The volumes that these events empty. One whose data cannot be kept counts as deleted. */

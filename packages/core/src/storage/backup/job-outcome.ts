@@ -16,10 +16,10 @@ import type { World } from "../../kernel/world.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { VolumeJobEnded } from "../job/events.ts";
 import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
-import type { Outcome, Snapshot, SetLabel } from "../job/shapes.ts";
-import { isVmBackupJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import type { Backup, Outcome, Snapshot, SetLabel } from "../job/shapes.ts";
+import { disksOf, isMachineJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { sharedRepository } from "../job/repository-names.ts";
-import { recordRepositories, repositoryField, withUnopenedBackups } from "./repositories/outcome.ts";
+import { isOpenedBy, recordRepositories, repositoryField, withUnopenedBackups } from "./repositories/outcome.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
@@ -27,13 +27,13 @@ import { inOrderOfAge } from "./dates.ts";
 import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./events.ts";
 import { restoreSecrets } from "./data-secrets.ts";
 import { listKeptData } from "./replaced-data.ts";
-import { endJob, jobId, jobsOf, request } from "./review.ts";
+import { endJob, jobId, jobsOf } from "./review.ts";
 import { shareChecks } from "./rounds.ts";
 import { recordMissedSets } from "./sets/missed.ts";
 import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
-import { recordVmBackups } from "./sets/machine/disks.ts";
-import { isVmJob, vmJobFault } from "./sets/machine/jobs.ts";
+import { machineFault } from "./sets/machine/jobs.ts";
+import { request } from "./request.ts";
 import { noteWorkingPassword } from "./working-password.ts";
 
 type Events = readonly DomainEvent[];
@@ -41,15 +41,11 @@ type Events = readonly DomainEvent[];
 export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, { at: now, bits }: DecideContext): Events {
   const { row } = job;
   const { outcome, events: secretEvents } = restoreSecrets(world, row, completeOutcome(world, row, reported, now));
-  // For a job on a whole machine, `endJob` updates the catalogs of all its disks.
-  const catalogEvents = isVmJob(row)
-    ? []
-    : [...recordSnapshots(world, row, outcome), ...recordBackups(world, row, outcome, bits)];
   return [
     ...endJob(world, job, endEvent(job, outcome)),
     ...dropReplicasAfterSwap(world, row),
-    ...catalogEvents,
-    ...(isVmJob(row) && isVmBackupJob(row) ? recordVmBackups(world, row, outcome, jobId(row.volume, bits)) : []),
+    ...recordSnapshots(world, row, outcome),
+    ...recordBackups(world, row, outcome, bits),
     ...recordRepositories(world, row, outcome),
     ...shareChecks(world, job, outcome),
     ...listKeptData(world, row, outcome, now),
@@ -63,7 +59,7 @@ function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now
   const reported = supports(world, "volumeTimelines") ? known : withoutTimeline(known);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
-  const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;
+  const leaderFault = job.task.kind === "snapshot" ? machineFault(world, job) : null;
   const outcome: Outcome = leaderFault === null ? reported : { fault: leaderFault, ...reported };
   if (reported.backups === undefined) return outcome;
   // All readers take the last backup of a list for the newest, and the dates in a repository can be wrong.
@@ -103,7 +99,8 @@ function dropReplicasAfterSwap(world: World, job: VolumeJobRow): Events {
 /** Adds the snapshot that the job took to the catalog, and takes out the snapshots that the node no longer has. */
 function recordSnapshots(world: World, job: VolumeJobRow, outcome: Outcome): Events {
   const { snapshot: taken, snapshots: namesOnNode } = outcome;
-  if (namesOnNode === undefined) return [];
+  // For a job on a whole machine, `endJob` has listed the snapshots of all its disks.
+  if (namesOnNode === undefined || isMachineJob(job)) return [];
   const { volume, order } = job;
 
   const snapshots: Snapshot[] = listSnapshots(world, volume).filter(({ name }) => name !== taken?.name);
@@ -120,34 +117,59 @@ function recordSnapshots(world: World, job: VolumeJobRow, outcome: Outcome): Eve
   return [listSnapshotsOn(volume, holder, present.slice(-snapshotsMax))];
 }
 
-/** Records what the job has found or made in the repository. */
+/** Records in the catalog of each of its volumes what the job has found or made in the repository. */
 function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: string): Events {
-  const { volume, task } = job;
-  const { backup, backups, foreign, missedSets = [], verifiedPercent } = outcome;
+  const { task, vm, set } = job;
+  const { backup, verifiedPercent } = outcome;
   const location = job.order?.policy.repository?.location;
   if (location === undefined) return [];
 
   const events = [...noteWorkingPassword(world, job, outcome)];
-  const listsOtherVolume = task.kind === "list" && task.from !== volume;
-  const searched = outcome.repositories?.includes(sharedRepository) === true && { includesShared: true };
-  if (backups !== undefined && !listsOtherVolume)
-    events.push(VolumeBackupsListed.of(volume, { location, backups, ...(foreign && { foreign }), ...searched }));
-  if (!listsOtherVolume) events.push(...recordMissedSets(world, volume, missedSets));
-  if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
-  if (backup === undefined) return events;
+  const label = {
+    ...(set && { set: labelOfSet(set) }),
+    ...(vm && { machine: vm.instance }),
+    ...repositoryField(job),
+    ...("afterRestore" in task && { isAfterRestore: true as const }),
+  };
+  for (const volume of disksOf(job)) {
+    events.push(...recordList(world, job, volume, location, outcome));
+    if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
+    if (backup === undefined) continue;
+    const { addedBytes: _addedBytes, ...made } = backup;
+    events.push(VolumeBackedUp.of(volume, { location, backup: { ...made, at: job.startedAt ?? 0, ...label } }));
+  }
+  return [...events, ...requestUpkeep(world, job, outcome, bits)];
+}
 
-  const { addedBytes: _addedBytes, ...newBackup } = backup;
-  const label = { ...(job.set && { set: labelOfSet(job.set) }), ...repositoryField(job) };
-  const mark = "afterRestore" in task && { isAfterRestore: true as const };
-  events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0, ...label, ...mark } }));
-  // A restore removes no backup.
-  if ("afterRestore" in task) return events;
-  // Backups of a failed dump must not push the good ones out.
-  if (outcome.hookWarning !== undefined) return events;
-  // Upkeep reads a part of the repository back, and applies the retention rules. An upkeep that is still queued will cover this backup too.
-  const isUpkeepQueued = jobsOf(world, volume).some(({ row }) => row.state === "queued" && "upkeep" in row.task);
-  if (!isUpkeepQueued) events.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));
-  return events;
+/** Records the backups that the node has seen. */
+function recordList(world: World, job: VolumeJobRow, volume: string, location: string, outcome: Outcome): Events {
+  const { backups, foreign, missedSets = [] } = outcome;
+  if (job.task.kind === "list" && job.task.from !== volume) return [];
+  if (isMachineJob(job)) {
+    // The node lists only the backups of the whole machine. So the disk's catalog loses those that are gone, and keeps its others.
+    const catalog = catalogOf(world, volume);
+    if (backups === undefined || catalog.location !== location) return [];
+    const isGone = (known: Backup): boolean =>
+      known.machine === job.vm.instance && isOpenedBy(job, known) && !backups.some(({ id }) => id === known.id);
+    return [VolumeBackupsListed.of(volume, { location, backups: catalog.backups.filter((known) => !isGone(known)) })];
+  }
+  const searched = outcome.repositories?.includes(sharedRepository) === true && { includesShared: true };
+  const listed =
+    backups === undefined
+      ? []
+      : [VolumeBackupsListed.of(volume, { location, backups, ...(foreign && { foreign }), ...searched })];
+  return [...listed, ...recordMissedSets(world, volume, missedSets)];
+}
+
+/** Upkeep follows a new backup. It reads a part of the repository back, and applies the retention rules. */
+function requestUpkeep(world: World, { volume, task, vm }: VolumeJobRow, outcome: Outcome, bits: string): Events {
+  // A restore removes no backup, and backups of a failed dump must not push the good ones out.
+  if (outcome.backup === undefined || "afterRestore" in task || outcome.hookWarning !== undefined) return [];
+  // An upkeep of the same series that is still queued will cover this backup too.
+  const isQueued = jobsOf(world, volume).some(
+    ({ row }) => row.state === "queued" && "upkeep" in row.task && row.vm?.instance === vm?.instance,
+  );
+  return isQueued ? [] : [request(world, jobId(volume, bits), { kind: "verify", upkeep: true }, null, vm && { vm })];
 }
 
 function labelOfSet({ id, instances, inStep, application, nodeVolumes }: SetLabel): SetLabel {

@@ -14,12 +14,9 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { findCandidate, mismatch } from "../../workloads/placement/eligibility.ts";
 import { listInstances, unlistedInstances, type Workload } from "../../workloads/placement/instances.ts";
-import { sumAccount } from "../../workloads/capacity/ledger.ts";
-import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { noVolume, visibleWorkload } from "../../workloads/tenant/tenant-visibility.ts";
 import { readerRefusal } from "../claim/volume-claims.ts";
 import { isResponding } from "../failover/volume-failover.ts";
@@ -35,10 +32,11 @@ import { volumes } from "../volume/state.ts";
 import { isBlankVolume } from "./blank-snapshots.ts";
 import { jobsOf } from "./review.ts";
 import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./target.ts";
-import { disksWith } from "./sets/machine/jobs.ts";
+import { disksWith } from "./sets/machine/disks.ts";
 import { parseBackupPath } from "../job/backup-path.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import { reclaimRefusal } from "./set-aside.ts";
+import { diskExcess } from "./snapshot-quota.ts";
 
 /** A workload that may not have a row yet. */
 type Declared = { readonly id: string; readonly row: Pick<Workload["row"], "spec"> };
@@ -57,10 +55,13 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
     ("afterRestore" in task ? reject("invalid", "only the cluster ends a restore", "leave out afterRestore") : null) ??
     (task.kind === "reclaim" ? reclaimRefusal(world, id, task) : null) ??
     wholeMachineRefusal(world, id, task) ??
-    taskRefusal(world, workload, id, task) ??
-    queueRefusal(world, id, task)
+    jobRefusal(world, workload, id, task)
   );
 }
+
+/** Why this volume does not allow the task now, whoever asks. A job on a whole machine asks this of each disk. */
+export const jobRefusal = (world: World, workload: Workload | undefined, id: string, task: JobTask): Rejection | null =>
+  taskRefusal(world, workload, id, task) ?? queueRefusal(world, id, task);
 
 /** The tasks that read or restore single files, and the one that empties a volume. */
 function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection | null {
@@ -129,8 +130,7 @@ function wholeMachineRefusal(world: World, id: string, task: JobTask): Rejection
   );
 }
 
-/** Why this volume does not allow the task, whoever asks. A job on a whole machine asks this of each disk. */
-export function taskRefusal(world: World, workload: Workload | undefined, id: string, task: JobTask): Rejection | null {
+function taskRefusal(world: World, workload: Workload | undefined, id: string, task: JobTask): Rejection | null {
   if (replacesData(task)) {
     const refusal = attachmentRefusal(world, id) ?? drbdPeerRefusal(world, id);
     if (refusal !== null) return refusal;
@@ -161,7 +161,7 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
 }
 
 /** Refuses any task while the instance's queue is full, and a second restore or rollback of one volume unless the first is being cancelled. */
-export function queueRefusal(world: World, id: string, task: JobTask): Rejection | null {
+function queueRefusal(world: World, id: string, task: JobTask): Rejection | null {
   const openJobs = world.by(volumeJobs, "instance", parentOf(id));
   if (openJobs.length >= openJobsMax)
     return reject("too_large", `${openJobsMax} jobs wait already`, `see: aether volume job list ${id}`);
@@ -257,12 +257,9 @@ export function chosenNodeRefusal(world: World, workload: Declared, chosenNode: 
 /** Only a volume that does not exist yet adds to its tenant's quota. */
 export function quotaRefusal(world: World, workload: Declared, id: string, sizeBytes: number): Rejection | null {
   const { tenant } = workload.row.spec;
-  if (world.get(volumes, id) !== undefined || tenant === undefined) return null;
-  const { reserved, instances } = sumAccount(world, "tenant", tenant);
-  const demand = { ...noReservation, diskBytes: sizeBytes };
-  const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
+  const excess = world.get(volumes, id) === undefined ? diskExcess(world, tenant ?? null, sizeBytes) : null;
   if (excess === null) return null;
-  return reject("conflict", `with this volume, ${excess.detail}`, `see: aether tenant show ${tenant}`);
+  return reject("conflict", `with this volume, ${excess}`, `see: aether tenant show ${tenant}`);
 }
 
 // The checks of a task that needs the volume's data.

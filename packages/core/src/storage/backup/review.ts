@@ -27,23 +27,16 @@ import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { readerRefusal } from "../claim/volume-claims.ts";
-import {
-  VolumeJobCancelOrdered,
-  VolumeJobEnded,
-  VolumeJobForgotten,
-  VolumeJobRequested,
-  VolumeJobSwapOrdered,
-  type Terms,
-} from "../job/events.ts";
+import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobForgotten, VolumeJobSwapOrdered, type Terms } from "../job/events.ts";
 import { faultCharsMax, unsureSwapAdvice } from "../job/limits.ts";
-import type { JobTask } from "../job/shapes.ts";
 import { VolumeBound, VolumeDated, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
 import {
   copyTargetsOf,
   isHolding,
   isOpen,
   isPartial,
-  isVmBackupJob,
+  isOfSet,
+  disksOf,
   isWaitingBackup,
   parentOf,
   replacedBy,
@@ -60,7 +53,7 @@ import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { planDispatch, orderOn } from "./dispatch.ts";
-import { isDrillVolume, planScheduledDrill } from "./drills.ts";
+import { findDrillTask, planScheduledDrill } from "./drills.ts";
 import { requestBackupAfterRestore } from "./after-restore.ts";
 import { listDecisiveRestores } from "./timeline.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
@@ -71,13 +64,14 @@ import { recordFailedParts } from "./sets/missed.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
-import { planScheduledBackup, vmBackupFault, vmRestoreCommitEvents, vmRestoreEndEvents } from "./sets/machine/disks.ts";
-import { isVmJob, vmCommitEvents, vmEndEvents, vmJobFault } from "./sets/machine/jobs.ts";
+import { findMachineTask } from "./sets/machine/disks.ts";
+import { machineCommitEvents, machineEndEvents, machineFault } from "./sets/machine/jobs.ts";
+import { request } from "./request.ts";
 import { namingEvents, takesSnapshot, whyNoSnapshot } from "../claim/application-volumes.ts";
 import { advanceSet } from "./sets/advance.ts";
 import { requestBackups, setIdOf } from "./sets/jobs.ts";
 import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
-import { absentField, explainLapse } from "./absent-node.ts";
+import { explainLapse } from "./absent-node.ts";
 import { nameDeadHosts } from "./dead-hosts.ts";
 import { reviewCatalogOwner } from "../../workloads/names/kept-catalog.ts";
 import { findKeyFault, findSharedOnlyFault } from "./repositories/access.ts";
@@ -149,7 +143,7 @@ function advanceJob(world: World, job: VolumeJob): Events {
     return awaitsReceipt ? [] : endJob(world, job, cancellation(id));
   }
   // The jobs of a set swap together.
-  if (row.state === "staged") return row.set === undefined && swapObstacle(world, job) === null ? orderSwap(world, job) : [];
+  if (row.state === "staged") return !isOfSet(row) && swapObstacle(world, job) === null ? orderSwap(world, job) : [];
   if (row.state === "queued") return dispatchJob(world, job);
   if (isWaitingBackup(row) && holdsUpRestore(world, row)) return [VolumeJobCancelOrdered.of(id, {})];
   // A job that is running or swapping goes on by its node's receipts.
@@ -174,7 +168,7 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   if (row.task.kind === "snapshot") {
     // A snapshot counts against its tenant's disk quota. A job that would exceed the quota fails, and does not wait.
     const isScheduled = row.dueAt !== null;
-    const overQuota = snapshotExcess(world, row.volume, isScheduled, row.vm?.disks);
+    const overQuota = snapshotExcess(world, row.volume, isScheduled, disksOf(row));
     if (overQuota !== null) return endJob(world, job, failure(id, overQuota));
   }
   return [orderOn(world, job, dispatch.node)];
@@ -186,7 +180,10 @@ function findFault(world: World, job: VolumeJobRow): string | null {
   if (ofNode !== null) return ofNode;
   // The order to swap is the commit point. After it only the loss of its node fails the job, and even a recovery does not.
   if (job.state === "swapping") return null;
-  return explainLapse(world, job) ?? volumeFault(world, job) ?? machineFault(world, job);
+  // A snapshot of a machine that is being taken is checked with its receipt. If it were given up earlier, it could stay on the disks and in
+  // no catalog.
+  const isTakingSnapshot = job.task.kind === "snapshot" && job.order !== null;
+  return explainLapse(world, job) ?? volumeFault(world, job) ?? (isTakingSnapshot ? null : machineFault(world, job));
 }
 
 /** Why the job's node will never finish it, or null. A node that is only silent may still finish, so silence fails no job. */
@@ -249,15 +246,6 @@ function dataFault(world: World, { volume, task, requested, order }: VolumeJobRo
   return findCandidate(world, row.node) === undefined ? `${volume} is on ${row.node}, which is no node any more` : null;
 }
 
-/** A job on all disks of a virtual machine also fails if one of the disks, the workload's revision or the job's snapshot is gone. */
-function machineFault(world: World, job: VolumeJobRow): string | null {
-  if (!isVmJob(job)) return null;
-  if (isVmBackupJob(job)) return vmBackupFault(world, job);
-  // A snapshot that is being taken is checked with its receipt. If it were given up earlier, it could stay on the disks and in no catalog.
-  const isTakingSnapshot = job.task.kind === "snapshot" && job.order !== null;
-  return isTakingSnapshot ? null : vmJobFault(world, job);
-}
-
 /** What a staged restore waits for, or null if its data can be swapped in. No time limit ends this wait. */
 export function swapObstacle(world: World, { row }: VolumeJob): string | null {
   const [volumeInUse] = replacedBy(row).flatMap((volume) => explainVolumeInUse(world, volume) ?? []);
@@ -292,10 +280,8 @@ function orderSwap(world: World, { id, row }: VolumeJob): Events {
     const storage = order.disks?.[diskIndex] ?? order;
     return makePrimary(world, volume, tenant, { ...storage, node: order.node });
   });
-  // The revert of a machine is recorded as begun, and brings the snapshot's definition back unless the caller keeps the present one.
-  const machineEvents = isVmJob(row) ? [...vmCommitEvents(world, row), ...vmRestoreCommitEvents(world, row)] : [];
   const swapOrder = VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 });
-  return [...primaryEvents, ...adoptEarlierBackups(world, row), ...machineEvents, swapOrder];
+  return [...primaryEvents, ...adoptEarlierBackups(world, row), ...machineCommitEvents(world, row), swapOrder];
 }
 
 /** A person who restores a backup into a new volume goes on with the data from before it. */
@@ -398,8 +384,10 @@ function followSchedule({ world, volume, jobs, now, newJobId }: Review, kind: Sc
     const dueTimes = due.members.map((member) => recordNextDueTime(member.volume, kind, schedule, coveredUntil));
     return [...requestBackups(world, due.members, newJobId.slice(volume.length + 1), recorded.at), ...dueTimes];
   }
-  const ofMachine = kind === "backup" ? planScheduledBackup(world, newJobId, recorded.at) : undefined;
-  const requests = ofMachine ?? [request(world, newJobId, { kind }, recorded.at)];
+  // The job of a machine's first disk backs up all its disks, so the due times of the others request nothing.
+  const vm = kind === "backup" ? findMachineTask(world, volume) : undefined;
+  const isCovered = vm !== undefined && vm.disks[0] !== volume;
+  const requests = isCovered ? [] : [request(world, newJobId, { kind }, recorded.at, vm && { vm })];
   return [...requests, recordNextDueTime(volume, kind, schedule, coveredUntil)];
 }
 
@@ -424,7 +412,7 @@ function findSchedule(world: World, volume: string, kind: ScheduledKind): Schedu
 
   const policy = backupPolicyOf(world, workload.spec);
   if (kind === "drill")
-    return policy?.drillSchedule !== undefined && isDrillVolume(world, volume) ? policy.drillSchedule : undefined;
+    return policy?.drillSchedule !== undefined && findDrillTask(world, volume) !== undefined ? policy.drillSchedule : undefined;
   // The site's profile covers all volumes of a workload without a snapshot schedule, even those that the policy's `volumes` leaves out.
   if (kind === "snapshot" && policy?.snapshotSchedule === undefined) return snapshotPolicyOf(world)?.snapshotSchedule;
   const isLeftOut = policy?.volumes?.includes(name) === false;
@@ -440,12 +428,7 @@ export const jobId = (volume: string, bits: string): string => `${volume}.${bits
 export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
   world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
 
-/** The event that queues the job `id`. `dueAt` is the due time of a scheduled job. */
-export function request(world: World, id: string, task: JobTask, dueAt: number | null = null): DomainEvent {
-  const volume = parentOf(id);
-  const tenant = specOfVolume(world, volume)?.tenant ?? world.get(volumes, volume)?.row.tenant ?? null;
-  return VolumeJobRequested.of(id, { task, tenant, dueAt, ...absentField(world, volume, task) });
-}
+export { request };
 
 export const failure = (id: string, fault: string): JobEnd =>
   VolumeJobEnded.of(id, { state: "failed", outcome: { fault: fault.slice(0, faultCharsMax) } });
@@ -454,7 +437,5 @@ export const cancellation = (id: string): JobEnd => VolumeJobEnded.of(id, { stat
 
 /** The end of a job. For a job on a whole machine its consequences follow, such as the purge of a clone that has failed. */
 export function endJob(world: World, { row }: VolumeJob, end: JobEnd): Events {
-  if (!isVmJob(row)) return [end];
-  if (isVmBackupJob(row)) return [end, ...vmRestoreEndEvents(world, row, end.state)];
-  return [end, ...vmEndEvents(world, row, end.outcome, end.state === "succeeded")];
+  return [end, ...machineEndEvents(world, row, end)];
 }

@@ -6,12 +6,16 @@ import { spareCopyHolders } from "../../migration/volume/state.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { asideTimeOf, keptSnapshotName } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { type VolumeJob, replacesData, volumeJobs } from "../job/state.ts";
+import { parentOf, type VolumeJob, replacesData, volumeJobs } from "../job/state.ts";
 import { listLeftovers } from "../volume/leftovers.ts";
-import { volumes } from "../volume/state.ts";
+import { volumes, type Volume } from "../volume/state.ts";
 import type { SetAside, Undo } from "./shapes.ts";
 import { listSnapshots } from "./target.ts";
 import { parseCompactTime } from "../../kernel/text/day-text.ts";
+import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { groupOfVolume } from "../claim/application-volumes.ts";
+import { volumesOfGroup } from "../claim/volume-group.ts";
 
 /** Oldest first. */
 export function listSetAside(world: World, volume: string): readonly SetAside[] {
@@ -31,14 +35,26 @@ export function reclaimRefusal(world: World, volume: string, { node, time }: Pic
     return reject("not_found", `${node} has set no such data of ${volume} aside`, `see: aether volume backup list ${volume}`);
   if (!isResponding(world, node))
     return reject("conflict", `that data of ${volume} is on ${node}, which does not answer`, `see: aether node show ${node}`);
-  return keptCopyRefusal(world, volume, node);
+  return keptCopyRefusal(world, [volume], node);
 }
 
 /** A migration's copy lies at the volume's place. A swap would replace it, and the migration's note there would keep every instance off. */
-export function keptCopyRefusal(world: World, volume: string, node: string): Rejection | null {
-  if (!spareCopyHolders(world, volume).includes(node)) return null;
+export function keptCopyRefusal(world: World, arriving: readonly string[], node: string): Rejection | null {
+  // The siblings must follow to this node. One that was made after a migration has no kept copy, while the others have.
+  const following = arriving.flatMap((id) => listSiblings(world, id)).flatMap(({ id, row }) => (row.node === node ? [] : id));
+  const volume = [...arriving, ...following].find((id) => spareCopyHolders(world, id).includes(node));
+  if (volume === undefined) return null;
   const hint = `to give that copy up, first: aether volume remove ${volume} --kept-copy`;
   return reject("conflict", `${node} keeps a copy of ${volume} from a migration`, hint);
+}
+
+/** The local volumes of the volume's instance and of its group. They all need one node. */
+export function listSiblings(world: World, volume: string): readonly Volume[] {
+  const own = world
+    .by(volumes, "workload", workloadOfVolume(world, volume))
+    .filter(({ id }) => parentOf(id) === parentOf(volume));
+  const siblings = [...own, ...volumesOfGroup(world, groupOfVolume(world, volume))];
+  return siblings.filter(({ row }) => !isShared(row.driver));
 }
 
 /** The restores whose replaced data the volume can go back to, oldest first. */

@@ -40,7 +40,7 @@ const othersText = "its data is ready, and that of the other volumes is not";
 function explainWait(world: World, job: VolumeJob): string | null {
   const { state, node } = job.row;
   if (!isSettled(world)) return "no agent has joined, or not all have reported since a recovery";
-  const hasOthers = job.row.set !== undefined && jobsOfSet(world, job).length > 1;
+  const hasOthers = jobsOfSet(world, job).length > 1;
   const awaitsOthers = hasOthers && job.row.set?.passed === undefined && !hasSilentUser(world, job);
   if (state === "staged") return awaitsOthers ? othersText : swapObstacle(world, job);
   if (node !== null) return isResponding(world, node) ? null : `${node} does not answer`;

@@ -1,5 +1,5 @@
 /** A snapshot may come to hold as much as its volume, so it counts with that size against its tenant's disk quota. */
-import { noReservation } from "../../workloads/bid/protocol.ts";
+import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import type { World } from "../../kernel/world.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
@@ -34,4 +34,11 @@ export function snapshotExcess(
   }
   const excess = quotaExcess(world, row.tenant, { reserved: { ...noReservation, diskBytes }, instances: 0 });
   return excess && `with its snapshots, ${excess.detail}; remove one, or have the quota raised`;
+}
+
+/** Why the tenant's quota has no room for new volumes of this size, or null. */
+export function diskExcess(world: World, tenant: string | null, diskBytes: number): string | null {
+  if (tenant === null) return null;
+  const { reserved, instances } = sumAccount(world, "tenant", tenant);
+  return quotaExcess(world, tenant, { reserved: plus(reserved, { ...noReservation, diskBytes }), instances })?.detail ?? null;
 }

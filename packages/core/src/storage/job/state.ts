@@ -42,6 +42,7 @@ export interface VolumeJobRow {
   readonly isTorn?: boolean;
 }
 export type VolumeJob = Stored<VolumeJobRow>;
+export type MachineJob = VolumeJobRow & { readonly vm: VmTask };
 
 /** A job's volume, or a volume's instance. A standalone volume stands for itself. */
 export const parentOf = (id: string): string => id.replace(/\.[^.]*$/, "");
@@ -50,9 +51,15 @@ export const usesRepository = ({ kind }: JobTask): boolean =>
   ["backup", "verify", "list", "restore", "read", "drill"].includes(kind);
 export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty", "reclaim"].includes(kind);
 
-/** Whether it backs up, verifies, tries or restores a whole machine. */
-export const isVmBackupJob = ({ vm, task }: Pick<VolumeJobRow, "vm" | "task">): boolean =>
-  vm !== undefined && usesRepository(task);
+/** Whether it is one job for all disks of a virtual machine. */
+export const isMachineJob = (row: VolumeJobRow): row is MachineJob => row.vm !== undefined;
+/** Whether it is one of the jobs of an application's volumes. */
+export const isOfSet = ({ set }: VolumeJobRow): boolean => set !== undefined;
+/** Whether it passes each step together with other jobs of its set. */
+export const isInStep = ({ set }: VolumeJobRow): boolean => set?.inStep === true;
+/** The volumes that the job works on: all disks of a machine, or its only one. */
+export const disksOf = ({ volume, vm }: VolumeJobRow): readonly string[] => vm?.disks ?? [volume];
+
 /** Whether it is a backup that waits for a slot of its node, for a lock or for its store. */
 export const isWaitingBackup = ({ task, report }: VolumeJobRow): boolean =>
   task.kind === "backup" && isWaitingStep(report?.progress.step ?? "");
@@ -63,12 +70,12 @@ export const isPartial = (task: JobTask): boolean => task.kind === "restore" && 
 export const copyTargetsOf = (task: JobTask): readonly string[] => ("into" in task && task.into !== undefined ? [task.into] : []);
 
 /** The volumes whose data the job replaces, or makes. */
-export const replacedBy = ({ volume, task, vm }: VolumeJobRow): readonly string[] =>
-  vm?.clone?.disks ?? (replacesData(task) ? (vm?.disks ?? [volume]) : copyTargetsOf(task));
+export const replacedBy = (row: VolumeJobRow): readonly string[] => (replacesData(row.task) ? disksOf(row) : listCopies(row));
 
 /** It holds all of these while it is open. */
-export const volumesOfJob = ({ volume, task, vm }: VolumeJobRow): readonly string[] =>
-  vm === undefined ? [volume, ...copyTargetsOf(task)] : [...vm.disks, ...(vm.clone?.disks ?? [])];
+export const volumesOfJob = (row: VolumeJobRow): readonly string[] => [...disksOf(row), ...listCopies(row)];
+
+const listCopies = ({ task, vm }: VolumeJobRow): readonly string[] => vm?.clone?.disks ?? copyTargetsOf(task);
 
 /** A machine's volumes may have other names than the machine. */
 export const stemsOfJob = (row: VolumeJobRow): readonly string[] => [
@@ -111,9 +118,11 @@ export const mustStopForRestore = (world: World, instance: string): boolean =>
 export const stopsItsUsers = ({ state, cancelling, set }: VolumeJobRow): boolean =>
   state === "staged" && !cancelling && (set === undefined || set.passed === "staged");
 
-/** All jobs of the job's set, in the order of their ids. */
-export const jobsOfSet = (world: World, { row }: VolumeJob): readonly VolumeJob[] =>
-  world.by(volumeJobs, "set", String(row.requested.index)).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+/** All jobs of the job's set, in the order of their ids. Any other job is a set of one. */
+export function jobsOfSet(world: World, job: VolumeJob): readonly VolumeJob[] {
+  if (!isOfSet(job.row)) return [job];
+  return world.by(volumeJobs, "set", String(job.row.requested.index)).toSorted((a, b) => (a.id < b.id ? -1 : 1));
+}
 
 /** A job of a set's restore keeps instances from starting until the whole set has ended, which may be long after the job. */
 export const isHolding = ({ set, task }: VolumeJobRow): boolean =>
@@ -187,7 +196,7 @@ export function evolveVolumeJob(
       return { ...row, cancelling: true, order: row.order && { ...row.order, index } };
     case "VolumeJobEnded": {
       const lacksGoodDisks = row.state === "swapping" || row.vm?.isNew === true;
-      const torn = isVmBackupJob(row) && { isTorn: lacksGoodDisks && event.state === "failed" };
+      const torn = isMachineJob(row) && usesRepository(row.task) && { isTorn: lacksGoodDisks && event.state === "failed" };
       const ended = { state: event.state, outcome: event.outcome, endedAt: at };
       return { ...row, ...ended, cancelling: false, order: null, report: null, ...torn };
     }

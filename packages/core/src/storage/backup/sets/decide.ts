@@ -8,13 +8,12 @@ import type { World } from "../../../kernel/world.ts";
 import { fullNameOf } from "../../../workloads/names/names.ts";
 import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
-import { VolumeJobCancelOrdered } from "../../job/events.ts";
 import { setVolumesMax } from "../../job/limits.ts";
 import type { AgreedVolume, JobTask } from "../../job/shapes.ts";
-import { findSetHold, isOpen, jobsOfSet, parentOf, replacesData, type VolumeJob } from "../../job/state.ts";
+import { findSetHold, isInStep, isOpen, jobsOfSet, parentOf, replacesData, type VolumeJob } from "../../job/state.ts";
 import { volumes } from "../../volume/state.ts";
 import { lapsedConsentRefusal } from "../absent-node.ts";
-import { findJobsInTheWay } from "../decide.ts";
+import { cancelJobsInTheWay } from "../decide.ts";
 import { requestRefusal } from "../request-refusals.ts";
 import { cancelAll, pass } from "./advance.ts";
 import { AcceptPartialRestore, BackUpApplication, RestoreApplication } from "./commands.ts";
@@ -172,18 +171,15 @@ export function requestRestores(
   taskOf: (volume: string) => JobTask,
   plannedVolumes: readonly AgreedVolume[] | undefined,
 ): Decision {
-  const [lapsed] = members.flatMap(({ volume }) => lapsedConsentRefusal(world, volume, taskOf(volume), plannedVolumes) ?? []);
-  const withoutConsent = lapsed ?? unplannedRefusal(members, plannedVolumes);
+  const ids = members.map(({ volume }) => volume);
+  const withoutConsent = lapsedConsentRefusal(world, ids, taskOf, plannedVolumes) ?? unplannedRefusal(members, plannedVolumes);
   if (withoutConsent !== null) return withoutConsent;
   const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, taskOf(volume)) ?? []);
   if (refusal !== undefined) return refusal;
 
   // The restore passes the queue, and a backup that waits for its other volumes would then wait for it in turn.
-  const capturing = listOpenSetJobs(world, members).filter(
-    ({ row }) => row.set?.inStep === true && row.set.passed !== "captured",
-  );
-  const inTheWay = new Set(members.flatMap(({ volume }) => findJobsInTheWay(world, volume, taskOf(volume)).map((job) => job.id)));
-  const cancelOrders = [...inTheWay].map((job) => VolumeJobCancelOrdered.of(job, {}));
+  const capturing = listOpenSetJobs(world, members).filter(({ row }) => isInStep(row) && row.set?.passed !== "captured");
+  const cancelOrders = cancelJobsInTheWay(world, ids, taskOf);
   const id = setIdOf(context.bits);
   const requests = members.map((member) => requestJob(world, member, { id, inStep: true }, taskOf(member.volume), null));
   return {

@@ -7,17 +7,27 @@ import { isApplicationVolume, workloadOfVolume } from "../../../workloads/placem
 import { isResponding } from "../../failover/volume-failover.ts";
 import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
-import { VolumeJobRequested, type Terms } from "../../job/events.ts";
+import type { Terms } from "../../job/events.ts";
 import { digestOfVolume } from "../../job/volume-digest.ts";
 import { setVolumesMax } from "../../job/limits.ts";
 import type { JobTask, SetLabel } from "../../job/shapes.ts";
-import { findSetHold, isOpen, jobsOfSet, parentOf, volumeJobs, type VolumeJob, replacesData } from "../../job/state.ts";
+import {
+  findSetHold,
+  isInStep,
+  isOfSet,
+  isOpen,
+  jobsOfSet,
+  parentOf,
+  volumeJobs,
+  type VolumeJob,
+  replacesData,
+} from "../../job/state.ts";
 import { specOfVolume } from "../../volume/replicas.ts";
 import { volumes } from "../../volume/state.ts";
 import { resolveBackupPolicy } from "../target.ts";
 import { nodeVolumesField, scopeOfVolume, type Member } from "./scope.ts";
-import { absentField } from "../absent-node.ts";
 import { whyAgentIsUnfit } from "../../../old-data/old-agent-work.ts";
+import { request } from "../request.ts";
 
 /** `bits` are random. The set's id is also the end of the id of each of its jobs. */
 export const setIdOf = (bits: string): string => bits.slice(0, 8);
@@ -46,8 +56,7 @@ export function requestJob(
   const workload = isApplicationVolume(world, volume) ? {} : { workload: workloadOfVolume(world, volume) };
   const application = scopeOfVolume(world, volume)?.application;
   const set = { ...label, instances: owner?.instances ?? 0, ...workload, ...(application !== undefined && { application }) };
-  const tenant = specOfVolume(world, volume)?.tenant ?? null;
-  return VolumeJobRequested.of(`${volume}.${label.id}`, { task, tenant, dueAt, set, ...absentField(world, volume, task) });
+  return request(world, `${volume}.${label.id}`, task, dueAt, { set });
 }
 
 /** Any part that is left in the repository must tell a new cluster of every upload that has failed, however many have. */
@@ -75,9 +84,7 @@ export function explainUnfit(world: World, members: readonly Member[]): string |
 /** The open jobs of sets on the members' instances. Two sets at once could wait for each other, since an instance's jobs take turns. */
 export function listOpenSetJobs(world: World, members: readonly Member[]): readonly VolumeJob[] {
   const instances = new Set(members.map(({ volume }) => parentOf(volume)));
-  return [...instances]
-    .flatMap((instance) => world.by(volumeJobs, "instance", instance))
-    .filter(({ row }) => row.set !== undefined);
+  return [...instances].flatMap((instance) => world.by(volumeJobs, "instance", instance)).filter(({ row }) => isOfSet(row));
 }
 
 /** A job of a restore that keeps the instances of one of these volumes from starting. */
@@ -90,10 +97,10 @@ export const findHoldOn = (world: World, members: readonly Member[]): VolumeJob 
 
 /** The jobs that pass the set's steps together with this one, itself included. None for a job that goes alone. */
 export const listInStep = (world: World, job: VolumeJob): readonly VolumeJob[] =>
-  job.row.set?.inStep === true ? jobsOfSet(world, job).filter(({ row }) => row.set?.inStep === true) : [];
+  isInStep(job.row) ? jobsOfSet(world, job).filter(({ row }) => isInStep(row)) : [];
 
 export const areInStep = (one: VolumeJob, other: VolumeJob): boolean =>
-  one.row.set?.inStep === true && other.row.set?.inStep === true && one.row.requested.index === other.row.requested.index;
+  isInStep(one.row) && isInStep(other.row) && one.row.requested.index === other.row.requested.index;
 
 /** Backups in step run at once, so only the first of an instance's has the hooks. An application's volume has them in its lead's first instance. */
 export function withHooksOnce(world: World, job: VolumeJob, policy: BackupPolicy): BackupPolicy {
@@ -107,8 +114,8 @@ export function withHooksOnce(world: World, job: VolumeJob, policy: BackupPolicy
 
 /** Leaves out the backups that have succeeded in place of a scheduled set's, because they would hide its failure. */
 export function withoutStandIns(jobs: readonly VolumeJob[]): readonly VolumeJob[] {
-  const dueTimes = new Set(jobs.flatMap(({ row }) => (row.set !== undefined && !isOpen(row) ? (row.dueAt ?? []) : [])));
+  const dueTimes = new Set(jobs.flatMap(({ row }) => (isOfSet(row) && !isOpen(row) ? (row.dueAt ?? []) : [])));
   const isStandIn = ({ row }: VolumeJob): boolean =>
-    row.set === undefined && row.task.kind === "backup" && row.state === "succeeded" && dueTimes.has(row.dueAt ?? -1);
+    !isOfSet(row) && row.task.kind === "backup" && row.state === "succeeded" && dueTimes.has(row.dueAt ?? -1);
   return jobs.filter((job) => !isStandIn(job));
 }

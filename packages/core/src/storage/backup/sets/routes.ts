@@ -113,7 +113,7 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
     read: (world, { params: { id }, caller }) => {
       const job = world.get(volumeJobs, id);
       if (job === undefined || !sees(caller, job.row.tenant)) return noJob(id);
-      return { jobs: (job.row.set === undefined ? [job] : jobsOfSet(world, job)).map((each) => showJob(world, each)) };
+      return { jobs: jobsOfSet(world, job).map((each) => showJob(world, each)) };
     },
   }),
 });

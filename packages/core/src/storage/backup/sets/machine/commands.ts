@@ -30,3 +30,20 @@ export const DrillVm = defineCommand({ ...operator, type: "DrillVm", id: Instanc
 export const RestoreVmAs = defineCommand({ ...operator, type: "RestoreVmAs", id: Name, fields: restoreAsFields });
 /** Declares a stopped workload, by whose volume `answer.volume` jobs can read a repository that no workload names. */
 export const OpenVmRepository = defineCommand({ type: "OpenVmRepository", roles: ["operator"], id: Name, fields: openFields });
+
+const SnapshotId = matching(
+  /^[a-z][a-z0-9-]{0,39}\.[\w-]{1,63}\.[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/,
+  "WORKLOAD.SLOT.NAME, where NAME has 1 to 32 lower-case letters, digits and inner hyphens",
+);
+const ofSnapshot = { ...operator, id: SnapshotId } as const;
+const Flag = optional(Schema.Boolean);
+
+export const revertFields = { keepDefinition: Flag };
+export const cloneFields = { workload: Name, keepTpm: Flag, stopped: Flag, full: Flag };
+
+/** Each answers with `{job}`, the job on the volumes that does the work. */
+export const TakeVmSnapshot = defineCommand({ ...ofSnapshot, type: "TakeVmSnapshot", fields: { isTemplate: Flag } });
+export const RevertVm = defineCommand({ ...ofSnapshot, type: "RevertVm", fields: revertFields });
+export const CloneVm = defineCommand({ ...ofSnapshot, type: "CloneVm", fields: cloneFields });
+/** `job` is null if no disk has the snapshot any more. */
+export const RemoveVmSnapshot = defineCommand({ ...ofSnapshot, type: "RemoveVmSnapshot", fields: {} });

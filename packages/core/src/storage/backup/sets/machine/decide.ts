@@ -1,8 +1,4 @@
-/**
- * Decides whether a whole virtual machine is backed up or restored (docs/internals/storage/machine-backups.md). A command that is accepted
- * requests one job for all disks. The caller is checked first, then the machine, and then each disk as if it were
- * asked alone.
- */
+/** Decides whether a whole virtual machine is backed up, drilled or restored. What these commands share with those of snapshots is in request.ts. */
 import { actorRefusal } from "../../../../cluster/cluster/access.ts";
 import { isSettled, unsettledRefusal } from "../../../../cluster/generation/state.ts";
 import { isSameJson } from "../../../../kernel/canonical-json.ts";
@@ -14,12 +10,11 @@ import {
   type Decision,
   type Rejection,
 } from "../../../../kernel/command.ts";
-import type { DomainEvent } from "../../../../kernel/event.ts";
 import { tenantOf } from "../../../../kernel/tenancy.ts";
 import type { World } from "../../../../kernel/world.ts";
 import { artifacts, tagsFor } from "../../../../workloads/artifact/state.ts";
-import { asRunning, type Workload } from "../../../../workloads/placement/instances.ts";
-import { noWorkload, visibleWorkload } from "../../../../workloads/tenant/tenant-visibility.ts";
+import { asRunning } from "../../../../workloads/placement/instances.ts";
+import { visibleWorkload } from "../../../../workloads/tenant/tenant-visibility.ts";
 import { isResponding } from "../../../failover/volume-failover.ts";
 import { artifactsOf } from "../../../../workloads/spec/artifacts.ts";
 import type { Template, WorkloadSpec } from "../../../../workloads/spec/spec.ts";
@@ -27,79 +22,56 @@ import { isShared } from "../../../../workloads/spec/storage.ts";
 import { specRefusal } from "../../../../workloads/tenant/policy.ts";
 import { declareWorkload } from "../../../../workloads/workload/declare.ts";
 import { WorkloadStopped } from "../../../../workloads/workload/events.ts";
-import { workloads } from "../../../../workloads/workload/state.ts";
-import { findJobsInTheWay } from "../../decide.ts";
-import { findDrillVolume, requestDrill } from "../../drills.ts";
-import { chosenNodeRefusal, quotaRefusal, queueRefusal, taskRefusal } from "../../request-refusals.ts";
+import { findDrillDisk } from "../../drills.ts";
+import { chosenNodeRefusal, quotaRefusal } from "../../request-refusals.ts";
 import { jobId } from "../../review.ts";
-import { hasData, listMachineDisks, machineTaskOf, type MachineDisk } from "./disks.ts";
-import { VolumeJobCancelOrdered, VolumeJobRequested } from "../../../job/events.ts";
+import { hasData, listMachineDisks, diskFields, type MachineDisk } from "./disks.ts";
 import { allDisksOf } from "../../../job/limits.ts";
 import { withoutFirstImages } from "../../../job/machine-files.ts";
-import type { JobTask, VmTask } from "../../../job/shapes.ts";
+import type { JobTask } from "../../../job/shapes.ts";
 import { parentOf } from "../../../job/state.ts";
 import { cloneSpec } from "./clone-spec.ts";
 import { volumes } from "../../../volume/state.ts";
 import { BackUpVm, DrillVm, OpenVmRepository, RestoreVm, RestoreVmAs } from "./commands.ts";
 import { readerSpec, readerVolumeOf } from "./reader.ts";
-import { absentField, lapsedConsentRefusal } from "../../absent-node.ts";
+import { lapsedConsentRefusal } from "../../absent-node.ts";
 import { backupPolicyOf } from "../../../../workloads/spec/default-backup.ts";
-
-interface Subject {
-  readonly world: World;
-  readonly context: DecideContext;
-  readonly workload: Workload;
-  readonly slot: string;
-}
+import { request } from "../../request.ts";
+import { definitionRefusal, noMachine, requestJob, takenNameRefusal, withMachine, type Machine } from "./request.ts";
 
 export const vmBackupRules = [
-  BackUpVm.decidedBy(withMachine(backUpMachine)),
-  DrillVm.decidedBy(withMachine(drillMachine)),
-  RestoreVm.decidedBy(withMachine(restoreInPlace)),
+  BackUpVm.decidedBy(withVm(backUpMachine)),
+  DrillVm.decidedBy(withVm(drillMachine)),
+  RestoreVm.decidedBy(withVm(restoreInPlace)),
   RestoreVmAs.decidedBy(withNewName(restoreAsNew)),
   OpenVmRepository.decidedBy(withNewName(openRepository)),
 ];
 
-export const noMachine = (name: string): Rejection =>
-  reject("conflict", `${name} is no virtual machine`, "for its volumes, see: aether volume backup --help");
-
-function withMachine<C extends Command>(rule: (subject: Subject, command: C) => Decision): Decide<C> {
-  return (world, command, context) => {
-    const [name = "", slot = ""] = command.id.split(".");
-    // Another tenant's workload gets the same answer as a workload that does not exist.
-    const workload = visibleWorkload(world, context.actor, name);
-    if (workload === undefined) return noWorkload(name);
-    if (workload.row.spec.template.kind !== "vm") return noMachine(name);
-    return actorRefusal(world, context) ?? rule({ world, context, workload, slot }, command);
-  };
+/** A workload that is no machine any more keeps its snapshots, but has no backups of a machine. */
+function withVm<C extends Command>(rule: (machine: Machine, command: C) => Decision): Decide<C> {
+  return withMachine((machine, command) => {
+    const { id, row } = machine.workload;
+    return row.spec.template.kind === "vm" ? rule(machine, command) : noMachine(id);
+  });
 }
 
 function withNewName<C extends Command>(rule: Decide<C>): Decide<C> {
-  return (world, command, context) => {
-    const refusal = actorRefusal(world, context);
-    if (refusal !== null) return refusal;
-    const isTaken = world.get(workloads, command.id) !== undefined || world.countBy(volumes, "name", command.id) > 0;
-    return isTaken
-      ? reject("conflict", `the name ${command.id} is taken`, "choose another with --as")
-      : rule(world, command, context);
-  };
+  return (world, command, context) =>
+    actorRefusal(world, context) ?? takenNameRefusal(world, command.id) ?? rule(world, command, context);
 }
 
-function backUpMachine(subject: Subject): Decision {
-  const { world, workload, slot } = subject;
+function backUpMachine(machine: Machine): Decision {
+  const { world, workload, slot } = machine;
   const disks = listMachineDisks(workload.id, slot, asRunning(world, workload, slot).row.spec).filter((disk) =>
     hasData(world, disk),
   );
   if (disks.length === 0)
     return reject("conflict", `${workload.id}.${slot} has no volume with data`, `see: aether workload show ${workload.id}`);
-  const task: JobTask = { kind: "backup" };
-  return (
-    disksRefusal(subject, disks, task) ??
-    requestJob(world, subject.context, workload.row.spec, task, machineTaskOf(workload, slot, disks))
-  );
+  return requestJob(machine, { kind: "backup" }, diskFields(disks));
 }
 
-function drillMachine({ world, context, workload, slot }: Subject, { backup }: typeof DrillVm.Type): Decision {
+function drillMachine(machine: Machine, { backup }: typeof DrillVm.Type): Decision {
+  const { world, context, workload, slot } = machine;
   const { spec } = workload.row;
   if (spec.template.vm?.engine !== "qemu")
     return reject(
@@ -107,41 +79,35 @@ function drillMachine({ world, context, workload, slot }: Subject, { backup }: t
       "only a machine under QEMU has drills",
       `instead: aether workload restore ${workload.id} --as NAME`,
     );
-  const volume = findDrillVolume(world, workload.id, slot);
-  if (volume === undefined) return reject("conflict", `${workload.id} has no volume, and so no backup`);
-  const task: JobTask = { kind: "drill" };
+  const disk = findDrillDisk(workload, slot);
+  if (disk === undefined) return reject("conflict", `${workload.id} has no volume, and so no backup`);
+  const task: JobTask = { kind: "drill", ...(backup !== undefined && { backup }) };
   // A drill runs the machine, so the caller must be allowed to.
-  const refusal =
-    specRefusal(world, context.actor, spec) ?? taskRefusal(world, workload, volume, task) ?? queueRefusal(world, volume, task);
-  if (refusal !== null) return refusal;
-  const job = jobId(volume, context.bits);
-  return { events: requestDrill(world, job, backup, null), answer: { job } };
+  return specRefusal(world, context.actor, spec) ?? requestJob(machine, task, diskFields([disk]));
 }
 
 /** The machine keeps its list of volumes, so no volume is left unused. One that the backup lacks keeps its data. */
-function restoreInPlace(subject: Subject, command: typeof RestoreVm.Type): Decision {
-  const { world, context, workload, slot } = subject;
+function restoreInPlace(machine: Machine, command: typeof RestoreVm.Type): Decision {
+  const { world, context, workload, slot } = machine;
   const { spec } = workload.row;
   const disks = chooseDisks(workload.id, slot, spec, command.names);
   if ("rejected" in disks) return disks;
   const task = restoreTask(command.id, command);
-  const [lapsed = null] = disks.flatMap(({ volume }) => lapsedConsentRefusal(world, volume, task, command.plannedVolumes) ?? []);
-  const refusal = disksRefusal(subject, disks, task) ?? separationRefusal(subject, disks, command.node) ?? lapsed;
+  const fields = diskFields(disks);
+  const refusal =
+    separationRefusal(machine, disks, command.node) ??
+    lapsedConsentRefusal(world, fields.disks, () => task, command.plannedVolumes);
   if (refusal !== null) return refusal;
 
   const restored = command.template && { ...command.template, volumes: spec.template.volumes };
   const template = restored && withAvailableImages(world, context, restored);
-  const changesDefinition = template !== undefined && !isSameJson(template, spec.template);
-  const unusable = changesDefinition ? definitionRefusal(subject, template) : null;
-  if (unusable !== null) return unusable;
-  const vm = { ...machineTaskOf(workload, slot, disks), ...(changesDefinition && { template }) };
-  const inTheWay = findJobsInTheWay(world, vm.disks[0] ?? "", task).map(({ id }) => VolumeJobCancelOrdered.of(id, {}));
-  return requestJob(world, context, spec, task, vm, inTheWay);
+  if (template === undefined || isSameJson(template, spec.template)) return requestJob(machine, task, fields);
+  return definitionRefusal(machine, "backup", template) ?? requestJob(machine, task, { ...fields, template });
 }
 
 /** A machine whose disks are on two nodes starts on neither. One whose node is lost does not run anyway, and may get back what there is. */
 function separationRefusal(
-  { world, workload, slot }: Subject,
+  { world, workload, slot }: Machine,
   restored: readonly MachineDisk[],
   node: string | undefined,
 ): Rejection | null {
@@ -158,16 +124,6 @@ function separationRefusal(
   return null;
 }
 
-function definitionRefusal({ world, context, workload }: Subject, template: Template): Rejection | null {
-  const { spec } = workload.row;
-  const hint = "to restore only the disks, add --keep-definition";
-  if (spec.replicas > 1 || spec.type === "daemon" || (spec.service ?? spec.application) !== undefined)
-    return reject("conflict", `the backup has another definition, and that of ${workload.id} is not this machine's alone`, hint);
-  // This is only a trial: the job declares the definition when it swaps the disks.
-  const trial = declareWorkload(world, workload.id, { ...spec, template }, context);
-  return "rejected" in trial ? reject(trial.reason, `the backup's definition is refused: ${trial.message}`, hint) : null;
-}
-
 /** The new workload is declared in the entry that requests the job, and waits until the job has made its disks. */
 function restoreAsNew(world: World, command: typeof RestoreVmAs.Type, context: DecideContext): Decision {
   const { id: name, from, node } = command;
@@ -182,12 +138,14 @@ function restoreAsNew(world: World, command: typeof RestoreVmAs.Type, context: D
   if ("rejected" in disks) return disks;
 
   const sizeBytes = spec.template.volumes.reduce((sum, entry) => sum + entry.sizeBytes, 0);
-  const subject = { id: name, row: { spec } };
-  const unfit = chosenNodeRefusal(world, subject, node) ?? quotaRefusal(world, subject, disks[0]?.volume ?? "", sizeBytes);
+  const declared = { id: name, row: { spec } };
+  const unfit = chosenNodeRefusal(world, declared, node) ?? quotaRefusal(world, declared, disks[0]?.volume ?? "", sizeBytes);
   if (unfit !== null) return unfit;
-  const vm = { ...machineTaskOf({ id: name, row: { revision: 1 } }, "0", disks), isNew: true } as const;
+  const vm = { instance: `${name}.0`, revision: 1, ...diskFields(disks), isNew: true } as const;
   const stop = command.stopped === true ? [WorkloadStopped.of(name, {})] : [];
-  return requestJob(world, context, spec, restoreTask(from, command), vm, [...declaration.events, ...stop]);
+  const job = jobId(vm.disks[0] ?? "", context.bits);
+  const requested = request(world, job, restoreTask(from, command), null, { vm, tenant: spec.tenant ?? null });
+  return { events: [...declaration.events, ...stop, requested], answer: { job } };
 }
 
 /** Under another name the machine may run beside its source, so it gets none of what two machines cannot share. */
@@ -248,31 +206,3 @@ const restoreTask = (from: string, { backup, node }: { readonly backup: string; 
   backup,
   ...(node !== undefined && { node }),
 });
-
-function disksRefusal({ world, workload }: Subject, disks: readonly MachineDisk[], task: JobTask): Rejection | null {
-  for (const { volume } of disks) {
-    const refusal = taskRefusal(world, workload, volume, task) ?? queueRefusal(world, volume, task);
-    if (refusal !== null) return refusal;
-  }
-  return null;
-}
-
-/** The job is named after the first disk. `precedingEvents` go into the same entry. */
-function requestJob(
-  world: World,
-  { bits }: DecideContext,
-  { tenant }: WorkloadSpec,
-  task: JobTask,
-  vm: VmTask,
-  precedingEvents: readonly DomainEvent[] = [],
-): Decision {
-  const job = jobId(vm.disks[0] ?? "", bits);
-  const request = VolumeJobRequested.of(job, {
-    task,
-    tenant: tenant ?? null,
-    dueAt: null,
-    vm,
-    ...absentField(world, vm.disks[0] ?? "", task),
-  });
-  return { events: [...precedingEvents, request], answer: { job } };
-}

@@ -1,174 +1,159 @@
-/** What differs for a job on all disks of a virtual machine: when it fails, and what its commit and its end record. */
+/**
+ * What is special to a job on all disks of a virtual machine (docs/internals/storage/machine-backups.md): when it fails, and what its commit
+ * and its end record. Each of these three functions takes any job, and has nothing to say about one without a machine.
+ */
 import { isSameJson } from "../../../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../../../kernel/event.ts";
 import type { World } from "../../../../kernel/world.ts";
-import { noReservation, plus } from "../../../../workloads/bid/protocol.ts";
-import { sumAccount } from "../../../../workloads/capacity/ledger.ts";
-import { quotaExcess } from "../../../../workloads/capacity/tenant-quota.ts";
-import { asRunning } from "../../../../workloads/placement/instances.ts";
+import { asRunning, type Workload } from "../../../../workloads/placement/instances.ts";
 import { specFaults } from "../../../../workloads/spec/rules.ts";
-import type { Template, WorkloadSpec } from "../../../../workloads/spec/spec.ts";
-import { isReader, isShared, storageOf, volumeIdOf } from "../../../../workloads/spec/storage.ts";
+import type { WorkloadSpec } from "../../../../workloads/spec/spec.ts";
+import { isShared } from "../../../../workloads/spec/storage.ts";
 import { WorkloadDeclared, WorkloadPurgeOrdered } from "../../../../workloads/workload/events.ts";
 import { workloads } from "../../../../workloads/workload/state.ts";
-import type { Terms } from "../../../job/events.ts";
-import type { Outcome, VmTask } from "../../../job/shapes.ts";
-import { parentOf, type VolumeJobRow } from "../../../job/state.ts";
-import * as events from "../../../vm-snapshot/events.ts";
-import { snapshotNameOf, vmSnapshots, type VmSnapshot } from "../../../vm-snapshot/state.ts";
-import { volumes, writerOf } from "../../../volume/state.ts";
+import { VolumeJobForgotten } from "../../../job/events.ts";
+import type { Outcome, Snapshot } from "../../../job/shapes.ts";
+import { isMachineJob, parentOf, volumeJobs, type MachineJob, type VolumeJobRow } from "../../../job/state.ts";
+import { VmRevertBegun, VmRevertEnded, VmSnapshotForgotten, VmSnapshotTaken } from "../../../vm-snapshot/events.ts";
+import { vmSnapshots } from "../../../vm-snapshot/state.ts";
+import { volumes } from "../../../volume/state.ts";
 import { VolumeSnapshotsListed } from "../../events.ts";
-import { declarationOf, listSnapshots } from "../../target.ts";
+import { declarationOf, isBeingDeletedOn, listSnapshots } from "../../target.ts";
+import { cloneExcess, explainUnusable, templateOfSnapshot } from "./disks.ts";
 
-export type VmJob = VolumeJobRow & { readonly vm: VmTask };
+type Events = readonly DomainEvent[];
 
-export const isVmJob = (row: VolumeJobRow): row is VmJob => row.vm !== undefined;
+const nameOf = ({ task }: MachineJob): string => ("name" in task ? (task.name ?? "") : "");
+const snapshotIdOf = (job: MachineJob): string => `${job.vm.instance}.${nameOf(job)}`;
 
-const nameOf = ({ task }: VmJob): string => ("name" in task ? (task.name ?? "") : "");
-const snapshotIdOf = (job: VmJob): string => `${job.vm.instance}.${nameOf(job)}`;
-
-/** The disks that still have the snapshot. A volume loses its snapshots when it is removed, or gets another primary. */
-export const disksWith = (world: World, { id, row }: VmSnapshot): readonly string[] =>
-  row.disks.filter((disk) =>
-    listSnapshots(world, disk).some(({ name, at }) => name === snapshotNameOf(id) && at === row.takenAt),
-  );
-
-/** Why the snapshot can be neither reverted to nor cloned, or null. */
-export function explainUnusable(world: World, snapshot: VmSnapshot): string | null {
-  const kept = disksWith(world, snapshot);
-  const workload = snapshot.id.split(".", 1).join();
-  for (const disk of snapshot.row.disks) {
-    const volume = world.get(volumes, disk);
-    if (volume === undefined || !kept.includes(disk)) return `${disk} no longer has it`;
-    if (writerOf(volume) !== workload) return `${disk} belongs to another workload now`;
+/** Why the job cannot go on, before its commit point. review.ts has checked its first disk. */
+export function machineFault(world: World, job: VolumeJobRow): string | null {
+  if (!isMachineJob(job)) return null;
+  const { instance } = job.vm;
+  const isReverting = world.countBy(vmSnapshots, "reverting", instance) > 0;
+  switch (job.task.kind) {
+    case "backup": {
+      const isOfTwoMoments = isReverting || world.countBy(volumeJobs, "torn", instance) > 0;
+      return job.order === null && isOfTwoMoments ? "a revert or a restore was cut short" : disksFault(world, job);
+    }
+    case "snapshot":
+      return disksFault(world, job) ?? changeFault(world, job) ?? (isReverting ? "a revert was cut short" : null);
+    case "remove-snapshot":
+      return disksFault(world, job);
+    case "restore":
+      return changeFault(world, job) ?? restoreFault(world, job);
+    case "rollback":
+    case "clone":
+      return disksFault(world, job) ?? changeFault(world, job) ?? snapshotFault(world, job);
+    default:
+      return null;
   }
-  return null;
 }
 
-/** The snapshot's template, with each volume's present size and storage: a volume cannot shrink, and may have moved. */
-export function templateOfSnapshot(world: World, { id, row: { template } }: VmSnapshot): Template {
-  const [workload = "", slot = ""] = id.split(".");
-  const present = template.volumes.map((entry) => {
-    const row = isReader(entry) ? undefined : world.get(volumes, volumeIdOf(workload, slot, entry))?.row;
-    const { location: _location, options: _options, ...rest } = entry;
-    return row === undefined ? entry : { ...rest, ...storageOf(row), sizeBytes: Math.max(entry.sizeBytes, row.sizeBytes) };
-  });
-  return { ...template, volumes: present };
-}
-
-export const diskTermsOf = (world: World, disks: readonly string[]): NonNullable<Terms["disks"]> =>
-  disks.flatMap((volume) => {
-    // A restore makes the volumes that are only declared.
-    const row = world.get(volumes, volume)?.row ?? declarationOf(world, volume);
-    return row === undefined ? [] : { volume, ...storageOf(row), sizeBytes: row.sizeBytes };
-  });
-
-/** Why the tenant may not have a copy of these disks, or null. */
-export function cloneExcess(world: World, tenant: string | null, disks: readonly string[]): string | null {
-  if (tenant === null) return null;
-  const { reserved, instances } = sumAccount(world, "tenant", tenant);
-  const diskBytes = diskTermsOf(world, disks).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-  const excess = quotaExcess(world, tenant, { reserved: plus(reserved, { ...noReservation, diskBytes }), instances });
-  return excess && `with the clone's disks, ${excess.detail}`;
-}
-
-/** Why the job cannot go on, before its commit point. */
-export function vmJobFault(world: World, job: VmJob): string | null {
-  const { task, vm, tenant } = job;
-  const home = world.get(volumes, job.volume)?.row.node;
+function disksFault(world: World, { volume, vm }: MachineJob): string | null {
+  const home = world.get(volumes, volume)?.row.node;
   for (const disk of vm.disks) {
     const row = world.get(volumes, disk)?.row;
     if (row?.wanted !== "kept") return `${disk} is removed`;
     if (row.node !== home && !isShared(row.driver)) return `${disk} is on ${row.node}, apart from the machine's other disks`;
   }
-  if (task.kind === "remove-snapshot") return null;
-  const workload = findSubject(world, job);
-  if (workload === undefined) return `${vm.clone?.workload ?? "its workload"} was changed or purged meanwhile`;
-  if (task.kind === "snapshot") return world.countBy(vmSnapshots, "reverting", vm.instance) > 0 ? "a revert was cut short" : null;
+  return null;
+}
+
+const changeFault = (world: World, job: MachineJob): string | null =>
+  findWorkload(world, job) === undefined ? `${job.vm.clone?.workload ?? "its workload"} was changed or purged meanwhile` : null;
+
+function restoreFault(world: World, { order, node }: MachineJob): string | null {
+  for (const { volume, driver } of order?.disks ?? []) {
+    if (isBeingDeletedOn(world, volume, node ?? "")) return `${volume} is removed`;
+    if (declarationOf(world, volume)?.driver !== driver) return `the driver of ${volume} has changed`;
+  }
+  return null;
+}
+
+function snapshotFault(world: World, job: MachineJob): string | null {
   const snapshot = world.get(vmSnapshots, snapshotIdOf(job));
   const unusable = snapshot === undefined ? "it is removed" : explainUnusable(world, snapshot);
   if (unusable !== null) return `snapshot ${nameOf(job)} cannot be used: ${unusable}`;
-  if (vm.clone !== undefined) return cloneExcess(world, tenant, vm.disks);
-  const spec = revertedSpec(world, job);
+  if (job.vm.clone !== undefined) return cloneExcess(world, job.tenant, job.vm.disks);
+  const spec = findRestoredSpec(world, job);
   return (spec && specFaults(spec)[0]?.message) ?? null;
 }
 
 /** The workload whose definition the job rests on, unless that has changed since the request. For a clone it is the new one. */
-function findSubject(world: World, { vm, requested }: VmJob) {
+function findWorkload(world: World, { vm, requested }: MachineJob): Workload | undefined {
   const workload = world.get(workloads, vm.clone?.workload ?? parentOf(vm.instance));
   if (workload === undefined || workload.row.wanted === "purged" || workload.row.created > requested.index) return undefined;
   return workload.row.revision === (vm.clone === undefined ? vm.revision : 1) ? workload : undefined;
 }
 
-/** Undefined if the revert leaves the spec as it is. */
-function revertedSpec(world: World, job: VmJob): WorkloadSpec | undefined {
-  const spec = findSubject(world, job)?.row.spec;
-  const snapshot = world.get(vmSnapshots, snapshotIdOf(job));
-  if (spec === undefined || snapshot === undefined || job.vm.keepsDefinition === true) return undefined;
-  const template = templateOfSnapshot(world, snapshot);
-  return isSameJson(template, spec.template) ? undefined : { ...spec, template };
+/** Undefined if the job leaves the machine's definition as it is. */
+function findRestoredSpec(world: World, job: MachineJob): WorkloadSpec | undefined {
+  const spec = findWorkload(world, job)?.row.spec;
+  const isReverted = job.task.kind === "rollback" && job.vm.keepsDefinition !== true;
+  const snapshot = isReverted ? world.get(vmSnapshots, snapshotIdOf(job)) : undefined;
+  const template = snapshot === undefined ? job.vm.template : templateOfSnapshot(world, snapshot);
+  if (spec === undefined || template === undefined || isSameJson(template, spec.template)) return undefined;
+  return { ...spec, template };
 }
 
-/** They go into the entry that orders the swap. */
-export function vmCommitEvents(world: World, job: VmJob): readonly DomainEvent[] {
-  if (job.task.kind !== "rollback") return [];
-  const spec = revertedSpec(world, job);
-  return [
-    events.VmRevertBegun.of(snapshotIdOf(job), {}),
-    ...(spec === undefined ? [] : [WorkloadDeclared.of(parentOf(job.vm.instance), { spec })]),
-  ];
+/** They go into the entry that orders the swap. The machine gets its former definition together with its disks. */
+export function machineCommitEvents(world: World, job: VolumeJobRow): Events {
+  if (!isMachineJob(job)) return [];
+  const begun = job.task.kind === "rollback" ? [VmRevertBegun.of(snapshotIdOf(job), {})] : [];
+  const spec = findRestoredSpec(world, job);
+  return spec === undefined ? begun : [...begun, WorkloadDeclared.of(parentOf(job.vm.instance), { spec })];
 }
 
 /** They go into the entry that ends the job, whoever ends it. */
-export function vmEndEvents(world: World, job: VmJob, outcome: Outcome, hasSucceeded: boolean): readonly DomainEvent[] {
-  switch (job.task.kind) {
-    case "snapshot":
-      return takenEvents(world, job, outcome);
-    case "remove-snapshot":
-      if (!hasSucceeded || world.get(vmSnapshots, snapshotIdOf(job)) === undefined) return [];
-      return [...listingEvents(world, job), events.VmSnapshotForgotten.of(snapshotIdOf(job), {})];
-    case "rollback":
-      return hasSucceeded
-        ? world.by(vmSnapshots, "reverting", job.vm.instance).map(({ id }) => events.VmRevertEnded.of(id, {}))
-        : [];
-    default: {
-      // A clone without its disks would boot from the image. One that has volumes is left to a person: after a recovery they may hold its work.
-      const clone = hasSucceeded ? undefined : findSubject(world, job);
-      return clone === undefined || world.countBy(volumes, "workload", clone.id) > 0
-        ? []
-        : [WorkloadPurgeOrdered.of(clone.id, {})];
-    }
-  }
+export function machineEndEvents(world: World, job: VolumeJobRow, end: Pick<VolumeJobRow, "state" | "outcome">): Events {
+  if (!isMachineJob(job)) return [];
+  const { task, vm } = job;
+  if (task.kind === "snapshot") return recordSnapshot(world, job, end.outcome);
+  if (end.state !== "succeeded") return purgeUnfilled(world, job, end.state);
+
+  // After a revert or a restore, all disks are of one moment again.
+  const revertEnds = world.by(vmSnapshots, "reverting", vm.instance).map(({ id }) => VmRevertEnded.of(id, {}));
+  if (task.kind === "rollback") return revertEnds;
+  if (task.kind === "restore")
+    return [...world.by(volumeJobs, "torn", vm.instance).map(({ id }) => VolumeJobForgotten.of(id, {})), ...revertEnds];
+  if (task.kind !== "remove-snapshot" || world.get(vmSnapshots, snapshotIdOf(job)) === undefined) return [];
+  return [...listInCatalogs(world, job), VmSnapshotForgotten.of(snapshotIdOf(job), {})];
+}
+
+/** A workload that was declared for the job would boot without its disks. */
+function purgeUnfilled(world: World, job: MachineJob, state: VolumeJobRow["state"]): Events {
+  const { vm, requested } = job;
+  const clone = vm.clone === undefined ? undefined : findWorkload(world, job);
+  // After a failed restore the workload stays, with the job that says why and keeps it from starting.
+  const restored = vm.isNew === true && state !== "failed" ? world.get(workloads, parentOf(vm.instance)) : undefined;
+  const isUntouched = restored?.row.created === requested.index && restored.row.wanted !== "purged";
+  const workload = isUntouched ? restored : clone;
+  // One that has volumes is left to a person: after a recovery they may hold its work.
+  if (workload === undefined || world.countBy(volumes, "workload", workload.id) > 0) return [];
+  return [WorkloadPurgeOrdered.of(workload.id, {})];
 }
 
 /** A snapshot can be made although its job fails, as when the `after` hook does. */
-function takenEvents(world: World, job: VmJob, { snapshot, capture }: Outcome): readonly DomainEvent[] {
-  const subject = findSubject(world, job);
-  const template = subject && asRunning(world, subject, job.vm.instance.slice(subject.id.length + 1)).row.spec.template;
-  const takenAt = job.startedAt ?? 0;
+function recordSnapshot(world: World, job: MachineJob, { snapshot, capture }: Outcome): Events {
   if (snapshot === undefined || capture === undefined) return [];
-  const listed = listingEvents(world, job, {
+  const { instance, disks, isTemplate } = job.vm;
+  const takenAt = job.startedAt ?? 0;
+  const listed = listInCatalogs(world, job, {
     name: nameOf(job),
     at: takenAt,
     consistency: snapshot.consistency,
     scheduled: false,
   });
-  if (template === undefined) return listed;
-  return [
-    ...listed,
-    events.VmSnapshotTaken.of(snapshotIdOf(job), {
-      takenAt,
-      tenant: job.tenant,
-      disks: job.vm.disks,
-      template,
-      capture,
-      ...(job.vm.isTemplate && { isTemplate: true }),
-    }),
-  ];
+  const workload = findWorkload(world, job);
+  if (workload === undefined) return listed;
+  const { template } = asRunning(world, workload, instance.slice(workload.id.length + 1)).row.spec;
+  const taken = { takenAt, tenant: job.tenant, disks, template, capture, ...(isTemplate && { isTemplate }) };
+  return [...listed, VmSnapshotTaken.of(snapshotIdOf(job), taken)];
 }
 
 /** Takes the job's snapshot out of each disk's catalog, or puts it in. */
-const listingEvents = (world: World, job: VmJob, ...added: ReturnType<typeof listSnapshots>): readonly DomainEvent[] =>
+const listInCatalogs = (world: World, job: MachineJob, ...added: readonly Snapshot[]): Events =>
   (job.order?.disks ?? []).map(({ volume, driver }) =>
     VolumeSnapshotsListed.of(volume, {
       node: isShared(driver) ? null : job.node,

@@ -8,7 +8,7 @@ import { catalogOf } from "../../state.ts";
 import { hasData, listMachineDisks } from "./disks.ts";
 import { Backup } from "../../../job/shapes.ts";
 import * as commands from "./commands.ts";
-import { noMachine } from "./decide.ts";
+import { noMachine } from "./request.ts";
 import { backupPolicyOf } from "../../../../workloads/spec/default-backup.ts";
 
 const Text = Schema.String;

@@ -5,11 +5,11 @@ import { readers, route, routeGroup } from "../../../../kernel/route.ts";
 import type { World } from "../../../../kernel/world.ts";
 import { noWorkload, visibleWorkload } from "../../../../workloads/tenant/tenant-visibility.ts";
 import type { Template } from "../../../../workloads/spec/spec.ts";
-import { explainUnusable, templateOfSnapshot } from "./jobs.ts";
+import { explainUnusable, templateOfSnapshot } from "./disks.ts";
 import { VmCapture } from "../../../job/shapes.ts";
 import { parentOf } from "../../../job/state.ts";
 import { keysNotCloned } from "./clone-spec.ts";
-import { cloneFields, CloneVm, RemoveVmSnapshot, revertFields, RevertVm, TakeVmSnapshot } from "./snapshot-commands.ts";
+import { cloneFields, CloneVm, RemoveVmSnapshot, revertFields, RevertVm, TakeVmSnapshot } from "./commands.ts";
 import { snapshotNameOf, vmSnapshots, type VmSnapshot } from "../../../vm-snapshot/state.ts";
 
 const Text = Schema.String;

@@ -1,58 +1,24 @@
 /**
- * Decides whether a snapshot of a whole virtual machine is taken, removed, reverted to or cloned (docs/internals/storage/machine-backups.md).
- * A command that is accepted requests one job for all disks, and answers with that job's id. The checks come in three stages, and the first
- * refusal is the answer:
- *
- * 1. `withMachine` and `withSnapshot`: the caller can see the workload, and is not revoked.
- *    Except for a new snapshot, the snapshot must exist.
- * 2. The command's own checks, in `takeSnapshot`, `removeSnapshot`, `revertMachine` and `cloneMachine`.
- * 3. `requestJob`: each disk allows the task.
- *
- * None of the commands needs the machine to be stopped.
+ * Decides whether a snapshot of a whole virtual machine is taken, removed, reverted to or cloned. None of that needs the machine to be
+ * stopped. What these commands share with those of backups is in request.ts.
  */
-import { actorRefusal } from "../../../../cluster/cluster/access.ts";
 import { isSameJson } from "../../../../kernel/canonical-json.ts";
-import {
-  reject,
-  type Command,
-  type Decide,
-  type DecideContext,
-  type Decision,
-  type Rejection,
-} from "../../../../kernel/command.ts";
-import type { DomainEvent } from "../../../../kernel/event.ts";
-import type { World } from "../../../../kernel/world.ts";
+import { reject, type Command, type Decide, type Decision, type Rejection } from "../../../../kernel/command.ts";
 import { placements } from "../../../../workloads/placement/state.ts";
-import { asRunning, type Workload } from "../../../../workloads/placement/instances.ts";
-import { noWorkload, visibleWorkload } from "../../../../workloads/tenant/tenant-visibility.ts";
+import { asRunning } from "../../../../workloads/placement/instances.ts";
 import type { Template } from "../../../../workloads/spec/spec.ts";
-import { isReader, volumeIdOf } from "../../../../workloads/spec/storage.ts";
 import { declareWorkload } from "../../../../workloads/workload/declare.ts";
 import { WorkloadStopped } from "../../../../workloads/workload/events.ts";
-import { workloads } from "../../../../workloads/workload/state.ts";
-import { queueRefusal, taskRefusal } from "../../request-refusals.ts";
-import { jobId } from "../../review.ts";
 import { snapshotExcess } from "../../snapshot-quota.ts";
-import { cloneExcess, disksWith, explainUnusable, templateOfSnapshot } from "./jobs.ts";
-import { VolumeJobRequested } from "../../../job/events.ts";
-import type { JobTask, VmTask } from "../../../job/shapes.ts";
-import { parentOf, restoreOf, volumeJobs } from "../../../job/state.ts";
+import { cloneExcess, diskFields, disksWith, explainUnusable, listMachineDisks, templateOfSnapshot } from "./disks.ts";
+import type { JobTask } from "../../../job/shapes.ts";
+import { isMachineJob, restoreOf, volumeJobs } from "../../../job/state.ts";
 import { volumes, writerOf } from "../../../volume/state.ts";
 import { cloneSpec } from "./clone-spec.ts";
-import { CloneVm, RemoveVmSnapshot, RevertVm, TakeVmSnapshot } from "./snapshot-commands.ts";
+import { CloneVm, RemoveVmSnapshot, RevertVm, TakeVmSnapshot } from "./commands.ts";
 import { VmSnapshotForgotten } from "../../../vm-snapshot/events.ts";
 import { snapshotNameOf, vmSnapshots, type VmSnapshot } from "../../../vm-snapshot/state.ts";
-
-/** What a command is about. Its id is WORKLOAD.SLOT.NAME. */
-interface Subject {
-  readonly world: World;
-  readonly context: DecideContext;
-  readonly workload: Workload;
-  /** WORKLOAD.SLOT. */
-  readonly instance: string;
-  readonly slot: string;
-  readonly snapshotName: string;
-}
+import { definitionRefusal, noMachine, requestJob, takenNameRefusal, withMachine, type Machine } from "./request.ts";
 
 /** Of one workload. Snapshots that their disks have lost count too, until they are removed. */
 const snapshotsMax = 1_000;
@@ -64,64 +30,42 @@ export const vmSnapshotRules = [
   CloneVm.decidedBy(withSnapshot(cloneMachine)),
 ];
 
-// Stage 1: what all commands share.
-
-function withMachine<C extends Command>(rule: (subject: Subject, command: C) => Decision): Decide<C> {
-  return (world, command, context) => {
-    const [workloadName = "", slot = ""] = command.id.split(".");
-    // Another tenant's workload gets the same answer as a workload that does not exist.
-    const workload = visibleWorkload(world, context.actor, workloadName);
-    if (workload === undefined) return noWorkload(workloadName);
-    const revokedRefusal = actorRefusal(world, context);
-    if (revokedRefusal !== null) return revokedRefusal;
-
-    const instance = parentOf(command.id);
-    const snapshotName = snapshotNameOf(command.id);
-    return rule({ world, context, workload, instance, slot, snapshotName }, command);
-  };
-}
-
-function withSnapshot<C extends Command>(rule: (subject: Subject, snapshot: VmSnapshot, command: C) => Decision): Decide<C> {
-  return withMachine((subject, command) => {
-    const { world, workload, instance, snapshotName } = subject;
+function withSnapshot<C extends Command>(rule: (machine: Machine, snapshot: VmSnapshot, command: C) => Decision): Decide<C> {
+  return withMachine((machine, command) => {
+    const { world, workload, instance } = machine;
     const snapshot = world.get(vmSnapshots, command.id);
     if (snapshot === undefined)
       return reject(
         "not_found",
-        `${instance} has no snapshot ${snapshotName}`,
+        `${instance} has no snapshot ${snapshotNameOf(command.id)}`,
         `see: aether workload snapshot list ${workload.id}`,
       );
-    return rule(subject, snapshot, command);
+    return rule(machine, snapshot, command);
   });
 }
 
-// Stage 2: taking a snapshot.
-
-function takeSnapshot(subject: Subject, { id, isTemplate }: typeof TakeVmSnapshot.Type): Decision {
-  const { world, workload, instance, slot, snapshotName } = subject;
+function takeSnapshot(machine: Machine, { id, isTemplate }: typeof TakeVmSnapshot.Type): Decision {
+  const { world, workload, instance, slot } = machine;
+  const snapshotName = snapshotNameOf(id);
   if (world.get(vmSnapshots, id) !== undefined)
     return reject("conflict", `${instance} has a snapshot ${snapshotName} already`, "choose another name");
 
-  const { template } = asRunning(world, workload, slot).row.spec;
-  const disks = ownVolumes(workload.id, slot, template);
-  const refusal = templateRefusal(workload.id, template, disks) ?? stateRefusal(subject, disks);
+  const { spec } = asRunning(world, workload, slot).row;
+  const { disks } = diskFields(listMachineDisks(workload.id, slot, spec));
+  const refusal = templateRefusal(workload.id, spec.template, disks) ?? stateRefusal(machine, disks);
   if (refusal !== null) return refusal;
 
   // A snapshot counts against its tenant's disk quota with the full size of each disk.
   const isScheduled = false;
   const overQuota = snapshotExcess(world, disks[0] ?? "", isScheduled, disks);
   if (overQuota !== null) return reject("conflict", overQuota);
-  return requestJob(subject, { kind: "snapshot", name: snapshotName }, { disks, ...(isTemplate === true && { isTemplate }) });
+  return requestJob(machine, { kind: "snapshot", name: snapshotName }, { disks, ...(isTemplate === true && { isTemplate }) });
 }
-
-/** The ids of the instance's volumes, without those of other workloads that it only reads. */
-const ownVolumes = (workload: string, slot: string, template: Template): readonly string[] =>
-  template.volumes.filter((entry) => !isReader(entry)).map((entry) => volumeIdOf(workload, slot, entry));
 
 /** A snapshot holds only volumes, so all of the machine's state must be in volumes. */
 function templateRefusal(workload: string, template: Template, disks: readonly string[]): Rejection | null {
   const { vm, image, resources } = template;
-  if (vm === undefined) return reject("conflict", `${workload} is no virtual machine`, "see: aether volume snapshot --help");
+  if (vm === undefined) return noMachine(workload);
 
   const hasRootVolume = template.volumes.some(({ path }) => path === "/");
   if (hasRootVolume) return null;
@@ -137,7 +81,7 @@ function templateRefusal(workload: string, template: Template, disks: readonly s
 }
 
 /** The snapshot must hold disks of one moment, and the template that ran with them. */
-function stateRefusal({ world, workload, instance }: Subject, disks: readonly string[]): Rejection | null {
+function stateRefusal({ world, workload, instance }: Machine, disks: readonly string[]): Rejection | null {
   const hint = `see: aether workload show ${workload.id}`;
   const livePlacements = world.by(placements, "instance", instance).filter(({ row }) => row.ended === null);
   const runsOtherRevision = livePlacements.some(
@@ -161,10 +105,10 @@ function stateRefusal({ world, workload, instance }: Subject, disks: readonly st
   return null;
 }
 
-// Stage 2: the commands about a snapshot that exists. A disk loses its snapshots when it is removed, or gets another primary.
+// The commands about a snapshot that exists. A disk loses its snapshots when it is removed, or gets another primary.
 
-function removeSnapshot(subject: Subject, snapshot: VmSnapshot): Decision {
-  const { world, instance, snapshotName } = subject;
+function removeSnapshot(machine: Machine, snapshot: VmSnapshot): Decision {
+  const { world, instance } = machine;
   // `restoreOf` finds an open revert, restore or clone that writes to one of the instance's volumes, whichever snapshot it uses.
   const restore = restoreOf(world, instance);
   if (restore !== undefined) return comesFirst(restore.id);
@@ -172,52 +116,37 @@ function removeSnapshot(subject: Subject, snapshot: VmSnapshot): Decision {
   // The job is only for the disks that still have the snapshot. If none has, the snapshot is forgotten at once, without a job.
   const disks = disksWith(world, snapshot);
   if (disks.length === 0) return { events: [VmSnapshotForgotten.of(snapshot.id, {})], answer: { job: null } };
-  return requestJob(subject, { kind: "remove-snapshot", name: snapshotName }, { disks });
+  return requestJob(machine, { kind: "remove-snapshot", name: snapshotNameOf(snapshot.id) }, { disks });
 }
 
 /** A revert brings back the disks, and also the snapshot's definition (its template) unless the caller gives `--keep-definition`. */
-function revertMachine(subject: Subject, snapshot: VmSnapshot, { keepDefinition }: typeof RevertVm.Type): Decision {
-  const unusable = unusableRefusal(subject, snapshot);
+function revertMachine(machine: Machine, snapshot: VmSnapshot, { keepDefinition }: typeof RevertVm.Type): Decision {
+  const unusable = unusableRefusal(machine, snapshot);
   if (unusable !== null) return unusable;
 
-  const task: JobTask = { kind: "rollback", name: subject.snapshotName };
-  const { disks } = snapshot.row;
-  if (keepDefinition === true) return requestJob(subject, task, { disks, keepsDefinition: true });
-  return definitionRefusal(subject, snapshot) ?? requestJob(subject, task, { disks });
-}
+  // A revert goes ahead of the jobs that wait. If it were cut short, a removal behind it could delete its snapshot while only some of the
+  // disks are reverted. So a revert is refused while the removal of any snapshot of this machine is open.
+  const { world, workload, instance } = machine;
+  const removal = world
+    .by(volumeJobs, "instance", instance)
+    .find(({ row }) => isMachineJob(row) && row.task.kind === "remove-snapshot");
+  if (removal !== undefined) return comesFirst(removal.id);
 
-function definitionRefusal({ world, context, workload }: Subject, snapshot: VmSnapshot): Rejection | null {
-  const { spec } = workload.row;
+  const task: JobTask = { kind: "rollback", name: snapshotNameOf(snapshot.id) };
+  const { disks } = snapshot.row;
+  if (keepDefinition === true) return requestJob(machine, task, { disks, keepsDefinition: true });
   // `templateOfSnapshot` takes each volume's present size and storage, so a disk that has grown or migrated since is no difference.
   const template = templateOfSnapshot(world, snapshot);
-  if (isSameJson(template, spec.template)) return null;
-
-  const hint = "to revert only the disks, add --keep-definition";
-  const hasOtherInstances = spec.replicas > 1 || spec.type === "daemon";
-  const belongsToApplication = spec.service !== undefined || spec.application !== undefined;
-  if (hasOtherInstances || belongsToApplication)
-    return reject(
-      "conflict",
-      `the snapshot has another definition, and that of ${workload.id} is not this machine's alone`,
-      hint,
-    );
-
-  // A caller who brings a definition back must be allowed to declare it. This is only a trial: the job declares it when it swaps the disks.
-  const declaration = declareWorkload(world, workload.id, { ...spec, template }, context);
-  if ("rejected" in declaration)
-    return reject(declaration.reason, `the snapshot's definition is refused: ${declaration.message}`, hint);
-  return null;
+  const refusal = isSameJson(template, workload.row.spec.template) ? null : definitionRefusal(machine, "snapshot", template);
+  return refusal ?? requestJob(machine, task, { disks });
 }
 
 /** The new workload is declared in the entry that requests the job, and waits until the job has made its disks. */
-function cloneMachine(subject: Subject, snapshot: VmSnapshot, command: typeof CloneVm.Type): Decision {
-  const { world, context, workload: source, snapshotName } = subject;
+function cloneMachine(machine: Machine, snapshot: VmSnapshot, command: typeof CloneVm.Type): Decision {
+  const { world, context, workload: source } = machine;
   const { workload: cloneName, keepTpm, stopped, full } = command;
-  const unusable = unusableRefusal(subject, snapshot);
-  if (unusable !== null) return unusable;
-
-  const isNameTaken = world.get(workloads, cloneName) !== undefined || world.countBy(volumes, "name", cloneName) > 0;
-  if (isNameTaken) return reject("conflict", `the name ${cloneName} is taken`, "choose another");
+  const refusal = unusableRefusal(machine, snapshot) ?? takenNameRefusal(world, cloneName);
+  if (refusal !== null) return refusal;
 
   // The clone has the snapshot's template and one replica, without what two machines cannot share, such as fixed addresses.
   const spec = cloneSpec(source.row.spec, templateOfSnapshot(world, snapshot));
@@ -233,56 +162,25 @@ function cloneMachine(subject: Subject, snapshot: VmSnapshot, command: typeof Cl
   const isLinked = full !== true;
   const clone = {
     workload: cloneName,
-    disks: ownVolumes(cloneName, "0", spec.template),
+    disks: diskFields(listMachineDisks(cloneName, "0", spec)).disks,
     keepsTpm: keepTpm === true,
     ...(isLinked && { isLinked }),
   };
   return requestJob(
-    subject,
-    { kind: "clone", name: snapshotName },
+    machine,
+    { kind: "clone", name: snapshotNameOf(snapshot.id) },
     { disks, clone, ...(isTemplate && { isTemplate }) },
     workloadEvents,
   );
 }
 
 /** A snapshot can be neither reverted to nor cloned once any of its disks has lost it, or belongs to another workload. */
-function unusableRefusal({ world, instance, snapshotName }: Subject, snapshot: VmSnapshot): Rejection | null {
+function unusableRefusal({ world, instance }: Machine, snapshot: VmSnapshot): Rejection | null {
+  const snapshotName = snapshotNameOf(snapshot.id);
   const why = explainUnusable(world, snapshot);
   if (why === null) return null;
   const hint = `to forget it: aether workload snapshot remove ${instance} ${snapshotName}`;
   return reject("conflict", `snapshot ${snapshotName} cannot be used: ${why}`, hint);
-}
-
-// Stage 3: the job.
-
-/** `precedingEvents` go into the same entry, before the request. They are not written if the job is refused. */
-function requestJob(
-  { world, context, workload, instance }: Subject,
-  task: JobTask,
-  machineTask: Omit<VmTask, "instance" | "revision">,
-  precedingEvents: readonly DomainEvent[] = [],
-): Decision {
-  // Each disk must allow the task as if it were asked alone: `taskRefusal` checks the disk's state and its own snapshots, and `queueRefusal`
-  // refuses a full queue, and a revert while another revert or a restore of the disk is open.
-  for (const disk of machineTask.disks) {
-    const refusal = taskRefusal(world, workload, disk, task) ?? queueRefusal(world, disk, task);
-    if (refusal !== null) return refusal;
-  }
-
-  // A revert goes ahead of the jobs that wait. If it were cut short, a removal behind it could delete its snapshot while only some of the
-  // disks are reverted. So a revert is refused while the removal of any snapshot of this machine is open.
-  if (task.kind === "rollback") {
-    const openJobs = world.by(volumeJobs, "instance", instance);
-    const removal = openJobs.find(({ row }) => row.vm !== undefined && row.task.kind === "remove-snapshot");
-    if (removal !== undefined) return comesFirst(removal.id);
-  }
-
-  // The job is named after the first disk. It records the workload's revision, and a snapshot or a revert fails if that changes meanwhile.
-  const job = jobId(machineTask.disks[0] ?? "", context.bits);
-  const { revision, spec } = workload.row;
-  const vm = { instance, revision, ...machineTask };
-  const request = VolumeJobRequested.of(job, { task, tenant: spec.tenant ?? null, dueAt: null, vm });
-  return { events: [...precedingEvents, request], answer: { job } };
 }
 
 const comesFirst = (job: string): Rejection =>
