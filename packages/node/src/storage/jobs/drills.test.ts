@@ -110,6 +110,16 @@ describe("a drill", () => {
     expect(drillsOf(m)[0]?.row.cancelling).toBe(true);
   });
 
+  it("is cancelled by a revert, as by any restore", async () => {
+    const m = await running();
+    await m.order("TakeVmSnapshot", "pc.0.one");
+    await answer(m, { snapshot: { name: "one", consistency: "frozen" }, capture: { consistency: "quiesced", pauseMs: 1 } });
+    await m.order("DrillVm", "pc.0");
+    await m.pass(3_000);
+    await m.order("RevertVm", "pc.0.one");
+    expect(drillsOf(m)[0]?.row.cancelling).toBe(true);
+  });
+
   it("goes on when somebody reads the guest's files", async () => {
     const m = await running();
     await m.order("DrillVm", "pc.0");

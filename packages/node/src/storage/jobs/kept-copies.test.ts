@@ -1,7 +1,7 @@
 /** A restore must not go to a node that keeps a migration's copy: the swap would replace that copy, and no instance starts on it. */
 import { agentFeatureLevel as level } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import * as events from "@aether/core/internal/migration/volume/events";
-import { VolumeLeftoversReported } from "@aether/core/internal/storage/volume/events";
+import { VolumeBound, VolumeLeftoversReported } from "@aether/core/internal/storage/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { findCandidate } from "@aether/core/internal/workloads/placement/eligibility";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -93,6 +93,13 @@ describe("data that is set aside beside a kept copy", () => {
     const site = await setAsideOnA2();
     keepCopy(site, id, "a2");
     expect(refusal(site, "RequestVolumeJob", id, { task })).toBe("conflict: a2 keeps a copy of db.0.data from a migration");
+  });
+
+  it("is not brought back if another volume of its instance could not follow", async () => {
+    const site = await setAsideOnA2();
+    site.apply([VolumeBound.of("db.0.wal", { node: "a1", driver: "folder", sizeBytes: GiB, tenant: null })]);
+    keepCopy(site, "db.0.wal", "a2");
+    expect(refusal(site, "RequestVolumeJob", id, { task })).toBe("conflict: a2 keeps a copy of db.0.wal from a migration");
   });
 
   it("waits for the copy's deletion if its job was queued before the migration ended", async () => {
