@@ -267,8 +267,8 @@ function replacement(): void {
     await rented.lab.on("alpha", "mv /usr/bin/rsync /root/");
     const printed = await rented.aether(replaceByDelta, exit.rejected);
     await rented.lab.on("alpha", "mv /root/rsync /usr/bin/");
-    expect(printed).toContain("db.0.db-data cannot move, because rsync is not installed on 192.0.2.11; nothing was changed");
-    expect(printed).toContain("apt-get install rsync");
+    expect(printed).toContain("db.0.db-data cannot move: it cannot be sent");
+    expect(printed).toMatch(/rsync.*aether node check --fix/);
   });
 
   step("the database's host is replaced, and neither an acknowledged write nor an open request is lost", async () => {

@@ -488,6 +488,7 @@ export const clientRoutes = {
     plan: "GET /v1/volumes/{id}/migration-plan",
     start: "PUT /v1/volume-migrations/{id}",
     get: "GET /v1/volume-migrations/{id}",
+    ofDrain: "GET /v1/nodes/{name}/volume-moves",
     discardSource: "DELETE /v1/volume-migrations/{id}/source",
   },
   hostGrants: {

@@ -35,5 +35,6 @@ export const featureTable = {
   cloudMetadata: { level: 9, agents: true, title: "workloads with `cloud_metadata`" },
   adminSources: { level: 9, agents: true, title: "limits of ssh and the API to some addresses" },
   projectValues: { level: 9, title: "values of a project that are secrets, and change with its releases" },
+  drainedVolumes: { level: 9, title: "drains that move volumes" },
   secretReads: { level: 9, title: "readings of a secret's value" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -1,6 +1,12 @@
-/** The instances that a drain would stop and leave down, as `aether node drain` names them. */
+/** The volumes that a drain would move, and the instances that it would stop and leave down, as `aether node drain` names them. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { listWarnings, planSteps, type DrainReads } from "@aether/core/internal/maintenance/drain-plan/steps";
+import {
+  formatMove,
+  listWarnings,
+  planSteps,
+  type DrainReads,
+  type DrainScope,
+} from "@aether/core/internal/maintenance/drain-plan/steps";
 import type { DrainFit } from "@aether/core/internal/sources/apply/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { call } from "../data/api.ts";
@@ -17,12 +23,15 @@ const reads: DrainReads = {
   fit: (node) => call<DrainFit>(apiPaths.plans.drain(node)).catch(() => null),
 };
 
-export function DrainWarnings({ nodes }: { readonly nodes: readonly string[] }) {
-  const read = useOnce(() => planSteps(reads, nodes.slice(0, nodesMax)));
+export function DrainWarnings({ nodes, keepsVolumes }: Pick<DrainScope, "nodes" | "keepsVolumes">) {
+  const read = useOnce(() => planSteps(reads, { nodes: nodes.slice(0, nodesMax), keepsVolumes }));
   return (
     <>
       <Loaded read={read}>
-        {(steps) => listWarnings(steps).map((warning) => <Callout tone="warn" text={`In a drain, ${warning}.`} />)}
+        {({ steps, volumeMoves }) => [
+          ...volumeMoves.map((move) => <p>{formatMove(move)}.</p>),
+          ...listWarnings(steps).map((warning) => <Callout tone="warn" text={`In a drain, ${warning}.`} />),
+        ]}
       </Loaded>
       {nodes.length > nodesMax && <p>The instances on {counted(nodes.length - nodesMax, "more node")} were not checked.</p>}
     </>

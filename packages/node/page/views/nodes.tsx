@@ -13,6 +13,7 @@ import { isPast, shown, state } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
+import { Check } from "../parts/form.tsx";
 import { Bar, Callout, Card, Choice, Empty, Facts, Heading, Loaded, Status, ThingLink } from "../parts/basics.tsx";
 import { Charts } from "../parts/charts.tsx";
 import { Timeline } from "../parts/events.tsx";
@@ -169,17 +170,19 @@ function Duty({ node: { name, duty, left, member } }: { readonly node: NodeAnswe
   return duty !== "on-duty" ? null : (
     <Action
       label="Drain"
-      command={({ reason }) => aether`node drain ${name} --reason ${reason}`}
+      command={({ reason, keeps }) => aether`node drain ${name} --reason ${reason} --keep-volumes?${keeps !== undefined}`}
       path={apiPaths.nodes.drain(name)}
-      body={(answers) => answers}
+      body={({ reason, keeps }) => ({ reason, ...(keeps !== undefined && { keepVolumes: true }) })}
       question={`Drain ${name}?`}
       kind="danger"
       done={`${name} is being drained.`}
     >
       <p>
-        Its instances move to other nodes or stop, and it gets no new ones.{member > 0 && " As a member, it no longer leads."}
+        Its instances move to other nodes with their volumes, or stop, and it gets no new ones.
+        {member > 0 && " As a member, it no longer leads."}
       </p>
-      <DrainWarnings nodes={[name]} />
+      <DrainWarnings nodes={[name]} keepsVolumes={false} />
+      <Check label="Leave the volumes here, and stop their instances until it is back on duty" name="keeps" />
       <Field label="Reason, for the log" name="reason" />
     </Action>
   );

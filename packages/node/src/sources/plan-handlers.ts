@@ -4,6 +4,7 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import { registry } from "@aether/core/internal/registry";
 import { estimateDrain, estimateFit, listBidders, listDemands, listDrainDemands } from "@aether/core/internal/sources/apply/fit";
+import { estimateMoves, listMoveBidders, listVolumeSets } from "@aether/core/internal/migration/volume/drain-estimate";
 import { planObjects, type Planned, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
@@ -92,6 +93,12 @@ export async function planDrain(d: PlanParts, node: string): Promise<DrainFit> {
   const { names, needs } = listBidders(d.store.world, demands);
   const hasBackups = demands.some(({ spec }) => backupPolicyOf(d.store.world, spec)?.repository !== undefined);
   const asked = names.filter((name) => name !== node || hasBackups);
-  const answers = await askForBids(d.agents, asked, needs);
-  return estimateDrain(d.store.world, node, demands, answers);
+  const sets = listVolumeSets(d.store.world, node);
+  const ofVolumes = listMoveBidders(d.store.world, node, sets);
+  const [answers, volumeAnswers] = await Promise.all([
+    askForBids(d.agents, asked, needs),
+    askForBids(d.agents, ofVolumes.names, ofVolumes.needs),
+  ]);
+  const volumeMoves = estimateMoves(d.store.world, sets, volumeAnswers);
+  return { ...estimateDrain(d.store.world, node, demands, answers), volumeMoves };
 }

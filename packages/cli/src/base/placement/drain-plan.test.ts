@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import type { Api } from "../context/api.ts";
 import { exit } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
-import { confirmStops, planDrain, warnOfDeadline, warnOfStops } from "./drain-plan.ts";
+import { confirmDrain, planDrain, warnOfDeadline, warnOfStops } from "./drain-plan.ts";
 import { Evacuation } from "./evacuation.ts";
 
 const firecracker = "only machines under QEMU migrate";
@@ -26,6 +26,8 @@ function clusterWith(more: object, migration?: object): Api {
   return { call: async () => workload as unknown as WorkloadShown } as unknown as Api;
 }
 
+const stepsOf = async (api: Api, keepsVolumes = false) => (await planDrain(api, ["n1"], { keepsVolumes })).steps;
+
 it.each<[string, string, object, object?]>([
   ["move", "moves to another node", { kind: "process" }],
   ["move", "moves to another node, if one fits", { kind: "process", complete: false }],
@@ -43,7 +45,7 @@ it.each<[string, string, object, object?]>([
   ["wait", "runs on, and the drain waits: it has snapshots", {}, { blocker: "it has snapshots", holdsUpDrain: true }],
   ["stop", 'stops, and boots on another node, since on_drain is "stop"', { spec: { ...specOf(), onDrain: "stop" } }, {}],
 ])("a drain's plan says %s: %s", async (action, text, workload, migration) => {
-  expect(await planDrain(clusterWith(workload, migration), ["n1"])).toMatchObject([{ instance: "db.0", action, text }]);
+  expect(await stepsOf(clusterWith(workload, migration))).toMatchObject([{ instance: "db.0", action, text }]);
 });
 
 it("a drain says that it waits for the availability of a service whose other instance is down elsewhere", async () => {
@@ -55,13 +57,13 @@ it("a drain says that it waits for the availability of a service whose other ins
   const database = { kind: "process", desired: 3, ready: 2, instances, waiting, spec: { ...specOf(), service: "db" } };
   const api = clusterWith({ ...database, volumes: volumesWith("n2") });
   const why = "1 of db not ready, and its min_available or max_unavailable keeps 2 of 3 ready";
-  expect(await planDrain(api, ["n1"])).toMatchObject([{ action: "wait", text: expect.stringContaining(why) }]);
+  expect(await stepsOf(api)).toMatchObject([{ action: "wait", text: expect.stringContaining(why) }]);
   const lines: string[] = [];
   const evacuation = new Evacuation(api, "n1", (line) => lines.push(line));
   await evacuation.begin();
   await evacuation.poll();
   expect(lines).toEqual([`db.0 waits: ${why}`]);
-  expect(await planDrain(clusterWith({ ...database, volumes: volumesWith("n1") }), ["n1"])).toMatchObject([{ action: "stop" }]);
+  expect(await stepsOf(clusterWith({ ...database, volumes: volumesWith("n1") }))).toMatchObject([{ action: "stop" }]);
 });
 
 it("a drain says which of a node's instances min_available will hold, and that is the primary", async () => {
@@ -71,7 +73,7 @@ it("a drain says which of a node's instances min_available will hold, and that i
     { ...instance, name: "db.1" },
   ];
   const api = clusterWith({ kind: "process", desired: 3, ready: 3, minAvailable: 2, instances, ...local });
-  expect(await planDrain(api, ["n1"])).toMatchObject([
+  expect(await stepsOf(api)).toMatchObject([
     { action: "wait", text: expect.stringContaining("db has min_available = 2, and would be left with 1 ready") },
     { action: "stop" },
   ]);
@@ -111,7 +113,7 @@ async function confirmAs(workload: object, { answer = "n", yes = false, inIsTerm
     err(question);
     return answer;
   };
-  await confirmStops(clusterWith(workload), { inIsTerminal, err, ask } as Shell, ["n1"], yes);
+  await confirmDrain(clusterWith(workload), { inIsTerminal, err, ask } as Shell, ["n1"], { yes });
   return printed;
 }
 
@@ -135,5 +137,21 @@ it("a drain names the DRBD snapshots that an instance leaves behind", async () =
   const volumes = ["db.0.data", "db.2.data"].map((id) => ({ ...volume, id }));
   expect(await warnOfStops(clusterWith({ kind: "process", volumes }), ["n1"])).toMatch(
     /^warning: db.0 moves .* stay on n1, and no other node can restore them: db.0.data@monday\n$/,
+  );
+});
+
+const volumeMove = { volumes: [{ id: "db.0.data", sizeBytes: 2 ** 30 }], users: ["db.0"] };
+
+it("a drain whose volumes can move names their size and target, and asks nothing", async () => {
+  const cluster = { kind: "process", ...local, volumeMoves: [{ ...volumeMove, to: "n2" }] };
+  expect(await confirmAs(cluster, { inIsTerminal: false })).toBe("db.0.data (1 GiB) moves to n2\n");
+  expect(await stepsOf(clusterWith(cluster))).toMatchObject([{ action: "move" }]);
+  expect(await stepsOf(clusterWith(cluster), true)).toMatchObject([{ action: "stop", staysDown: true }]);
+});
+
+it("a drain says why a volume cannot move, and asks before its instance stops", async () => {
+  const cluster = { kind: "process", ...local, volumeMoves: [{ ...volumeMove, whyNot: "there is no other node" }] };
+  expect(await confirmAs(cluster, { answer: "y" })).toMatch(
+    /^db.0.data cannot move: there is no other node\nwarning: db.0 stops until n1 is back on duty\nthis stops 1 instance/,
   );
 });

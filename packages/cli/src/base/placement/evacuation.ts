@@ -13,6 +13,7 @@ interface Move {
   readonly text: string;
   /** Something is under way that ends by itself. */
   readonly busy: boolean;
+  readonly hasArrived?: true;
 }
 
 export class Evacuation {
@@ -23,6 +24,8 @@ export class Evacuation {
   readonly #report: (line: string) => void;
   /** What was last told of each instance that has not arrived. */
   readonly #open = new Map<InstanceShown, Move>();
+  /** The instances of services that were not seen ready on another node. */
+  readonly #unarrived = new Set<InstanceShown>();
 
   constructor(api: Api, node: string, report: (line: string) => void) {
     this.#api = api;
@@ -36,8 +39,10 @@ export class Evacuation {
     for (const instance of instances) this.#open.set(instance, resting("has to move"));
   }
 
-  /** Tells what has changed. Undefined once no instance is on the node or on its way. */
-  async poll(): Promise<{ readonly text: string; readonly advanced: boolean; readonly busy: boolean } | undefined> {
+  /** Tells what has changed. Undefined once no instance is on the node or on its way. `movingVolumes` have yet to arrive. */
+  async poll(
+    movingVolumes: ReadonlySet<string> = new Set(),
+  ): Promise<{ readonly text: string; readonly advanced: boolean; readonly busy: boolean } | undefined> {
     const before = this.#open.size;
     if (before === 0) return undefined;
     const carried = await readCarried(this.#api, this.#node);
@@ -48,10 +53,12 @@ export class Evacuation {
       const workload = await orNull(readWorkload(this.#api, name));
       for (const volume of workload?.volumes ?? []) this.volumes[tiesTo(this.#node, volume) ? "add" : "delete"](volume.id);
       for (const instance of instances) {
-        const move = workload === null ? resting("cannot be read") : describeMove(instance, workload);
+        const move = workload === null ? resting("cannot be read") : describeMove(instance, workload, movingVolumes);
         if (move.text !== this.#open.get(instance)?.text) this.#report(`${instance.name} ${move.text}`);
         if (move.busy || here.has(instance.placement)) this.#open.set(instance, move);
         else this.#open.delete(instance);
+        if (move.hasArrived === true || workload?.type !== "service") this.#unarrived.delete(instance);
+        else this.#unarrived.add(instance);
       }
     }
     const { size } = this.#open;
@@ -62,20 +69,43 @@ export class Evacuation {
       busy: [...this.#open.values()].some(({ busy }) => busy),
     };
   }
+
+  /** After the drain: the instances of services that have stopped, and wait for a node. */
+  async listDown(): Promise<readonly InstanceShown[]> {
+    const down: InstanceShown[] = [];
+    for (const [name, instances] of Map.groupBy(this.#unarrived, ({ workload }) => workload)) {
+      const workload = await orNull(readWorkload(this.#api, name));
+      if (workload === null || workload.waiting === null) continue;
+      const placed = new Set(workload.instances.flatMap((each) => (each.node === this.#node ? [] : each.name)));
+      down.push(...instances.filter((each) => !placed.has(each.name)));
+    }
+    return down;
+  }
 }
 
 const going = (text: string): Move => ({ text, busy: true });
 const resting = (text: string): Move => ({ text, busy: false });
 
-function describeMove({ name, placement, node }: InstanceShown, workload: WorkloadShown): Move {
+function describeMove(
+  { name, placement, node }: InstanceShown,
+  workload: WorkloadShown,
+  movingVolumes: ReadonlySet<string>,
+): Move {
   const old = workload.instances.find((each) => each.placement === placement);
   const next = workload.instances.find((each) => each.name === name && each.node !== node);
   if (next?.ready === true)
-    return resting(`moved to ${next.node}${coldText(workload.earlier?.find((each) => each.placement === placement))}`);
+    return {
+      ...resting(`moved to ${next.node}${coldText(workload.earlier?.find((each) => each.placement === placement))}`),
+      hasArrived: true,
+    };
   if (next !== undefined) {
     const isStuck = ["restarting", "failed", "succeeded", "unknown"].includes(next.state);
     return isStuck ? resting(`on ${next.node}: ${statusText(next)}`) : going(`moves to ${next.node}`);
   }
+  const followsVolumes = workload.type === "service" && workload.volumes?.some(({ id }) => movingVolumes.has(id));
+  if (followsVolumes && (old === undefined || old.state === "stopping" || old.state === "stopped"))
+    return going("waits for its volumes");
+  if (followsVolumes && workload.kind !== "vm") return resting("runs on while its volumes are copied");
   if (old?.state === "succeeded" || old?.state === "failed" || old?.state === "stopped") return resting(old.state);
   if (old?.state === "stopping")
     return going(old.migration?.fault ? `is stopping: it cannot migrate: ${old.migration.fault}` : "is stopping");

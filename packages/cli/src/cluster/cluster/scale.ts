@@ -16,7 +16,7 @@ import { connect, type Connection } from "../../base/context/connection.ts";
 import { clientOf, type NodeAnswer } from "../../base/context/api.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
-import { confirmStops } from "../../base/placement/drain-plan.ts";
+import { confirmDrain } from "../../base/placement/drain-plan.ts";
 import { drain } from "../../base/members/drain.ts";
 import { followNode } from "../../base/members/row.ts";
 import { retireLocalNode, shutDown } from "../node/shutdown.ts";
@@ -122,7 +122,7 @@ function summary(name: string, total: string, { added, removed }: Changes): stri
 
 async function scaleMembers(s: Scaling, call: Invocation, size: number): Promise<Changes> {
   await refuseLosses(s, size);
-  await confirmStops(s.connection.api, s.shell, namesBeyondSize(await presentNodes(s), size), call.switched("yes"));
+  await confirmDrain(s.connection.api, s.shell, namesBeyondSize(await presentNodes(s), size), { yes: call.switched("yes") });
   if (s.journal?.hosts !== undefined)
     s.hosts = await (await import("../hosts/scale.ts")).prepareScale(s, call, size, await presentNodes(s));
   const request = { body: { size }, idempotencyKey: randomUUID(), timeoutMs: s.withinMs };

@@ -25,7 +25,6 @@ import { readLastBackups } from "../../storage/volume/disk-stakes.ts";
 import { confirmErasure, unconfirmedData } from "./confirm-erasure.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { nodeOn } from "./placement.ts";
-import { requireRsync } from "./require-rsync.ts";
 import { drainFirst } from "../vacate/drain-first.ts";
 import { requireQuorumWithout } from "../vacate/quorum-without.ts";
 import {
@@ -155,15 +154,16 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
     others.map((member) => member.name),
     call.texts("ignore-check"),
   );
-  const ignoresRsync = call.texts("ignore-check").some((check) => check === "rsync" || check === "all");
-  await emptyDisk(r, api, row, {
-    outcome: `gives up the disk of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`,
-    checkMoves: (moves) => (ignoresRsync ? Promise.resolve() : requireRsync(api, cluster.instances, name, moves)),
-  });
-  if (host === old) await confirmReinstallation(r, api, old, node.host.attempt + 1);
-  // Check again, since the prompt may have been open for long.
-  await requireOthersQuorum(catchUpMs);
-  await takeBudget(name);
+  await emptyDisk(r, api, row, `gives up the disk of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`);
+  try {
+    if (host === old) await confirmReinstallation(r, api, old, node.host.attempt + 1);
+    // Check again, since the prompt may have been open for long.
+    await requireOthersQuorum(catchUpMs);
+    await takeBudget(name);
+  } catch (error) {
+    await restoreDuty(r, api, row);
+    throw error;
+  }
   await takeOutOfService(r, connection, row);
   const fresh = nodeOn(host, row, node.host.attempt + 1);
   // A node that never joined keeps its number.

@@ -171,19 +171,21 @@ export const nodeCommands: readonly CommandSpec[] = [
     summary: "Take a node off duty, if a quorum stays on duty without it",
     about:
       "Its services move to other nodes, its jobs finish, and its daemons stop last.\n" +
-      "Virtual machines migrate live if they can. Other instances with a volume on the node stop, and wait for it,\n" +
-      "unless DRBD has a current copy elsewhere. The drain waits for a copy that is catching up.\n" +
+      "Volumes move with their instances: each is copied while its instance runs, which\n" +
+      "stops only for the last changes. Virtual machines migrate live if they can.\n" +
       "It asks first if instances will stop that can run nowhere else.",
     examples: [
       { line: "aether node drain n2", about: "and wait until it is drained" },
       { line: "aether node drain n2 --dry-run", about: "what would move, and what would stop" },
+      { line: "aether node drain n2 --keep-volumes", about: "for a short time; instances with volumes stop" },
       { line: "aether node drain n2 --deadline 30m", about: "do not wait longer for a job" },
       { line: "aether node drain n2 --reason 'disk swap' --detach", about: "do not wait" },
     ],
     args: [nodeArgument],
     flags: [
       deadline("then stop whatever still runs on it"),
-      { name: "dry-run", kind: "switch", about: "say what would happen to its instances; change nothing" },
+      { name: "keep-volumes", kind: "switch", about: "leave the volumes on it; their instances stop until it is undrained" },
+      { name: "dry-run", kind: "switch", about: "say what would happen to its volumes and instances; change nothing" },
       { name: "yes", short: "y", kind: "switch", about: "agree to stop instances that can run nowhere else" },
       reason,
       detach,

@@ -1,50 +1,52 @@
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import { formatMove, type DrainPlan } from "@aether/core/internal/maintenance/drain-plan/steps";
+import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { exit } from "../../base/terminal/failure.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
-import { confirmStops, planDrain } from "../../base/placement/drain-plan.ts";
+import { confirmDrain, planDrain } from "../../base/placement/drain-plan.ts";
 import { drain } from "../../base/members/drain.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
+import { VolumeMoves } from "../../base/placement/volume-moves.ts";
 import { orNull } from "../../base/placement/read.ts";
 
 const followMs = 60_000;
 
-/** `aether node drain NODE`: on duty → draining → decommissioned. A node that is drained already is done. */
+/** `aether node drain NODE`: on duty → draining → decommissioned. On a node that is drained already, only volumes may be left to move. */
 export const run: Run = async (call, shell) => {
   const connection = await connect(call, shell);
-  const name = await nodeNamed(connection.api, call.arg("node"));
+  const { api } = connection;
+  const name = await nodeNamed(api, call.arg("node"));
+  const keepsVolumes = call.switched("keep-volumes");
   if (call.switched("dry-run")) {
-    const steps = await planDrain(connection.api, [name]);
-    shell.err(await describeEntrance(connection.api, name));
+    const plan = await planDrain(api, [name], { keepsVolumes });
+    shell.err(await describeEntrance(api, name));
     connection.close();
-    const lines = steps.map(({ instance, text }) => printable(`${instance} ${text}`));
-    printResult(
-      call,
-      shell,
-      { name, steps },
-      [...lines, `nothing was changed; to drain it: aether node drain ${name}`].join("\n"),
-    );
+    printResult(call, shell, { name, ...plan }, formatPlan(name, plan, keepsVolumes));
     return exit.done;
   }
-  await confirmStops(connection.api, shell, [name], call.switched("yes"));
-  shell.err(await describeEntrance(connection.api, name));
+  const plan = await confirmDrain(api, shell, [name], { yes: call.switched("yes"), keepsVolumes });
+  shell.err(await describeEntrance(api, name));
   const progress = follow(shell);
-  const detached = call.switched("detach");
-  const evacuation = new Evacuation(connection.api, name, progress.printLine);
-  const duty = await drain(connection.api, name, {
+  const deadlineMs = call.duration("deadline");
+  const evacuation = new Evacuation(api, name, progress.printLine);
+  const duty = await drain(api, name, {
     reason: call.text("reason") ?? "",
-    deadlineMs: call.duration("deadline"),
-    detached,
+    deadlineMs,
+    keepVolumes: keepsVolumes,
+    detached: call.switched("detach"),
     withinMs: call.duration("timeout") ?? followMs,
     inform: (text) => progress.inform(text),
     evacuation,
+    volumeMoves: new VolumeMoves(api, name, progress.printLine),
     patient: call.duration("timeout") === undefined,
   });
+  const down = await evacuation.listDown();
   connection.close();
   progress.end();
   if (evacuation.volumes.size > 0)
@@ -52,18 +54,38 @@ export const run: Run = async (call, shell) => {
       `note: only ${name} has the data of ${[...evacuation.volumes].join(", ")}; a shutdown loses it, and needs --force\n` +
         `to run an instance elsewhere, move its data: aether volume migrate ${[...evacuation.volumes][0]}\n`,
     );
-  const next =
-    evacuation.volumes.size > 0
-      ? `to put it back on duty: aether node undrain ${name}`
-      : `next: aether node shutdown ${name}, or undrain`;
-  printResult(
-    call,
-    shell,
-    { name, duty },
-    duty === "decommissioned" ? `${name} is drained; ${next}` : `${name} is ${dutyWord(duty)}`,
-  );
+  // A deadline is the user's consent to stop whatever has no other node by then.
+  if (deadlineMs === undefined) refuseUnplannedStops(name, plan, down);
+  const result = { name, duty, ...(down.length > 0 && { down: down.map((instance) => instance.name) }) };
+  const isToReturn = evacuation.volumes.size > 0 || down.length > 0;
+  const next = isToReturn
+    ? `to put it back on duty: aether node undrain ${name}`
+    : `next: aether node shutdown ${name}, or undrain`;
+  const text = duty === "decommissioned" ? `${describeEnd(name, down)}; ${next}` : `${name} is ${dutyWord(duty)}`;
+  printResult(call, shell, result, text);
   return exit.done;
 };
+
+function formatPlan(name: string, { steps, volumeMoves }: DrainPlan, keepsVolumes: boolean): string {
+  const lines = [...volumeMoves.map(formatMove), ...steps.map(({ instance, text }) => `${instance} ${text}`)];
+  const command = `aether node drain ${name}${keepsVolumes ? " --keep-volumes" : ""}`;
+  return [...lines.map((line) => printable(line)), `nothing was changed; to drain it: ${command}`].join("\n");
+}
+
+function describeEnd(name: string, down: readonly InstanceShown[]): string {
+  if (down.length === 0) return `${name} is drained`;
+  const names = down.map((instance) => instance.fullName ?? instance.name).join(", ");
+  return `${name} is drained; ${names} ${down.length === 1 ? "is" : "are"} down`;
+}
+
+/** The plan is an estimate. Nobody has agreed to a stop that it did not name. */
+function refuseUnplannedStops(name: string, { steps }: DrainPlan, down: readonly InstanceShown[]): void {
+  const agreed = new Set(steps.flatMap(({ instance, staysDown }) => (staysDown === true ? instance : [])));
+  const unplanned = down.find((instance) => !agreed.has(instance.name));
+  if (unplanned === undefined) return;
+  const hint = `to start it there again: aether node undrain ${name}; for the cause: aether workload show ${unplanned.workload}`;
+  throw new Failure(exit.failed, describeEnd(name, down), hint);
+}
 
 /** Empty unless the node takes visitors now. Members that know no entrances refuse the question. */
 async function describeEntrance(api: Api, name: string): Promise<string> {

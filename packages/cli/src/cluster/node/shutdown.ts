@@ -12,9 +12,10 @@ import { connect } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { some } from "../../fencing/fence/text.ts";
-import { confirmStops } from "../../base/placement/drain-plan.ts";
+import { confirmDrain } from "../../base/placement/drain-plan.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
+import { VolumeMoves } from "../../base/placement/volume-moves.ts";
 import { drain } from "../../base/members/drain.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
@@ -46,12 +47,16 @@ export const run: Run = async (call, shell) => {
   const progress = follow(shell);
   const options = { reason, withinMs: call.duration("timeout") ?? followMs, inform: (text: string) => progress.inform(text) };
   if (deadlineMs !== undefined) {
-    await confirmStops(connection.api, shell, [name], call.switched("yes"));
+    // A forced shutdown gives the volumes up, so it does not wait for them.
+    const keepsVolumes = call.switched("force");
+    await confirmDrain(connection.api, shell, [name], { yes: call.switched("yes"), keepsVolumes });
     const evacuation = new Evacuation(connection.api, name, progress.printLine);
     await drain(connection.api, name, {
       ...options,
       deadlineMs,
       evacuation,
+      keepVolumes: keepsVolumes,
+      volumeMoves: new VolumeMoves(connection.api, name, progress.printLine),
       detached: false,
       patient: call.duration("timeout") === undefined,
     });

@@ -13,7 +13,7 @@ import { clusterFolder } from "../../base/home/home.ts";
 import { readJournal } from "../../base/home/journal.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
-import { askDuty, followNode, readNode } from "../../base/members/row.ts";
+import { followNode, readNode } from "../../base/members/row.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -24,6 +24,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { machineOfNode, machineText, vendorFailure } from "../cloud/cloud-scale.ts";
 import { refreshJournal } from "../cloud/refresh.ts";
 import { keepEndpoints } from "../cluster/keep-endpoints.ts";
+import { askDrain } from "../../base/members/drain.ts";
 import { drainFirst } from "../vacate/drain-first.ts";
 import { requireQuorumWithout } from "../vacate/quorum-without.ts";
 import {
@@ -110,11 +111,11 @@ async function replaceExisting(
   const isMember = node.member !== 0;
   if (isMember) await requireSpareMember(connection, r.shell, name);
   const size = await checkNewMachine(r, api, machine);
-  await emptyDisk(r, api, node, { outcome: `deletes the machine of ${name} (${machine.size}) and makes a new one (${size})` });
+  await emptyDisk(r, api, node, `deletes the machine of ${name} (${machine.size}) and makes a new one (${size})`);
   try {
     await drainFirst(api, name, r.progress);
     // A member without a working agent has not been drained yet, and may lead.
-    if (isMember && node.contact === "reachable") await askDuty(api, name, "drain", { reason: "node replace" });
+    if (isMember && node.contact === "reachable") await askDrain(api, name, { reason: "node replace", keepVolumes: true });
     // The node may have got a new volume since the last question.
     await confirmRemainingVolumes(r, api, name);
     await order(r, api, machine);

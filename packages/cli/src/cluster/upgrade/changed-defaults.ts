@@ -43,6 +43,7 @@ const ofCluster = [
   "backups of volumes to S3 use their agent's HTTPS_PROXY; if a node with a proxy reaches the store directly, add the store to NO_PROXY",
   "a restore cancels a backup of its instance that only waits for a slot, a lock or its store, also one that a person has requested",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
+  "aether node drain moves the node's volumes with their instances; to leave them in place, add --keep-volumes",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",
   "a service's next instance restarts only when the one before has been ready for healthy_for",

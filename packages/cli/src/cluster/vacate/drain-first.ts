@@ -26,6 +26,8 @@ export async function drainFirst(api: Api, name: string, progress: ReturnType<ty
     await drain(api, name, {
       reason: "node replace",
       deadlineMs,
+      // What is still on the node has been given up.
+      keepVolumes: true,
       detached: false,
       withinMs,
       inform: (text) => progress.inform(text),

@@ -1,5 +1,4 @@
 /** The steps of `aether node replace` that own hosts and clouds share. */
-import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
 import { unconfirmedVolumes, withoutSetAside, type Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
@@ -25,31 +24,31 @@ export interface Vacating {
   readonly keepsSetAside?: boolean;
 }
 
-interface DiskPlan {
-  /** Completes the question "this …". */
-  readonly outcome: string;
-  /** Throws if the moves would fail. It runs before anything has changed. */
-  readonly checkMoves?: (moves: readonly MovePlanShown[]) => Promise<void>;
-}
-
 /** How long to wait for a leader: the machine that died may have been the leader. */
 export const electionMs = 15_000;
 export const catchUpMs = 3_000;
 
-/** Shows the plan, asks the user, and moves the volumes. Afterwards the disk has only volumes that a person has given up by name. */
-export async function emptyDisk(r: Vacating, api: Api, node: NodeAnswer, plan: DiskPlan): Promise<void> {
+/**
+ * Shows the plan, asks the user, and moves the volumes. Afterwards the disk has only volumes that a person has given up by name, and the
+ * node may be draining: on a later failure, call {@link restoreDuty}. `outcome` completes the question "this …".
+ */
+export async function emptyDisk(r: Vacating, api: Api, node: NodeAnswer, outcome: string): Promise<void> {
   const { call, shell, progress, givenUp } = r;
   progress.end();
   const { moves, stuck } = await planVolumeMoves(api, shell, node, givenUp);
-  await plan.checkMoves?.(moves);
   const setAside = (await readStakes(r, api, node.name)).volumes.filter(({ isSetAside }) => isSetAside === true);
   await confirmLoss(r, api, node.name, { volumes: [...stuck, ...setAside], serving: [] });
-  const migrated = moves.flatMap(({ instance, users }) => users ?? instance ?? []);
+  const migrated = moves.flatMap(({ users }) => users);
   shell.err(await warnOfDrain(api, node, migrated));
   const first = moves.length === 0 ? "" : "moves those volumes, ";
-  await confirmByName(shell, `this ${first}${plan.outcome}`, node.name, call.switched("yes"));
-  await moveVolumes(api, shell, node.name, moves);
-  await confirmRemainingVolumes(r, api, node.name);
+  await confirmByName(shell, `this ${first}${outcome}`, node.name, call.switched("yes"));
+  try {
+    if (moves.length > 0) await moveVolumes(api, progress, node.name, stuck);
+    await confirmRemainingVolumes(r, api, node.name);
+  } catch (error) {
+    if (moves.length > 0) await restoreDuty(r, api, node);
+    throw error;
+  }
 }
 
 async function readStakes({ keepsSetAside = false }: Vacating, api: Api, node: string): Promise<Stakes> {

@@ -95,11 +95,11 @@ describe("three instances with volumes", { timeout: 200_000 }, () => {
 
   it("hold the second drain, which says so before it begins, while it waits, and in the node's status", async () => {
     const [first = "", second = ""] = (await readDatabase()).instances.map(({ node }) => node);
-    await operator.succeed("node", "drain", first, "--yes");
+    await operator.succeed("node", "drain", first, "--keep-volumes", "--yes");
     const why = "shop/db has min_available = 2, and would be left with 1 ready";
-    const planned = await operator.succeed("node", "drain", second, "--dry-run");
+    const planned = await operator.succeed("node", "drain", second, "--keep-volumes", "--dry-run");
     expect(oneLine(planned)).toContain(why);
-    const draining = operator.begin(["node", "drain", second, "--yes", "--timeout", "3m"]);
+    const draining = operator.begin(["node", "drain", second, "--keep-volumes", "--yes", "--timeout", "3m"]);
     await draining.sees(`waits: ${why}`);
     await expect.poll(async () => oneLine(await operator.run("node", "show", second)), { timeout: 60_000 }).toContain(why);
     expect((await readDatabase()).ready).toBe(2);

@@ -14,7 +14,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { watchProgress } from "../../workloads/migration/follow.ts";
-import { confirmLeftBehind, leftBehindLines } from "../../workloads/migration/left-behind.ts";
+import { confirmLeftBehind, leftBehindLines } from "../../base/placement/left-behind.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 import { withConnection } from "../../base/context/connection.ts";
 import { driverNames } from "@aether/core/internal/workloads/spec/drivers";

@@ -9,7 +9,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { readTarget, selectPlacements, splitTarget } from "../exec/instances.ts";
 import { followMigration, startMigration } from "./follow.ts";
-import { confirmLeftBehind, listStayingSnapshots } from "./left-behind.ts";
+import { confirmLeftBehind, listStayingSnapshots } from "../../base/placement/left-behind.ts";
 import { withConnection } from "../../base/context/connection.ts";
 
 export const run: Run = async (call, shell) => {

@@ -96,10 +96,26 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
     await aether("cluster start");
   }
 
-  it("is offered by a drain, goes to the other node, and leaves a copy there until that is removed", async () => {
+  it("moves with its instance when its node drains, and leaves no copy there", async () => {
+    const from = (await show()).node;
+    expect(await aether(`node drain ${from} --dry-run`)).toContain(`${id} (32 MiB) moves to ${otherThan(from)}`);
+    const printed = await aether(`node drain ${from}`);
+    expect(printed).toContain(`${id} has moved`);
+    expect(printed).toContain(`db.0 moved to ${otherThan(from)}`);
+    expect(printed).toContain(`${from} is drained; next: aether node shutdown`);
+    expect(copies()).toEqual([otherThan(from)]);
+    await expectAllRows();
+    // The only other node is drained now.
+    expect(await aether(`node drain ${otherThan(from)}`, exit.rejected)).toContain(`${id} cannot move: no node can take it`);
+    await aether(`node undrain ${from}`);
+  });
+
+  it("stays in a drain that keeps volumes, goes to the other node, and leaves a copy there until that is removed", async () => {
     const from = (await show()).node;
     expect(await aether(`volume migrate ${id} --dry-run`)).toContain("db.0 runs while most is copied");
-    expect(await aether(`node drain ${from} --yes`)).toContain(`aether volume migrate ${id}`);
+    const printed = await aether(`node drain ${from} --keep-volumes --yes`);
+    expect(printed).toContain(`${from} is drained; db.0 is down`);
+    expect(printed).toContain(`aether volume migrate ${id}`);
     expect(await aether(`volume migrate ${id}`)).toContain(`migrated to ${otherThan(from)}`);
     await aether(`node undrain ${from}`);
     await expectAllRows();

@@ -75,6 +75,13 @@ export const DrainWithin = defineCommand({
   type: "DrainWithin",
   fields: { reason, deadlineMs: DrainDeadlineMs },
 });
+/** The same, for a node whose volumes are to move with their instances, or with `keepVolumes` are no longer to. */
+export const DrainWithVolumes = defineCommand({
+  ...operator,
+  roles: ["operator"],
+  type: "DrainWithVolumes",
+  fields: { reason, deadlineMs: Schema.optional(DrainDeadlineMs), keepVolumes: Schema.optional(Schema.Boolean) },
+});
 export const CompleteEvacuation = defineCommand({ ...member, type: "CompleteEvacuation", fields: {} });
 export const UndrainAgent = defineCommand({ ...operator, type: "UndrainAgent", fields: {} });
 export const ShutDownAgent = defineCommand({

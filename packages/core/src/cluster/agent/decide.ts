@@ -17,6 +17,9 @@ import type { World } from "../../kernel/world.ts";
 import { VolumeLeftoversReported } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { isAdmin, notAdmin } from "../cluster/access.ts";
+import { supports } from "../cluster/state.ts";
+import { refuseFeature } from "../../kernel/features.ts";
+import { whyOperationDrains } from "../member/borrowed-drain.ts";
 import { DrainNode } from "../member/commands.ts";
 import { decideDrain as decideMemberDrain } from "../member/decide.ts";
 import { rootDiskRefusal, volumeRefusal, volumesOn } from "../member/removal-risks.ts";
@@ -28,6 +31,8 @@ import * as events from "./events.ts";
 import { agents, dueOf, isMonitored, agentLifecycle, takesLease, type AgentRow } from "./state.ts";
 import { allows, isDrained } from "./transitions.ts";
 
+type DrainRequest = Pick<typeof commands.DrainWithVolumes.Type, "id" | "reason" | "deadlineMs">;
+
 const contactEvents = { reachable: events.AgentReturned, suspected: events.AgentSuspected, lost: events.AgentLost };
 const joinAgainHint = "it has to join again, with a new token";
 
@@ -38,8 +43,11 @@ export const agentRules = [
   commands.CompleteHandover.decidedBy(decideCompleteHandover),
   commands.LeaveAgent.decidedBy(withRow(decideLeave)),
   commands.LabelAgent.decidedBy(withRow(decideLabel)),
-  commands.DrainAgent.decidedBy(withRow((row, { id, reason = "" }, world) => decideAgentDrain(world, id, row, reason))),
-  commands.DrainWithin.decidedBy(decideDrainWithin),
+  commands.DrainAgent.decidedBy(
+    withRow((row, { id, reason = "" }, world) => decideAgentDrain(id, row, reason, needsEvacuation(world, id))),
+  ),
+  commands.DrainWithin.decidedBy((world, command, context) => decideNodeDrain(world, command, context)),
+  commands.DrainWithVolumes.decidedBy(decideDrainWithVolumes),
   commands.CompleteEvacuation.decidedBy(decideCompleteEvacuation),
   commands.UndrainAgent.decidedBy(withRow(decideUndrain)),
   commands.ShutDownAgent.decidedBy(withRow(decideShutDown)),
@@ -119,19 +127,19 @@ function decideLabel(row: AgentRow, command: typeof commands.LabelAgent.Type): D
   return { events: [events.AgentLabelled.of(id, { profile })] };
 }
 
-/** A drain begins with an evacuation if the node has placements or DRBD volumes (`needsEvacuation`). */
-function decideAgentDrain(world: World, id: string, row: AgentRow, reason: string): Decision {
+/** A drain begins with an evacuation if the node has placements or DRBD volumes (`needsEvacuation`), or volumes that are to move. */
+function decideAgentDrain(id: string, row: AgentRow, reason: string, evacuates: boolean): Decision {
   if (isDrainingOrDrained(row)) return nothing;
   if (row.revoked || !allows(row.duty, "AgentDrainStarted"))
     return illegalTransition(id, row, "only a node on duty can be drained");
-  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: needsEvacuation(world, id) })] };
+  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates })] };
 }
 
 /**
- * Drains the node's member, its agent, or both, and gives the agent's evacuation a deadline. The member's rule comes first: it refuses, for
+ * Drains the node's member, its agent, or both, and may give the agent's evacuation a deadline. The member's rule comes first: it refuses, for
  * example, a drain that puts the quorum at risk. If either rule refuses, nothing is drained.
  */
-function decideDrainWithin(world: World, command: typeof commands.DrainWithin.Type, context: DecideContext): Decision {
+function decideNodeDrain(world: World, command: DrainRequest, context: DecideContext, movesVolumes = false): Decision {
   const { id, reason = "", deadlineMs } = command;
   const agent = world.get(agents, id)?.row;
   const member = world.get(members, id)?.row;
@@ -145,14 +153,30 @@ function decideDrainWithin(world: World, command: typeof commands.DrainWithin.Ty
   // An agent that is only expected, or is revoked, does not keep its member from being drained.
   if (hasMember && agentLifecycle(agent) !== "active") return memberDrain;
 
-  const agentDrain = decideAgentDrain(world, id, agent, reason);
+  const evacuates = movesVolumes || needsEvacuation(world, id);
+  const agentDrain = decideAgentDrain(id, agent, reason, evacuates);
   if ("rejected" in agentDrain) return agentDrain;
   const drainEvents = [...memberDrain.events, ...agentDrain.events];
 
   // A repeated command sets the deadline again, from now on, for as long as the evacuation lasts.
-  const hasEvacuation = isDrainingOrDrained(agent) ? agent.evacuating : needsEvacuation(world, id);
-  if (!hasEvacuation) return { events: drainEvents };
+  const hasEvacuation = isDrainingOrDrained(agent) ? agent.evacuating : evacuates;
+  if (!hasEvacuation || deadlineMs === undefined) return { events: drainEvents };
   return { events: [...drainEvents, events.AgentDrainLimited.of(id, { deadline: context.at + deadlineMs })] };
+}
+
+/** The leader carries the order out (migration/volume/drain.ts). It can be given or taken back also when the node is drained already. */
+function decideDrainWithVolumes(world: World, command: typeof commands.DrainWithVolumes.Type, context: DecideContext): Decision {
+  const { id, keepVolumes = false } = command;
+  if (!supports(world, "drainedVolumes")) return refuseFeature("drainedVolumes");
+  const agent = world.get(agents, id)?.row;
+  const isActive = agent !== undefined && agentLifecycle(agent) === "active";
+  // A person who gives a reboot's drain a deadline does not mean to move the volumes: the node is back in minutes.
+  const movesVolumes = isActive && !keepVolumes && whyOperationDrains(world, id) === null;
+  const drain = decideNodeDrain(world, command, context, movesVolumes);
+  if ("rejected" in drain) return drain;
+  if (movesVolumes) return { events: [...drain.events, events.AgentVolumeMovesOrdered.of(id, {})] };
+  const mustCancel = keepVolumes && agent?.volumeMoves !== undefined;
+  return mustCancel ? { events: [...drain.events, events.AgentVolumeMovesCancelled.of(id, {})] } : drain;
 }
 
 /** Ends an evacuation once the node has no placement left. The drain goes on until the agent reports that nothing runs. */

@@ -1,6 +1,6 @@
 /**
  * What the drain of an agent waits for. First the evacuation: the scheduler moves the node's placements away, until none is left or the
- * deadline has passed; it also waits for synchronous copies (storage/drbd/drain.ts).
+ * deadline has passed; it also waits for synchronous copies (storage/drbd/drain.ts), and for volumes that move (migration/volume/drain.ts).
  * Then the agent is ordered to stop what still runs, and the drain ends with its report that nothing does.
  */
 import type { DomainEvent } from "../../kernel/event.ts";

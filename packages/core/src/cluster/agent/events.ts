@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { TokenId } from "../agent-token/commands.ts";
 import { Sha256 } from "../agent-token/events.ts";
 import { Profile } from "../../kernel/labels.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { reasonCharsMax } from "../member/events.ts";
@@ -137,6 +138,18 @@ export const AgentDrainStarted = defineEvent({
 });
 /** At this time its evacuation ends, and the agent stops what still runs. */
 export const AgentDrainLimited = defineEvent({ type: "AgentDrainLimited", fields: { deadline: Timestamp } });
+/** Its drain is to move its volumes to other nodes. A repeated order tries again those that an earlier one has left. */
+export const AgentVolumeMovesOrdered = defineEvent({
+  type: "AgentVolumeMovesOrdered",
+  level: levelFor("drainedVolumes"),
+  fields: {},
+});
+/** Its drain goes on, and leaves the remaining volumes in place. */
+export const AgentVolumeMovesCancelled = defineEvent({
+  type: "AgentVolumeMovesCancelled",
+  level: levelFor("drainedVolumes"),
+  fields: {},
+});
 export const AgentEvacuated = defineEvent({ type: "AgentEvacuated", fields: {} });
 export const AgentDrained = defineEvent({ type: "AgentDrained", fields: {} });
 export const AgentDrainCancelled = defineEvent({ type: "AgentDrainCancelled", fields: {} });
@@ -171,6 +184,8 @@ export const agentEvents = [
   AgentLabelled,
   AgentDrainStarted,
   AgentDrainLimited,
+  AgentVolumeMovesOrdered,
+  AgentVolumeMovesCancelled,
   AgentEvacuated,
   AgentDrained,
   AgentDrainCancelled,

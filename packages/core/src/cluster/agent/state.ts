@@ -32,6 +32,8 @@ export interface AgentRow {
   readonly evacuating: boolean;
   /** When the evacuation ends, whatever still runs. */
   readonly deadline?: number;
+  /** While its drain moves its volumes away: the index of the entry that ordered that. */
+  readonly volumeMoves?: number;
   /** The entry that ordered this duty. */
   readonly since: { readonly index: number; readonly at: number };
   /** Why it is drained, shut down or revoked. */
@@ -126,6 +128,7 @@ export const agents: Table<
       agentLifecycle(row) === "active" ? [...new Set(row.report?.state.promotions?.map(({ volume }) => volume))] : [],
     has: (row) => [
       ...(row.evacuating ? ["evacuation"] : []),
+      ...(row.volumeMoves === undefined ? [] : ["volume-moves"]),
       ...(!row.vacated && row.report !== null && row.report.state.strays.length > 0 ? ["strays"] : []),
       ...(agentLifecycle(row) === "active" && !row.observeOnly && (row.duty !== "on-duty" || row.contact !== "reachable")
         ? ["unavailable"]
@@ -221,6 +224,10 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
       return { ...step(row, event.type), since, reason: event.reason, evacuating: event.evacuates === true };
     case "AgentDrainLimited":
       return { ...row, deadline: event.deadline };
+    case "AgentVolumeMovesOrdered":
+      return { ...row, volumeMoves: context.index };
+    case "AgentVolumeMovesCancelled":
+      return withoutVolumeMoves(row);
     case "AgentEvacuated":
       return withoutEvacuation(row);
     case "AgentShutdownStarted":
@@ -246,8 +253,12 @@ export function evolveAgent(row: AgentRow | undefined, event: AgentEvent, contex
 
 function step(row: AgentRow, event: DutyEvent): AgentRow {
   if (!allows(row.duty, event)) throw new Error(`${event} is not legal for an agent that is ${row.duty}`);
-  return { ...withoutEvacuation(row), duty: agentTransitions[event].to };
+  // A deadline can end the drain before the volumes have moved, and they go on moving.
+  const next = event === "AgentDrained" ? row : withoutVolumeMoves(row);
+  return { ...withoutEvacuation(next), duty: agentTransitions[event].to };
 }
+
+const withoutVolumeMoves = ({ volumeMoves: _volumeMoves, ...row }: AgentRow): AgentRow => row;
 
 const withoutEvacuation = ({ deadline: _deadline, ...row }: AgentRow): AgentRow => ({ ...row, evacuating: false });
 

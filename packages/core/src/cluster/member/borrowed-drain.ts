@@ -11,11 +11,17 @@ export const isMachineDrain = (reason: string): boolean => /^(?:[a-z]+ of machin
 /** Why a restore leaves this drained node as it is, or null. */
 export function drainObstacle(world: World | undefined, node: string, isWantedOnDuty: boolean): string | null {
   const then = isWantedOnDuty ? `afterwards: aether node undrain ${node}` : `afterwards: aether node drain ${node}`;
-  const part = world?.get(nodeReboots, node)?.row;
-  if (part !== undefined && ["draining", "rebooting", "booted"].includes(part.state))
-    return `reboot ${part.reboot} has it drained; ${then}`;
-  const [target] = world?.by(targets, "node", `${node}/active`) ?? [];
-  if (target !== undefined) return `operation ${target.row.operation} has it drained; ${then}`;
+  const operation = world === undefined ? null : whyOperationDrains(world, node);
+  if (operation !== null) return `${operation}; ${then}`;
   const machine = world?.by(machines, "node", node).find(({ row }) => row.request !== null || row.phase === "failed");
   return machine === undefined ? null : `work on machine ${machine.id} has it drained; ${then}`;
+}
+
+/** Names the reboot or other operation that works on the node now, or is null. */
+export function whyOperationDrains(world: World, node: string): string | null {
+  const part = world.get(nodeReboots, node)?.row;
+  if (part !== undefined && ["draining", "rebooting", "booted"].includes(part.state))
+    return `reboot ${part.reboot} has it drained`;
+  const [target] = world.by(targets, "node", `${node}/active`);
+  return target === undefined ? null : `operation ${target.row.operation} has it drained`;
 }

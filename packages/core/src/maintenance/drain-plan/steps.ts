@@ -4,6 +4,8 @@
  */
 import { slotOf } from "../../workloads/spec/storage.ts";
 import type { InstanceShown, WorkloadShown } from "../../workloads/workload/shapes.ts";
+import { bytesText } from "../../kernel/text/bytes-text.ts";
+import type { PlannedMove } from "./shapes.ts";
 import { explainHeldStop, tiesTo } from "./availability.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 
@@ -34,15 +36,30 @@ export interface DrainReads {
   instancesOn(node: string): Promise<readonly InstanceShown[]>;
   workload(name: string): Promise<WorkloadShown>;
   /** As if the node drained alone. Null if the cluster does not say. */
-  fit(node: string): Promise<{ readonly unplaced: readonly Unplaced[]; readonly complete?: boolean } | null>;
+  fit(node: string): Promise<Fit | null>;
 }
 
-/** Of the instances on these nodes, and of those of `machines` that are in the pool. */
-export async function planSteps(
-  reads: DrainReads,
-  nodes: readonly string[],
-  pool?: { readonly name: string; readonly machines: readonly string[] },
-): Promise<readonly DrainStep[]> {
+interface Fit {
+  readonly unplaced: readonly Unplaced[];
+  readonly complete?: boolean;
+  readonly volumeMoves?: readonly PlannedMove[];
+}
+
+export interface DrainScope {
+  readonly nodes: readonly string[];
+  /** Those of `machines` that are in the pool count too. */
+  readonly pool?: { readonly name: string; readonly machines: readonly string[] };
+  /** The volumes stay on the nodes, as in a reboot. */
+  readonly keepsVolumes: boolean;
+}
+
+export interface DrainPlan {
+  readonly steps: readonly DrainStep[];
+  readonly volumeMoves: readonly PlannedMove[];
+}
+
+export async function planSteps(reads: DrainReads, { nodes, pool, keepsVolumes }: DrainScope): Promise<DrainPlan> {
+  const volumeMoves: PlannedMove[] = [];
   const names = new Set(pool?.machines);
   const unplaced = new Map<string, Unplaced>();
   const uncheckedNodes = new Set<string>();
@@ -51,18 +68,27 @@ export async function planSteps(
     const fit = await reads.fit(node);
     for (const each of fit?.unplaced ?? []) unplaced.set(each.instance, each);
     if (fit?.complete === false) uncheckedNodes.add(node);
+    if (!keepsVolumes) volumeMoves.push(...(fit?.volumeMoves ?? []));
   }
   const steps = new Array<DrainStep>();
   for (const name of [...names].toSorted()) {
     const workload = await reads.workload(name);
     const isDrained = ({ node }: InstanceShown): boolean => nodes.includes(node) || workload.spec.constraints.pool === pool?.name;
     for (const instance of workload.instances.filter((each) => isDrained(each) && !hasEnded(each))) {
-      const planned = planStep(instance, workload, unplaced.get(instance.name));
+      const move = volumeMoves.find(({ users, whyNot }) => whyNot === undefined && users.includes(instance.name));
+      const planned = planStep(instance, workload, unplaced.get(instance.name), move);
       const outcome = uncheckedNodes.has(instance.node) ? withDoubt(planned) : planned;
       steps.push({ instance: instance.name, kind: workload.kind, ...withStayingSnapshots(outcome, instance, workload) });
     }
   }
-  return steps;
+  return { steps, volumeMoves };
+}
+
+/** "db.0.data (1 GiB) moves to n3", or why it does not. */
+export function formatMove({ volumes, to = "another node", whyNot }: PlannedMove): string {
+  if (whyNot !== undefined) return `${volumes.map(({ id }) => id).join(", ")} cannot move: ${whyNot}`;
+  const names = volumes.map(({ id, sizeBytes }) => `${id} (${bytesText(sizeBytes)})`).join(", ");
+  return `${names} ${volumes.length === 1 ? "moves" : "move"} to ${to}`;
 }
 
 const needsWarning = ({ kind, action, staysDown, stayingSnapshots }: DrainStep): boolean =>
@@ -96,18 +122,18 @@ function withStayingSnapshots(outcome: Outcome, { name, node }: InstanceShown, {
 
 const hasEnded = ({ state }: InstanceShown): boolean => ["succeeded", "failed", "stopped"].includes(state);
 
-function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Unplaced | undefined): Outcome {
+/** `volumeMove` takes the instance's volumes to another node. */
+function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced?: Unplaced, volumeMove?: PlannedMove): Outcome {
   const { type, kind, spec, volumes } = workload;
   const { node, migration } = instance;
   if (type === "job") return { action: "finish", text: "runs to its end" };
   if (type === "daemon") return { action: "stop", text: "stops last, since it is a daemon" };
   if (unplaced !== undefined) return planWithoutTarget(instance, unplaced);
-  const stays = hasHomeNode(spec) || migration?.rootDisk === "kept" || volumes.some((each) => tiesTo(node, each));
+  const isTiedByVolume = volumeMove === undefined && volumes.some((each) => tiesTo(node, each));
+  const stays = hasHomeNode(spec) || migration?.rootDisk === "kept" || isTiedByVolume;
   const stop = stays ? `stops until ${node} is back on duty` : "stops, and boots on another node";
   const stopping = (text: string): Outcome => ({ action: "stop", text, ...(stays && { staysDown: true }) });
-  // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.
-  const followsCopy = volumes.some((each) => each.node === node && each.hasCurrentCopy === true);
-  const move = followsCopy ? "moves to the node of its copy, if it fits there" : "moves to another node";
+  const move = describeMove(instance, workload, volumeMove);
   const stopsFirst = stays || spec.template.singleton || spec.template.volumes.length > 0;
   const held = stopsFirst && kind !== "vm" ? explainHeldStop(instance, workload) : undefined;
   if (held !== undefined) {
@@ -123,6 +149,13 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Un
   return holdsUpDrain
     ? { action: "wait", text: `runs on, and the drain waits: ${blocker}` }
     : stopping(`${stop}, since it cannot migrate: ${blocker}${loss}`);
+}
+
+function describeMove({ node }: InstanceShown, { volumes }: WorkloadShown, volumeMove: PlannedMove | undefined): string {
+  if (volumeMove !== undefined) return "moves with its volumes, and stops only while their last changes are copied";
+  // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.
+  const followsCopy = volumes.some((each) => each.node === node && each.hasCurrentCopy === true);
+  return followsCopy ? "moves to the node of its copy, if it fits there" : "moves to another node";
 }
 
 function planWithoutTarget(instance: InstanceShown, { stops, reasons }: Unplaced): Outcome {

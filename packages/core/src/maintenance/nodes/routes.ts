@@ -1,6 +1,13 @@
 /** The routes of all nodes of the cluster. Members and agents are separate nouns, and these routes join the two by name. */
 import * as Schema from "effect/Schema";
-import { DrainAgent, DrainDeadlineMs, DrainWithin, ShutDownAgent, UndrainAgent } from "../../cluster/agent/commands.ts";
+import {
+  DrainAgent,
+  DrainDeadlineMs,
+  DrainWithin,
+  DrainWithVolumes,
+  ShutDownAgent,
+  UndrainAgent,
+} from "../../cluster/agent/commands.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { text } from "../../kernel/fields.ts";
@@ -9,7 +16,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { consentFields } from "../../cluster/consent/commands.ts";
 import { DrainNode, ShutDownNode, UndrainNode } from "../../cluster/member/commands.ts";
 import type { World } from "../../kernel/world.ts";
-import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
+import { explainHeldDrain, explainVolumeMoves } from "../../scheduling/plan/held-drain.ts";
 import { whyDrainWaits } from "../../storage/drbd/drain.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { contacts } from "../../cluster/member/transitions.ts";
@@ -19,7 +26,8 @@ import { NodeAnswer, showNode } from "./node.ts";
 import { describeDeletedMachine } from "../../cluster/member/deleted-machine.ts";
 import { observedPublicHost } from "../../cluster/public-address/state.ts";
 import { withHost } from "../../kernel/address.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { listTiedVolumes } from "../../storage/volume/state.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { operatorAddressIn } from "../../config/hosts-settings.ts";
 import { nodeFindingsField } from "../../monitoring/alert/state.ts";
 import { RetryInstance } from "../../cluster/cloud-instance/commands.ts";
@@ -27,7 +35,11 @@ import { RetryInstance } from "../../cluster/cloud-instance/commands.ts";
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
 export const DrainRequest = named(
   "DrainRequest",
-  Schema.Struct({ reason: Schema.optionalKey(text(512)), deadlineMs: Schema.optionalKey(DrainDeadlineMs) }),
+  Schema.Struct({
+    reason: Schema.optionalKey(text(512)),
+    deadlineMs: Schema.optionalKey(DrainDeadlineMs),
+    keepVolumes: Schema.optionalKey(Schema.Boolean),
+  }),
 );
 export const ShutdownRequest = named(
   "ShutdownRequest",
@@ -96,15 +108,14 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     path: "/v1/nodes/{name}/drain",
     roles: ["operator"],
     summary: "Take a node off duty",
-    description: "`quorum_at_risk` unless a quorum stays on duty without it. What still runs after `deadlineMs` is stopped.",
+    description:
+      "`quorum_at_risk` unless a quorum stays on duty without it. What still runs after `deadlineMs` is stopped. " +
+      "Its volumes move with their instances; with `keepVolumes` they stay, and their instances stop.",
     params,
     payload: DrainRequest,
     success: Written,
     readFirst: true,
-    command: (world, { params: { name }, payload }) =>
-      payload.deadlineMs === undefined
-        ? (isOnlyAgent(world, name) ? DrainAgent : DrainNode).unparsed(name, payload)
-        : DrainWithin.unparsed(name, { ...payload, deadlineMs: payload.deadlineMs }),
+    command: (world, { params: { name }, payload }) => chooseDrain(world, name, payload),
   }),
   undrain: route({
     method: "POST",
@@ -142,6 +153,15 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
   }),
 });
 
+function chooseDrain(world: World, name: string, request: typeof DrainRequest.Type) {
+  const { keepVolumes = false, deadlineMs, ...rest } = request;
+  const isOrdered = world.get(agents, name)?.row.volumeMoves !== undefined;
+  const concernsVolumes = keepVolumes ? isOrdered : listTiedVolumes(world, name).length > 0;
+  if (concernsVolumes && supports(world, "drainedVolumes")) return DrainWithVolumes.unparsed(name, request);
+  if (deadlineMs !== undefined) return DrainWithin.unparsed(name, { ...rest, deadlineMs });
+  return (isOnlyAgent(world, name) ? DrainAgent : DrainNode).unparsed(name, rest);
+}
+
 /**
  * Shows the pool that the node is really in. Its row has the pool that the node itself names, but a pool's selector may put it into
  * another.
@@ -173,7 +193,8 @@ function listPublicEndpoints(world: World): readonly string[] {
 
 function withDrainWait(world: World, node: NodeAnswer | undefined, now: number): NodeAnswer | undefined {
   if (node?.agent === undefined || world.get(agents, node.name)?.row.evacuating !== true) return node;
-  const drainWaits = explainHeldDrain(world, node.name, now) ?? whyDrainWaits(world, node.name);
+  const drainWaits =
+    explainHeldDrain(world, node.name, now) ?? whyDrainWaits(world, node.name) ?? explainVolumeMoves(world, node.name);
   return drainWaits === null ? node : { ...node, agent: { ...node.agent, drainWaits } };
 }
 

@@ -27,12 +27,15 @@ import { noReservation, plus, type Reservation } from "../../workloads/bid/proto
 import { computeScore, noBidText } from "../../workloads/bid/score.ts";
 import { MigrateInstance } from "../vm/commands.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
-import { findCandidate } from "../../workloads/placement/eligibility.ts";
-import { reservationIn, Ledger, sumAccount } from "../../workloads/capacity/ledger.ts";
+import { Spread, spreadKeyOf } from "../../scheduling/auction/spread.ts";
+import { isActive, placements } from "../../workloads/placement/state.ts";
+import { findCandidate, type Candidate } from "../../workloads/placement/eligibility.ts";
+import { reservationIn, Ledger } from "../../workloads/capacity/ledger.ts";
 import { listLeftBehind } from "../../scheduling/mobility/left-behind.ts";
 import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
+import type { Constraints } from "../../workloads/spec/spec.ts";
 import { roomFor, storageKey } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { decideMigrate } from "../vm/choose.ts";
@@ -47,11 +50,8 @@ import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import { needsOfGroup, portsOfGroup, roomOfMembers } from "../../storage/claim/volume-group.ts";
 import { cannotBackUp, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 
-/** A migration that waits for its auction. */
-export interface MoveLot {
-  readonly spec: MoveSpec;
-  /** The operation's row for the source's node. */
-  readonly target: TargetRow;
+/** What the nodes are asked about a migration. */
+export interface MoveDemand {
   readonly plan: MovePlan;
   /** What a bidder must have. The source is asked too, but must meet only the `copierNeeds`. */
   readonly needs: readonly string[];
@@ -61,7 +61,19 @@ export interface MoveLot {
   readonly reservation: Reservation;
 }
 
-type Bid = { readonly is: "bid"; readonly node: string; readonly score: number };
+/** A migration that waits for its auction. */
+export interface MoveLot extends MoveDemand {
+  readonly spec: MoveSpec;
+  /** The operation's row for the source's node. */
+  readonly target: TargetRow;
+}
+
+/** The answers of an auction. `ledger` has the nodes' reservations. */
+interface Bidding extends Pick<typeof ChooseVolumeTarget.Type, "selection" | "answers"> {
+  readonly ledger: Ledger;
+}
+
+type Bid = { readonly is: "bid"; readonly node: string; readonly score: number; readonly siblings: number };
 type NoBid = { readonly is: "no-bid"; readonly node: string; readonly why: string };
 
 /** How long the source keeps its copy after the full verification, unless the request says otherwise: one day. */
@@ -87,10 +99,19 @@ export function decideMove(world: World, command: typeof MigrateVolume.Type, con
     const liveMigration = MigrateInstance.of(id, { placement: plan.user?.id ?? "", to, bytesPerSecond, verify: true, keepMs });
     return decideMigrate(world, liveMigration);
   }
-  const spec = { request, from: plan.from, volumes: plan.volumes.map((move) => move.id), instance: plan.instance };
-  // `startOperation` refuses if another operation holds one of the volumes, or the instance.
-  return startOperation(world, volumeMigration, id, { spec, targets: [{ node: plan.from }], policy: { waves: [] } });
+  return startMove(world, id, specOfMove(request, plan));
 }
+
+export const specOfMove = (request: MoveRequest, { from, volumes: moves, instance }: MovePlan): MoveSpec => ({
+  request,
+  from,
+  volumes: moves.map((move) => move.id),
+  instance,
+});
+
+/** It is refused if another operation holds one of the volumes, or the instance. */
+export const startMove = (world: World, id: string, spec: MoveSpec): Decision =>
+  startOperation(world, volumeMigration, id, { spec, targets: [{ node: spec.from }], policy: { waves: [] } });
 
 /** Why a tenant's person may not make this request, or null. The site's own operators always pass. */
 export function tenantMoveRefusal(
@@ -123,11 +144,14 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
   const plan = planMove(world, spec.request);
   // The request may have become impossible, or a machine may have started on the volume. The step `choose` then fails (kind.ts).
   if ("rejected" in plan || plan.mode === "live") return undefined;
+  return { ...describeDemand(world, plan), spec, target };
+}
 
+export function describeDemand(world: World, plan: MovePlan): MoveDemand {
   // An instance that stays on its node has its needs met and its room there already.
   const movingSpec = plan.to === plan.from ? undefined : plan.spec;
   // The needs for drivers come from the plan, because the workload's file may still name drivers that its volumes have left.
-  const group = groupOfVolume(world, spec.request.volume);
+  const group = groupOfPlan(world, plan);
   const allNeeds = movingSpec === undefined ? [] : [...needsIn(world, movingSpec, plan.workload), ...needsOfGroup(world, group)];
   // A removed workload's secrets may be gone for good, and its data must still be able to leave a node.
   const needsSecrets = group.members.length > 0 || world.get(workloads, plan.workload)?.row.wanted !== "removed";
@@ -139,10 +163,18 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
     ...(plan.to === plan.from && convertsInFolder(move) ? [] : [`no-volume:${storageKey(move.to)}:${move.id}`]),
   ]);
   const needs = [...new Set([...instanceNeeds, ...storageNeeds, ...copierNeeds(plan)])];
-  if (movingSpec === undefined) return { spec, target, plan, needs, backupNeeds: [], reservation: noReservation };
+  if (movingSpec === undefined) return { plan, needs, backupNeeds: [], reservation: noReservation };
   const reservation = group.members.length > 0 ? roomOfMembers(world, group) : reservationIn(world, movingSpec.template);
-  return { spec, target, plan, needs, backupNeeds: listBackupNeeds(world, movingSpec, group.members), reservation };
+  return { plan, needs, backupNeeds: listBackupNeeds(world, movingSpec, group.members), reservation };
 }
+
+/** A volume that no instance has stays in its node's pool. */
+export function constraintsOfMove(world: World, { spec, from, to }: MovePlan): Constraints {
+  const pool = findCandidate(world, to ?? from)?.pool ?? "default";
+  return spec?.constraints ?? { pool, classes: [], nodes: [], labels: {}, notLabels: {} };
+}
+
+const groupOfPlan = (world: World, plan: MovePlan) => groupOfVolume(world, plan.volumes[0]?.id ?? "");
 
 /** Both sides need rsync, unless all volumes are known to be a machine's raw disks. A qcow2 image or the firmware's files lie in a folder. */
 function copierNeeds({ volumes: moves, spec }: MovePlan): readonly string[] {
@@ -168,30 +200,46 @@ export function decideTarget(world: World, command: typeof ChooseVolumeTarget.Ty
   const wereAllNeedsAsked = lot.needs.every((need) => command.needs.includes(need));
   if (!wereAllNeedsAsked) return nothing;
 
-  const { plan } = lot;
   const pass: Pass = { world, operation: readOperation(world, [volumeMigration], stored), now };
-  const candidates = plan.to === null ? selection.nodes.filter((node) => node !== plan.from) : [plan.to];
-  const lacksBackups = (node: string): boolean => cannotBackUp(answers[node], lot.backupNeeds);
-  const needs = lacksBackups(plan.from) ? lot.needs : [...lot.needs, ...lot.backupNeeds];
-  const results = candidates.map((node) => evaluateAnswer(world, { ...lot, needs }, node, answers[node]));
-  const bids = results.filter((result) => result.is === "bid");
-  // A node that can back the volumes up comes first. Of equal scores, the node that comes first in the selection wins.
-  const [winner] = bids.toSorted((a, b) => Number(lacksBackups(a.node)) - Number(lacksBackups(b.node)) || b.score - a.score);
-  const sourceLack = findLack(answers[plan.from], copierNeeds(plan));
-  if (winner !== undefined && sourceLack === null)
-    return { events: [beginMove(world, id, lot, winner.node), ...beginStep(pass, lot.target, copy)] };
+  const chosen = chooseNode(world, lot, { selection, answers, ledger: new Ledger(world) });
+  if ("node" in chosen) return { events: [beginMove(world, id, lot, chosen.node), ...beginStep(pass, lot.target, copy)] };
 
-  const heard = [plan.from, ...candidates].map((node) => answers[node]);
+  const heard = [lot.plan.from, ...listCandidates(lot.plan, selection)].map((node) => answers[node]);
   if (!heard.every(isBidAnswer) && now < lot.target.since + patienceMs) return nothing;
   if (operationWaitsForTrial(heard, lot.target.since, now)) return nothing;
+  return { events: endTarget(pass, lot.target, "failed", chosen.why).events };
+}
 
-  const failOperation = (why: string): Decision => ({ events: endTarget(pass, lot.target, "failed", why).events });
-  if (sourceLack !== null) return failOperation(`it cannot be sent: ${sourceLack}`);
+const listCandidates = ({ from, to }: MovePlan, { nodes }: Bidding["selection"]): readonly string[] =>
+  to === null ? nodes.filter((node) => node !== from) : [to];
+
+/** The best bidder, or why the volumes cannot move. */
+export function chooseNode(world: World, demand: MoveDemand, bidding: Bidding): { node: string } | { why: string } {
+  const { plan } = demand;
+  const { selection, answers, ledger } = bidding;
+  const sourceLack = findLack(answers[plan.from], copierNeeds(plan));
+  if (sourceLack !== null) return { why: `it cannot be sent: ${sourceLack}` };
+  const lacksBackups = (node: string): boolean => cannotBackUp(answers[node], demand.backupNeeds);
+  const needs = lacksBackups(plan.from) ? demand.needs : [...demand.needs, ...demand.backupNeeds];
+  const results = listCandidates(plan, selection).map((node) =>
+    evaluateAnswer(world, ledger, { ...demand, needs }, node, answers[node]),
+  );
+  const bids = results.filter((result) => result.is === "bid");
+  // A node that can back the volumes up comes first, and then the one with the fewest siblings, as in the instance's own auction.
+  // Of equal scores, the node that comes first in the selection wins.
+  const [winner] = bids.toSorted(
+    (a, b) => Number(lacksBackups(a.node)) - Number(lacksBackups(b.node)) || a.siblings - b.siblings || b.score - a.score,
+  );
+  if (winner !== undefined) return { node: winner.node };
   const namedNodes = results.filter((result) => result.is === "no-bid").slice(0, namedNodesMax);
   // `selection.others` counts the nodes that were not asked, by their reasons.
   const reasons = [...namedNodes.map(({ node, why }) => `${node}: ${why}`), ...selection.others.map(tallyText)];
-  return failOperation(["no node can take it", ...reasons].join("; "));
+  return { why: reasons.length === 0 ? "there is no other node" : ["no node can take it", ...reasons].join("; ") };
 }
+
+/** The room that the volumes and their instances take on the target. */
+export const roomOfMove = ({ plan, reservation }: MoveDemand): Reservation =>
+  plan.volumes.reduce((sum, { to, sizeBytes }) => plus(sum, roomFor(to, sizeBytes)), reservation);
 
 /** The node's own words for the first of these needs that it does not meet, or null. A node without an answer fails even if there are no needs. */
 function findLack(answer: unknown, needs: readonly string[]): string | null {
@@ -201,7 +249,8 @@ function findLack(answer: unknown, needs: readonly string[]): string | null {
 }
 
 /** The node's score, or the first reason why it cannot take the volumes. The leader computes the score from the node's offer and the rows. */
-function evaluateAnswer(world: World, { spec, plan, needs, reservation }: MoveLot, node: string, answer: unknown): Bid | NoBid {
+function evaluateAnswer(world: World, ledger: Ledger, demand: MoveDemand, node: string, answer: unknown): Bid | NoBid {
+  const { plan, needs } = demand;
   const noBid = (why: string): NoBid => ({ is: "no-bid", node, why });
   // `whyNotTarget` refuses a node that is silent, off duty or too old, does not fit the workload, or has a replica or leftovers of a volume.
   // `whyProtected` refuses one whose network an operation is changing.
@@ -212,22 +261,31 @@ function evaluateAnswer(world: World, { spec, plan, needs, reservation }: MoveLo
   if (candidate === undefined || !isBidAnswer(answer)) return noBid("it has left the cluster");
   if (plan.volumes.some(({ id }) => spareCopyHolders(world, id).includes(node)))
     return noBid("it has not yet deleted an earlier copy");
+  // The instance could not start beside a sibling, and would stay down. A person who names the node may be about to move that sibling.
+  const siblings = countSiblings(world, plan, candidate);
+  if (siblings > 0 && plan.to === null && plan.spec?.spread?.strict === true)
+    return noBid("it has another instance, and the spread is strict");
   // The instance will follow its volumes, so another node must have its fixed ports free.
-  const ledger = new Ledger(world);
   const ownPorts = node === plan.from ? [] : fixedPortKeys(plan.spec?.template.ports ?? []);
   const takenPort = ownPorts.find((port) => ledger.isPortTaken(node, port));
   if (takenPort !== undefined) return noBid(`another instance has port ${takenPort.split("/")[0]}`);
-  const groupPorts = node === plan.from ? [] : portsOfGroup(groupOfVolume(world, spec.request.volume));
+  const groupPorts = node === plan.from ? [] : portsOfGroup(groupOfPlan(world, plan));
   const takenGroupPort = groupPorts.find((port) => ledger.isPortTaken(node, port));
   if (takenGroupPort !== undefined) return noBid(`another instance has port ${takenGroupPort}`);
   const entrancePort = [...ownPorts, ...groupPorts].find((port) => ledger.isEntrancePort(node, port));
   if (entrancePort !== undefined) return noBid(`the entrance has port ${entrancePort}`);
 
-  const demand = plan.volumes.reduce((sum, { to, sizeBytes }) => plus(sum, roomFor(to, sizeBytes)), reservation);
-  const supply = { offer: answer.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };
+  const supply = { offer: answer.offer, reserved: ledger.account("node", node).reserved, limits: candidate.profile.limits };
   // The score grows with the share of the node that stays free. A node without room for the demand gets a reason instead.
-  const score = computeScore(demand, supply, poolRules(world, candidate.pool));
-  return typeof score === "number" ? { is: "bid", node, score } : noBid(noBidText(score));
+  const score = computeScore(roomOfMove(demand), supply, poolRules(world, candidate.pool));
+  return typeof score === "number" ? { is: "bid", node, score, siblings } : noBid(noBidText(score));
+}
+
+/** How many other instances of the workload are on the node, or in its domain if the workload spreads by a label. */
+function countSiblings(world: World, { workload, slot, spec }: MovePlan, node: Candidate): number {
+  if (spec === undefined) return 0;
+  const others = world.by(placements, "workload", workload).filter(({ row }) => row.slot !== slot && isActive(row));
+  return new Spread(world, spreadKeyOf(spec), others).countAt(node);
 }
 
 /** The event that writes the migration's row. Both nodes see that row, and it reserves the room on the winner. */

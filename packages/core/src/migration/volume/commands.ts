@@ -50,3 +50,6 @@ export const ReviewVolumeMigration = defineCommand({ type: "ReviewVolumeMigratio
 
 /** Deletes the copy that the source has kept, before its time or after a failed verification. */
 export const DiscardVolumeSource = defineCommand({ type: "DiscardVolumeSource", roles: ["operator"], id, fields: consentFields });
+
+/** Takes the next step for the volumes of a node that drains. Its id is the node's name. */
+export const MoveDrainedVolumes = defineCommand({ type: "MoveDrainedVolumes", roles: ["member"], id: NodeName, fields: {} });

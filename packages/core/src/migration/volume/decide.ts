@@ -40,6 +40,8 @@ import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { isSamePlace, isShared } from "../../workloads/spec/storage.ts";
 import { operations, targetId, targets } from "../../maintenance/operation/state.ts";
 import { decideMove, decideTarget } from "./choose.ts";
+import { decideDrainStep, whyStopIsHeld } from "./drain.ts";
+import { whyDrainEnded, type MoveSpec } from "./kind.ts";
 import { findOwner, findUsers, volumeRefusal, whyNotTarget } from "./plan.ts";
 
 export const volumeMigrationRules = [
@@ -47,6 +49,7 @@ export const volumeMigrationRules = [
   commands.ChooseVolumeTarget.decidedBy(decideTarget),
   commands.ReportVolumeMigration.decidedBy(decideReceipt),
   commands.ReviewVolumeMigration.decidedBy(decideReview),
+  commands.MoveDrainedVolumes.decidedBy((world, { id }, { at }) => ({ events: decideDrainStep(world, id, at) })),
   commands.DiscardVolumeSource.decidedBy(decideDiscard),
 ];
 
@@ -124,15 +127,15 @@ function listInDoubt(world: World, row: VolumeMigrationRow): readonly string[] {
 export function reviewMove(world: World, id: string, row: VolumeMigrationRow, now: number): readonly DomainEvent[] {
   if (!isUndecided(row.phase)) return reviewDecided(world, id, row, now);
   const isFromBeforeRecovery = isInherited(world, row.begun.index);
-  return isFromBeforeRecovery ? reviewAfterRecovery(world, id, row) : reviewUndecided(world, id, row);
+  return isFromBeforeRecovery ? reviewAfterRecovery(world, id, row) : reviewUndecided(world, id, row, now);
 }
 
-function reviewUndecided(world: World, id: string, row: VolumeMigrationRow): readonly DomainEvent[] {
+function reviewUndecided(world: World, id: string, row: VolumeMigrationRow, now: number): readonly DomainEvent[] {
   const obstacle = findObstacle(world, id, row);
   if (obstacle !== null) return abort(world, id, row, obstacle);
   if (row.phase === "sealing") return compareSeals(world, id, row);
   const isStillCopying = row.phase === "copying" && row.source.report?.state !== "copied";
-  return isStillCopying ? [] : stopWritersThenSeal(world, id, row);
+  return isStillCopying || whyStopIsHeld(world, id, row, now) !== null ? [] : stopWritersThenSeal(world, id, row);
 }
 
 /** The seal is ordered when no placement has the volumes any more. A mirrored machine is not stopped: its QEMU switches to the copy. */
@@ -168,7 +171,9 @@ function findObstacle(world: World, id: string, row: VolumeMigrationRow): string
 function whyOperationStopped(world: World, id: string, row: VolumeMigrationRow): string | null {
   const stepFailure = world.get(targets, targetId(id, row.source.node))?.row.why ?? "";
   if (stepFailure !== "") return stepFailure;
-  return world.get(operations, id)?.row.stopped?.why ?? null;
+  const operation = world.get(operations, id)?.row;
+  if (operation === undefined) return null;
+  return operation.stopped?.why ?? whyDrainEnded(world, operation.spec as MoveSpec);
 }
 
 function whySideFailed(world: World, row: VolumeMigrationRow): string | null {

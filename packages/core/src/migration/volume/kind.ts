@@ -3,6 +3,7 @@
  * not hold. Its steps give no orders. They follow the migration's row, which both nodes see, and which outlasts the operation.
  */
 import * as Schema from "effect/Schema";
+import { agents } from "../../cluster/agent/state.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
 import { listOf, NodeName, text } from "../../kernel/fields.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
@@ -31,6 +32,8 @@ export const MoveSpec = Schema.Struct({
   /** What it holds. */
   volumes: listOf(text(200), 64),
   instance: Schema.NullOr(text(200)),
+  /** The drain of `from` has asked for it. */
+  isOfDrain: Schema.optionalKey(Schema.Literal(true)),
 });
 export type MoveSpec = typeof MoveSpec.Type;
 
@@ -49,8 +52,16 @@ export function whyWait(world: World, spec: MoveSpec): string | null {
   return row === undefined ? null : `${row[spareRole(row)].node} deletes an earlier copy`;
 }
 
+/** A drain's migration is given up with the order that it carries out. */
+export function whyDrainEnded(world: World, { from, isOfDrain }: MoveSpec): string | null {
+  const hasEnded = isOfDrain === true && world.get(agents, from)?.row.volumeMoves === undefined;
+  return hasEnded ? `${from} is no longer to give up its volumes` : null;
+}
+
 /** Why the request no longer means what it did, or null. */
 function planFault(world: World, spec: MoveSpec): string | null {
+  const ended = whyDrainEnded(world, spec);
+  if (ended !== null) return ended;
   const plan = planMove(world, spec.request);
   if ("rejected" in plan) return plan.message;
   const isSame =
@@ -99,7 +110,7 @@ export const copy = during("copy", ["copying"]);
 const switchOver = during("switch", ["copying", "stopping", "sealing"]);
 
 /** "pass 1 to a2: 120 MiB of 512 MiB left, 90 MiB/s". */
-function describeMove(world: World, row: VolumeMigrationRow): string {
+export function describeMove(world: World, row: VolumeMigrationRow): string {
   const { source, target, phase } = row;
   const silent = moveRoles.find((role) => !isAwaited(world, row, role));
   if (silent !== undefined) return `${row[silent].node} does not answer; the copy goes on when it is back`;
@@ -138,6 +149,11 @@ const abort: Step<MoveSpec> = {
   }),
 };
 
+export const holdsOfMove = (spec: MoveSpec): readonly string[] => [
+  ...spec.volumes.map((id) => `volume/${id}`),
+  ...(spec.instance === null ? [] : [`instance/${spec.instance}`]),
+];
+
 export const volumeMigration: Kind<MoveSpec> = {
   name: "volume-migration",
   spec: MoveSpec,
@@ -145,10 +161,7 @@ export const volumeMigration: Kind<MoveSpec> = {
     const goal = [storage?.driver ?? [], to ?? []].flat().join(" on ");
     return `${volume} from ${from}${goal === "" ? "" : ` to ${goal}`}`;
   },
-  holds: (spec) => [
-    ...spec.volumes.map((id) => `volume/${id}`),
-    ...(spec.instance === null ? [] : [`instance/${spec.instance}`]),
-  ],
+  holds: holdsOfMove,
   steps: [choose, copy, switchOver, verify],
   commitPoint: switchOver.name,
   wayBack: [abort],

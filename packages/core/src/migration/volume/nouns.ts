@@ -2,7 +2,9 @@
 import type { Condition } from "../../kernel/condition.ts";
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
-import { ReviewVolumeMigration } from "./commands.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { MoveDrainedVolumes, ReviewVolumeMigration } from "./commands.ts";
+import { decideDrainStep } from "./drain.ts";
 import { volumeMigrationEvents } from "./events.ts";
 import { evolveVolumeMigration, volumeMigrations, type VolumeMigrationRow } from "./state.ts";
 import { volumeMigrationView } from "./view.ts";
@@ -11,11 +13,16 @@ import { volumeMigrationRoutes } from "./routes.ts";
 
 const controller: Controller = {
   name: "volume-migrations",
-  reconcile: (world, wakeup, now) =>
-    reviewEach(world, wakeup, [volumeMigrations], (id) => {
+  reconcile: (world, wakeup, now) => [
+    ...reviewEach(world, wakeup, [volumeMigrations], (id) => {
       const row = world.get(volumeMigrations, id)?.row;
       return row !== undefined && reviewMove(world, id, row, now).length > 0 ? [ReviewVolumeMigration.of(id, {})] : [];
     }),
+    ...world
+      .by(agents, "has", "volume-moves")
+      .filter(({ id }) => decideDrainStep(world, id, now).length > 0)
+      .map(({ id }) => MoveDrainedVolumes.of(id, {})),
+  ],
 };
 
 const volumeUnverified: Condition<VolumeMigrationRow> = {

@@ -13,6 +13,7 @@ import { leftBehindFields } from "../../workloads/workload/shapes.ts";
 import { maySeeOperation } from "../../maintenance/operation/state.ts";
 import { holdRefusal } from "../../maintenance/operation/wave-plan.ts";
 import { tenantMoveRefusal } from "./choose.ts";
+import { DrainMove, listDrainMoves } from "./drain.ts";
 import { findUsers, planMove } from "./plan.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 
@@ -121,6 +122,16 @@ export const volumeMigrationRoutes = routeGroup("volumeMigrations", "Volumes tha
         keptUntil: keptUntil(row),
       };
     },
+  }),
+  ofDrain: route({
+    method: "GET",
+    path: "/v1/nodes/{name}/volume-moves",
+    roles: readers,
+    summary: "What the drain of the node has yet to do with its volumes, and which of them it leaves there",
+    params: { name: Text },
+    query: consistency,
+    success: named("DrainMoves", Schema.Struct({ moves: Schema.Array(DrainMove) })),
+    read: (world, { params: { name }, now }) => ({ moves: listDrainMoves(world, name, now) }),
   }),
   discardSource: route({
     method: "DELETE",

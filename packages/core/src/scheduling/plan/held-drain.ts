@@ -3,6 +3,8 @@ import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
+import { listTiedVolumes } from "../../storage/volume/state.ts";
+import { isDrainedAway } from "./leaving-node.ts";
 import { planWorkload } from "./plan.ts";
 import { instanceNameOf } from "../../workloads/workload/stopped-instances.ts";
 
@@ -17,4 +19,10 @@ export function explainHeldDrain(world: World, node: string, now: number): strin
     if (held !== undefined) return `${instanceNameOf(world, workload, held.row.slot)} runs on: ${holds.get(held.id)?.why}`;
   }
   return null;
+}
+
+/** As a clause, or null. */
+export function explainVolumeMoves(world: World, node: string): string | null {
+  const next = listTiedVolumes(world, node).find((volume) => isDrainedAway(world, volume));
+  return next === undefined ? null : `${next.id} has yet to move; see: aether operation list`;
 }

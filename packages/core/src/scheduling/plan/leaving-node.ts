@@ -1,8 +1,11 @@
 /** Which placements must leave their nodes, and the exceptions that let a drain come to its end. planner.ts acts on the answers. */
 import type { World } from "../../kernel/world.ts";
 import { isActive, placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
-import { isShared } from "../../workloads/spec/storage.ts";
-import { volumesOf } from "../../storage/volume/state.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { groupOfSpec } from "../../storage/claim/application-volumes.ts";
+import { volumesOfGroup } from "../../storage/claim/volume-group.ts";
+import { isReader, isShared } from "../../workloads/spec/storage.ts";
+import { volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, mayKeepWork } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
@@ -29,6 +32,24 @@ export const isOnDrainingNode = (world: World, { row }: Placement): boolean =>
 export function mayStopWithoutSuccessor(world: World, placement: Placement): boolean {
   const isNodeLeaving = isOnDrainingNode(world, placement) || findCandidate(world, placement.row.node) === undefined;
   return isNodeLeaving && !mayOverlap(world, placement);
+}
+
+/** Whether the drain of the volume's node is to move it, and has not found that it cannot. */
+export function isDrainedAway(world: World, { row }: Volume): boolean {
+  const order = world.get(agents, row.node)?.row.volumeMoves;
+  const isTied = row.wanted === "kept" && !isShared(row.driver) && row.drbd === undefined;
+  return order !== undefined && isTied && row.leftByDrain?.order !== order;
+}
+
+/**
+ * Whether the instance runs on while a drain copies its volumes, or those of its group. The migration stops it for the last changes.
+ * A machine does not wait: its live migration takes its volumes along, and otherwise they move when it has stopped.
+ */
+export function awaitsVolumeMove(world: World, { id, row: { spec } }: Workload, { row }: Placement): boolean {
+  if (spec.template.kind === "vm" || world.get(agents, row.node)?.row.volumeMoves === undefined) return false;
+  const written = spec.template.volumes.filter((entry) => !isReader(entry));
+  const needed = [...volumesOf(world, id, row.slot, written), ...volumesOfGroup(world, groupOfSpec(world, spec))];
+  return needed.some((volume) => volume.row.node === row.node && isDrainedAway(world, volume));
 }
 
 /**

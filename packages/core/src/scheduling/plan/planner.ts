@@ -39,7 +39,13 @@ import { AvailabilityBudget, type Hold } from "./availability-budget.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { findPendingOfRelease, listKeptReleases } from "./kept-release.ts";
-import { isOnDrainingNode, mayStopWithoutSuccessor, mustLeaveNode, mustOutstayClients } from "./leaving-node.ts";
+import {
+  awaitsVolumeMove,
+  isOnDrainingNode,
+  mayStopWithoutSuccessor,
+  mustLeaveNode,
+  mustOutstayClients,
+} from "./leaving-node.ts";
 import { growsDisks, planLiveChange, takesWhileRunning } from "./machine-changes.ts";
 import { explainColdMove, planDeparture } from "../mobility/migratable.ts";
 import { isTurnedDown, leavesBeforeSwitch, mayOverlap } from "./overlap.ts";
@@ -263,6 +269,8 @@ export class Planner {
   #waitForSuccessor(instance: Instance, current: Placement): Wait {
     // A job, and a placement that has never started, serve nothing and get none.
     if (!needsSuccessor(this.#workload.row.spec, current)) return "none";
+    // No other node can take the instance before its volumes are there.
+    if (awaitsVolumeMove(this.#world, this.#workload, current)) return "in-progress";
     // A move is under way. If `current` is ready, the old placement is about to stop, so `current` must stay. Otherwise the old one serves on.
     if (instance.active.length > 1) return isReady(this.#world, current) ? "in-progress" : "none";
     this.#keepSuccessor(instance);

@@ -38,9 +38,9 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     roles: readers,
     method: "GET",
     path: "/v1/nodes/{name}/drain-plan",
-    summary: "The instances that would find no other node if this node drained",
+    summary: "Where the volumes would move, and which instances would find no other node, if this node drained",
     description:
-      "It asks the other nodes for bids, and changes nothing. Instances that a volume or `stay` ties to the node are left out.",
+      "It asks the other nodes for bids, and changes nothing. `unplaced` leaves out instances that a volume or `stay` ties to the node.",
     params: { name: Schema.String },
     success: DrainFit,
   }),

@@ -4,6 +4,7 @@ import { CopyPlan } from "../../delivery/copies/shapes.ts";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { StakesShape } from "../../cluster/consent/commands.ts";
+import { PlannedMove } from "../../maintenance/drain-plan/shapes.ts";
 import { AnySpec, idOf } from "../object/object.ts";
 import type { ApplyRequest } from "./commands.ts";
 
@@ -74,7 +75,7 @@ export const Fit = Schema.Struct({
 });
 export type Fit = typeof Fit.Type;
 
-/** An estimate from the other nodes' bids at this moment. It leaves out the instances that their volumes or `stay` tie to the node. */
+/** An estimate from the other nodes' bids at this moment. `unplaced` leaves out the instances that volumes or `stay` tie to the node. */
 export const DrainFit = named(
   "DrainFit",
   Schema.Struct({
@@ -82,6 +83,8 @@ export const DrainFit = named(
     complete: Schema.Boolean,
     /** The instances that would find no other node. `stops`: the drain would stop it, and not wait for a node. */
     unplaced: Schema.Array(Schema.Struct({ instance: Text, stops: Schema.Boolean, reasons: Texts })),
+    /** The node's volumes, in the sets that move together. */
+    volumeMoves: Schema.optionalKey(Schema.Array(PlannedMove)),
   }),
 );
 export type DrainFit = typeof DrainFit.Type;

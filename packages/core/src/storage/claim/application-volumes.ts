@@ -40,15 +40,19 @@ export function locateGroup(
   spec: WorkloadSpec,
   heldNode?: string,
 ): { readonly node?: string; readonly group?: Group } {
-  const ids = [...applicationVolumeIds(spec.template), ...networkTiesOf(spec.service ?? "", spec.template)];
-  const application = ids.length === 0 ? undefined : applicationOfSpec(world, spec);
-  if (application === undefined) return {};
-  const group = findGroup(world, application, ids);
+  const group = groupOfSpec(world, spec);
   if (group.members.length === 0) return {};
   const [placed] = volumesOfGroup(world, group);
   if (placed !== undefined) return { node: placed.row.node };
   const node = findChosenNode(world, group);
   return node === undefined || node === heldNode ? { group } : { node };
+}
+
+/** The group that the instances of this spec are in. It has no members if there is none. */
+export function groupOfSpec(world: World, spec: WorkloadSpec): Group {
+  const ties = [...applicationVolumeIds(spec.template), ...networkTiesOf(spec.service ?? "", spec.template)];
+  const application = ties.length === 0 ? undefined : applicationOfSpec(world, spec);
+  return application === undefined ? { members: [], volumes: new Map() } : findGroup(world, application, ties);
 }
 
 /** The node on which a successor holds a new volume of the group. */

@@ -125,6 +125,12 @@ export const VolumeDisowned = defineEvent({ type: "VolumeDisowned", fields: {} }
 export const VolumeRebound = defineEvent({ type: "VolumeRebound", fields: { storage: VolumeStorage } });
 /** A migration of this shared volume is aborted. Its source may have closed the data, and may never be back to open it. */
 export const VolumeReopened = defineEvent({ type: "VolumeReopened", fields: { migration: text(64) } });
+/** It cannot move, so its node's drain goes on without it. `order` is the agent's `volumeMoves`. */
+export const VolumeLeftByDrain = defineEvent({
+  type: "VolumeLeftByDrain",
+  level: levelFor("drainedVolumes"),
+  fields: { order: Index, why: Fault },
+});
 
 /**
  * The service that had it is removed, and only this application gets the data back unasked. Null: it has gone to another owner.
@@ -201,6 +207,7 @@ export const volumeEvents = [
   VolumeRenamed,
   VolumeNamed,
   VolumeMountsChanged,
+  VolumeLeftByDrain,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

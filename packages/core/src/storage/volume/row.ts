@@ -40,6 +40,8 @@ export interface VolumeRow
   readonly readers?: readonly string[];
   /** Where it was before migrations, the oldest first. A spec that names one of these means the volume where it is now. */
   readonly formerly?: readonly Storage[];
+  /** The last drain that could not move it. `order` is the agent's `volumeMoves`. */
+  readonly leftByDrain?: { readonly order: number; readonly why: string };
   /** An instance has run with it. From then on a node that lacks its data does not make it again. */
   readonly used: boolean;
   readonly processPaths?: ProcessPaths;

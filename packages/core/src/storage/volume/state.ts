@@ -34,6 +34,8 @@ type HolderEvent = Extract<
 
 type AttachmentEvent = Extract<VolumeEvent, { type: `Volume${"Attach" | "Detach" | "Delayed" | "Disowned"}${string}` }>;
 
+type MigrationEvent = Extract<VolumeEvent, { type: `Volume${"Migrated" | "Rebound" | "Reopened" | "LeftByDrain"}` }>;
+
 const leftoversMax = 16;
 const formerlyMax = 16;
 const reopenedMax = 16;
@@ -128,6 +130,10 @@ export const volumesOf = (
   named: readonly VolumeUse[],
 ): readonly Stored<VolumeRow>[] => named.flatMap((entry) => world.get(volumes, volumeIdOf(workload, slot, entry)) ?? []);
 
+/** The volumes whose data only this node has. Those with synchronous copies leave a node by a handover instead (drbd/review.ts). */
+export const listTiedVolumes = (world: World, node: string): readonly Volume[] =>
+  world.by(volumes, "kept", node).filter(({ row }) => row.drbd === undefined);
+
 /** The entry with the storage that its volume has now, if a migration has taken that from the one which it names. */
 export const asMigrated = <V extends Storage>(entry: V, row: VolumeRow | undefined): V =>
   row?.formerly?.some((each) => isSamePlace(each, entry)) === true ? withStorage(entry, row) : entry;
@@ -158,13 +164,10 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     case "VolumeMoved":
       return { ...row, node: event.node };
     case "VolumeMigrated":
-      return { ...withoutSlot(row), node: event.node, index, used: true, replica: copiedFrom(row.replica, event.incarnation) };
-    case "VolumeRebound": {
-      const formerly = [...(row.formerly ?? []), storageOf(row)].filter((each) => !isSamePlace(each, event.storage));
-      return { ...withStorage(withoutSlot(row), event.storage), formerly: formerly.slice(-formerlyMax) };
-    }
+    case "VolumeRebound":
     case "VolumeReopened":
-      return { ...row, reopened: [...(row.reopened ?? []), event.migration].slice(-reopenedMax) };
+    case "VolumeLeftByDrain":
+      return evolveMigration(row, event, context);
     case "VolumeLocated":
       return withLocation(row, event.location, event.options);
     case "VolumeGrown":
@@ -200,6 +203,21 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return undefined;
     default:
       return evolveHolders(row, event, context);
+  }
+}
+
+function evolveMigration(row: VolumeRow, event: MigrationEvent, { index }: EventContext): VolumeRow {
+  switch (event.type) {
+    case "VolumeMigrated":
+      return { ...withoutSlot(row), node: event.node, index, used: true, replica: copiedFrom(row.replica, event.incarnation) };
+    case "VolumeRebound": {
+      const formerly = [...(row.formerly ?? []), storageOf(row)].filter((each) => !isSamePlace(each, event.storage));
+      return { ...withStorage(withoutSlot(row), event.storage), formerly: formerly.slice(-formerlyMax) };
+    }
+    case "VolumeReopened":
+      return { ...row, reopened: [...(row.reopened ?? []), event.migration].slice(-reopenedMax) };
+    case "VolumeLeftByDrain":
+      return { ...row, leftByDrain: { order: event.order, why: event.why } };
   }
 }
 

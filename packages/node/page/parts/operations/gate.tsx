@@ -72,7 +72,7 @@ function Approve({ operation }: Props) {
           </li>
         ))}
       </ol>
-      {["rollout", "reboot"].includes(operation.kind) && <DrainWarnings nodes={targets.map(({ node }) => node)} />}
+      {["rollout", "reboot"].includes(operation.kind) && <DrainWarnings nodes={targets.map(({ node }) => node)} keepsVolumes />}
       <div class="card">
         <Plan operation={operation} />
       </div>

@@ -3,11 +3,10 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { operations, targets } from "@aether/core/internal/maintenance/operation/state";
-import { findMoveLot, type MoveLot } from "@aether/core/internal/migration/volume/choose";
+import { constraintsOfMove, findMoveLot, type MoveLot } from "@aether/core/internal/migration/volume/choose";
 import { volumeMigration } from "@aether/core/internal/migration/volume/kind";
 import { ChooseVolumeTarget } from "@aether/core/internal/migration/volume/commands";
 import { bidTopic, bidVersion, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { findCandidate } from "@aether/core/internal/workloads/placement/eligibility";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import { Candidates } from "../../workloads/scheduler/candidates.ts";
@@ -37,8 +36,8 @@ export const volumeTargetController = (ports: AuctionPorts): NodeController => (
 async function askForBids(world: World, { askAgents }: AuctionPorts, candidates: Candidates, lot: MoveLot): Promise<Command> {
   const { plan, target, reservation } = lot;
   const needs = [...lot.needs, ...lot.backupNeeds];
-  const pool = plan.spec?.constraints.pool ?? findCandidate(world, plan.to ?? plan.from)?.pool ?? "default";
-  const constraints = plan.spec?.constraints ?? { pool, classes: [], nodes: [], labels: {}, notLabels: {} };
+  const constraints = constraintsOfMove(world, plan);
+  const { pool } = constraints;
   const selection = plan.to === null ? candidates.select(constraints) : { nodes: [plan.to], others: [] };
   const names = [...new Set([plan.from, ...selection.nodes])].filter(
     (name) => world.get(agents, name)?.row.contact === "reachable",

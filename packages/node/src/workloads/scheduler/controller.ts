@@ -38,6 +38,7 @@ import { BatchAnnouncement, limits } from "./announcement.ts";
 import { Candidates } from "./candidates.ts";
 import { AuctionQueue, type Entry } from "./queue.ts";
 import { Stragglers } from "./outage-grace.ts";
+import { hasOpenMoves } from "@aether/core/internal/migration/volume/drain";
 import { volumeMigrations } from "@aether/core/internal/migration/volume/state";
 
 export interface AuctionPorts {
@@ -102,7 +103,7 @@ class Scheduler implements Reconciler {
     this.#noticeNodes(wakeup);
     this.#noticeRoom(wakeup);
     this.#noticeReturns(wakeup, now);
-    const evacuations = this.#evacuations();
+    const evacuations = this.#evacuations(now);
     for (const [name, until] of this.#blocked) if (until <= now && this.#blocked.delete(name)) this.#dirty.add(name);
     this.#plan(review, now);
     for (const until of this.#blocked.values()) this.#context.wakeIn(until - now);
@@ -163,11 +164,14 @@ class Scheduler implements Reconciler {
     for (const name of names) this.#dirty.add(name);
   }
 
-  /** When a draining node's last instance has stopped, its agent is told to carry nothing. */
-  #evacuations(): readonly Command[] {
+  /** When a draining node's last instance has stopped and its volumes have moved, its agent is told to carry nothing. */
+  #evacuations(now: number): readonly Command[] {
     const draining = isSettled(this.#world) ? this.#world.by(agents, "has", "evacuation").map(({ id }) => id) : [];
     return draining
-      .filter((node) => isEvacuated(this.#world, node) && whyDrainWaits(this.#world, node) === null)
+      .filter(
+        (node) =>
+          isEvacuated(this.#world, node) && whyDrainWaits(this.#world, node) === null && !hasOpenMoves(this.#world, node, now),
+      )
       .map((node) => CompleteEvacuation.of(node, {}));
   }
 

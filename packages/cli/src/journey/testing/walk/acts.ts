@@ -104,9 +104,19 @@ const drain = (store: Store): Move => ({
   async run({ aether, nodes, before }) {
     const name = await nodes.findHome(volumeOf(before, store));
     nodes.away = { name, how: "drained" };
-    await aether(`node drain ${name} --yes`);
+    await aether(`node drain ${name} --keep-volumes --yes`);
   },
 });
+
+const drainWithVolumes: Move = {
+  when: (_, { away }) => away === "none",
+  disturbsAll: true,
+  expect(_, model) {
+    model.away = "drained";
+    expected.forgetReplaced(model);
+  },
+  run: async (scene) => operator.drainWithVolumes(scene, await operator.findDatabaseNode(scene)),
+};
 
 const killNode = (store: Store): Move => ({
   when: (_, { away }) => away === "none",
@@ -299,7 +309,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     ...plantedFaults,
   },
   migrate: { postgres: migrate("postgres"), uploads: migrate("uploads") },
-  drain: { database: drain("postgres"), worker: drain("uploads") },
+  drain: { database: drain("postgres"), worker: drain("uploads"), volumes: drainWithVolumes },
   "kill-node": { database: killNode("postgres"), worker: killNode("uploads") },
   "bring-back": { node: { when: (_, { away }) => away !== "none", run: ({ nodes }) => nodes.bringBack() } },
   "add-node": { member: addNode },

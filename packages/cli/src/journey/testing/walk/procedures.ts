@@ -133,6 +133,18 @@ export async function scaleMembers({ nodes, aether }: Scene, members: number): P
   await nodes.noteNewMembers();
 }
 
+export async function drainWithVolumes(scene: Scene, name: string): Promise<void> {
+  const { nodes, aether } = scene;
+  const listThere = async () => (await nodes.listVolumes()).filter(({ node }) => node === name);
+  await removeKeptCopiesOf(scene, await listThere());
+  nodes.away = { name, how: "drained" };
+  const printed = await aether(`node drain ${name} --yes`);
+  const left = await listThere();
+  // A node that has set a volume's data aside cannot take that volume, nor those that go with it.
+  if (left.length > 0 && left.every(({ leftovers }) => leftovers.length === 0))
+    throw new Fault("a drain has left volumes behind", JSON.stringify({ left, printed }));
+}
+
 export async function shutDown(scene: Scene, name: string): Promise<void> {
   const { nodes, aether } = scene;
   const isThere = ({ node }: Volume): boolean => node === name;

@@ -332,7 +332,7 @@ export function nodeFaults(scene: Scene): readonly Fault[] {
         pinned: workload("pinned", idle, 'pool = "drained"\nvolumes = [{ name = "data", path = "data", size = "1MiB" }]'),
       },
       async plant() {
-        await scene.aether(`node drain ${scene.nodeOf("drained")} --reason firmware --detach --yes`);
+        await scene.aether(`node drain ${scene.nodeOf("drained")} --reason firmware --keep-volumes --detach --yes`);
         await scene.until("/v1/workloads/pinned", waits);
       },
       ask: "pinned",

@@ -17,6 +17,8 @@ export const samples = [
   events.AgentDrainStarted.of("a1", { reason: "new disk" }),
   events.HostFixOrdered.of("a1", { steps: [{ action: "install", target: "podman" }] }),
   events.AgentDrainLimited.of("a1", { deadline: 1_798_200_000_000 }),
+  events.AgentVolumeMovesOrdered.of("a1", {}),
+  events.AgentVolumeMovesCancelled.of("a1", {}),
   events.AgentEvacuated.of("a1", {}),
   events.AgentDrained.of("a1", {}),
   events.AgentDrainCancelled.of("a1", {}),

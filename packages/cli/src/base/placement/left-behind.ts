@@ -1,9 +1,9 @@
 /** Tells what a migration does not take along: the undo of a restore, and the snapshots of DRBD volumes. */
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { KeptData } from "@aether/core/internal/workloads/workload/shapes";
-import { confirm } from "../../base/terminal/confirm.ts";
-import { momentText } from "../../base/terminal/moment.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
+import { confirm } from "../terminal/confirm.ts";
+import { momentText } from "../terminal/moment.ts";
+import type { Shell } from "../terminal/shell.ts";
 import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 export const leftBehindLines = (leftBehind: readonly KeptData[] = []): readonly string[] =>
