@@ -198,3 +198,10 @@ it.for([
     hint: expect.stringContaining(way),
   });
 });
+
+it.each(["--now", "--dry-run", "--snapshot a --mask true", "--lifetime 1d"])(
+  "an application is not replaced by a restore with %s, which is for a copy",
+  async (flags) => {
+    await expect(restoreApplication(new Member().open(`app restore shop --yes ${flags}`))).rejects.toThrow("only for a copy");
+  },
+);

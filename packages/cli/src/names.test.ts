@@ -11,7 +11,8 @@ const speaksOfName =
 const exceptions: Readonly<Record<string, RegExp>> = {
   "a name for something new":
     /^(?:init --name|deploy --name|run --name|workload clone name|workload import --name|app rename new)$/,
-  "a name within the application of the argument": /^(?:app remove --service|import data --volume)$/,
+  "a name within the application of the argument":
+    /^(?:app remove --service|app restore --mask-(?:in|with)|import data --volume)$/,
   "a backup holds ids, also of things that the cluster no longer has": /^backup \w+ --only$/,
   "the system of a host": /^(?:rollout \w+ deployment|cluster signature \w+ what)$/,
   "a standalone volume, whose name is its id": /^volume create --snapshot$/,

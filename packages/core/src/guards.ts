@@ -27,6 +27,7 @@ import { guardLostPromotions } from "./storage/volume/promotion-guard.ts";
 import { admitInScope, guardScope } from "./sources/scope/guard.ts";
 import { isPersonRole } from "./kernel/person.ts";
 import { DeployApplication } from "./delivery/application/commands.ts";
+import { CopyApplication } from "./delivery/app-copy/commands.ts";
 import { guardHandovers } from "./sources/scope/handovers.ts";
 import { guardJobProposals, guardUnsealedProposals } from "./sources/proposal/guard.ts";
 import { RemoveTrustRule, SetTrustRule } from "./identity/pipeline/commands.ts";
@@ -60,7 +61,7 @@ export const guards: readonly Guard[] = [
   { check: guardRestoreFromGit, covers: only(ApplyRestore) },
 
   // Does somebody's access end with it? These refuse nothing, and only add events.
-  { check: guardHandovers, covers: only(DeployApplication, ApplyRestore) },
+  { check: guardHandovers, covers: only(DeployApplication, CopyApplication, ApplyRestore) },
   { check: guardJobProposals, covers: only(SetTrustRule, RemoveTrustRule, RevokeOperator, AdvanceRotation) },
 
   // Would a value stay in clear? This too only adds events.

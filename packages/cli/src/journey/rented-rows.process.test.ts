@@ -109,6 +109,29 @@ describe.skipIf(rentedObstacle() !== null)("a database on rented servers", { tim
     await expectGoodRows("192.0.2.12");
   });
 
+  it("gets a masked copy of the backup, which has the first password and reaches neither the original nor the outside", async () => {
+    const { operator } = rented;
+    const mask = [
+      "--mask",
+      "psql --host db --command 'update notes set number = -number'",
+      "--mask-in",
+      "web",
+      "--mask-with",
+      "db",
+    ];
+    await operator.succeed("app", "restore", "notes", "--as", "trial", "--backup", goodBackup, ...mask);
+    const query = ["psql", "--host", "db", "--no-align", "--tuples-only", "--command", "select number from notes"];
+    const { stdout } = await operator.succeed("exec", "trial/web", "--", ...query);
+    expect(stdout.trim().split("\n").map(Number)).toEqual(expect.arrayContaining(goodRows.map((row) => 0 - row)));
+    for (const [host, port] of Object.entries({ "db.notes.app.aether": "5432", "192.0.2.12": "80" })) {
+      const connect = async (service: string) =>
+        (await operator.run("exec", service, "--", "nc", "-w", "3", host, port, "-e", "true")).code;
+      expect([await connect("notes/web"), await connect("trial/web")], host).toEqual([0, 1]);
+    }
+    await rented.aether("app expire trial --yes");
+    await expectGoodRows("192.0.2.12");
+  });
+
   it("gets its rows and their password back from the backup before a mistake", async () => {
     await runSql(`delete from notes; insert into notes values (${ruin})`);
     await backUp();

@@ -544,6 +544,10 @@ export const clientRoutes = {
     set: "PUT /v1/trust-rules/{name}",
     remove: "DELETE /v1/trust-rules/{name}",
   },
+  applicationCopies: {
+    create: "POST /v1/application-copies/{name}",
+    get: "GET /v1/application-copies/{name}",
+  },
   alertRules: {
     list: "GET /v1/alert-rules",
     set: "PUT /v1/alert-rules/{name}",
@@ -754,6 +758,7 @@ export interface DeclaredGroups {
   hostRecord: typeof import("../cluster/host-record/routes.ts").hostRecordRoutes;
   proposals: typeof import("../sources/proposal/routes.ts").proposalRoutes;
   trustRules: typeof import("../identity/pipeline/routes.ts").trustRuleRoutes;
+  applicationCopies: typeof import("../delivery/app-copy/routes.ts").appCopyRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;

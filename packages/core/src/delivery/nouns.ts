@@ -1,4 +1,5 @@
 import type { Domain } from "../kernel/domain.ts";
+import { appCopy } from "./app-copy/app-copy.ts";
 import { appService, deployment } from "./application/nouns.ts";
 import { acme, certificate } from "./certificate/certificate.ts";
 import { certificateGrant } from "./certificate/grant.ts";
@@ -26,6 +27,7 @@ export const deliveryDomain: Domain = {
     cloudCertificate,
     appService,
     deployment,
+    appCopy,
   ],
   secretGrants: [certificateGrant, routePasswordGrant],
 };

@@ -36,5 +36,6 @@ export const featureTable = {
   adminSources: { level: 9, agents: true, title: "limits of ssh and the API to some addresses" },
   projectValues: { level: 9, title: "values of a project that are secrets, and change with its releases" },
   drainedVolumes: { level: 9, title: "drains that move volumes" },
+  applicationCopies: { level: 9, title: "copies of an application with its data" },
   secretReads: { level: 9, title: "readings of a secret's value" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -4,6 +4,7 @@ import { defineModule } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
 import { certificateIssuer } from "./certificates/controller.ts";
 import { certificateInspector } from "./certificates/inspector.ts";
+import { secretCopier } from "./deployments/secret-copier.ts";
 import { secretGenerator } from "./deployments/secret-generator.ts";
 import { valueSealer } from "./deployments/value-sealer.ts";
 import { deploymentHandlers } from "./deployments/handlers.ts";
@@ -41,6 +42,7 @@ export const deliveryModule = defineModule({
         }),
         certificateInspector({ readSecrets: (references) => secrets.forAgent(references) }),
         secretGenerator(secrets.keyring),
+        secretCopier(secrets.keyring),
         valueSealer(secrets.keyring),
         ...scaling.controllers,
       ],

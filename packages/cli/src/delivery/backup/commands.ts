@@ -1,5 +1,6 @@
 /** The backups and snapshots of whole applications and services, as data. */
 import { defineBackupCommands } from "../../storage/backup/command-table.ts";
+import { copyFlags } from "./copy-flags.ts";
 
 export const backupCommands = defineBackupCommands({
   noun: "app",
@@ -53,8 +54,12 @@ export const backupCommands = defineBackupCommands({
         { line: "aether app restore shop", about: "the newest whole backup; asks first" },
         { line: "aether app restore shop/db --at '2h ago'", about: "one service" },
         { line: "aether app restore shop --undo", about: "back to what was replaced" },
+        { line: "aether app restore shop --as shop-copy", about: "a copy beside production" },
       ],
-      flags: [{ name: "accept-partial", kind: "switch", about: "start the instances after a restore failed part-way" }],
+      flags: [
+        { name: "accept-partial", kind: "switch", about: "start the instances after a restore failed part-way" },
+        ...copyFlags,
+      ],
     },
   },
 });

@@ -14,6 +14,8 @@ import { consistencyText } from "../../storage/backup/text.ts";
 import { bindVerbs } from "../../storage/backup/verbs.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
 import { chooseSet } from "./choose.ts";
+import { copyFlags } from "./copy-flags.ts";
+import { restoreAsCopy } from "./copy.ts";
 import { acceptPartial, planRestore, planRevert, planUndo } from "./restore.ts";
 import {
   countText,
@@ -40,7 +42,9 @@ export const applicationKind: SubjectKind<Target> = {
   planRestore,
   planRevert,
   planUndo,
-  otherRestores: { "accept-partial": acceptPartial },
+  // Each flag of a copy leads there, because without `--as` the command would otherwise replace the original's data.
+  otherRestores: { "accept-partial": acceptPartial, ...Object.fromEntries(copyFlags.map(({ name }) => [name, restoreAsCopy])) },
+  flagsWithSnapshot: copyFlags.map(({ name }) => name),
 };
 export const runVerb = bindVerbs(applicationKind);
 

@@ -3,11 +3,11 @@
  * and the web service logs in with the present one. The tests build on each other.
  */
 import { execFileSync } from "node:child_process";
-import { appendFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { destroyAndKeepSecret, patiently } from "../../journey/testing/lost-cluster.ts";
 import { Operator } from "../../testing/operator.ts";
 
@@ -104,6 +104,84 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
     expect(printed).toContain("the secret stage/db has the value of the restored data now");
     await aether("app restore stage --undo --yes");
     expect(await visit("stage")).toBe(own);
+  });
+
+  describe("as a copy", () => {
+    const copy = (...flags: readonly string[]) => ["app", "restore", "live", "--as", "trial", "--internet", ...flags];
+    const inside = async (service: string, script: string) =>
+      (await operator.succeed("exec", service, "--", "sh", "-c", script)).stdout;
+    const logIn = () =>
+      inside("trial/web", `node -e 'fetch(process.env.DB + "/" + process.env.PASSWORD).then((a) => a.text()).then(console.log)'`);
+    const listSnapshots = () => readdirSync(at("repository/snapshots"));
+
+    /** The password and the one row change after the backup, and again after the snapshot. */
+    async function change(value: string): Promise<void> {
+      writeFileSync(at("value"), value);
+      await inside("live/db", `printf ${value} > data/password; printf ${value} > data/row`);
+      await aether(`secret set live/db @${at("value")}`);
+      await vi.waitFor(async () => expect(await visit("live")).toBe(`welcome ${value}`), patiently);
+    }
+
+    beforeAll(async () => {
+      await aether(`deploy ${at("shop.toml")} --name live --lifetime 1d`);
+      await change("first");
+      await aether("app backup create live");
+      await change("second");
+      await aether("app snapshot create live --name noon");
+      await change("third");
+    }, 200_000);
+
+    it("of a backup has its data and its password, and no route, and leaves the original and its repository alone", async () => {
+      const before = { backups: listSnapshots(), epoch: await inside("live/db", "echo $AETHER_EPOCH") };
+      const { stderr } = await operator.succeed(...copy());
+      expect(stderr).toContain("the route */live of web");
+      expect(await logIn()).toBe("welcome first\n");
+      expect(await visit("live")).toBe("welcome third");
+      expect({ backups: listSnapshots(), epoch: await inside("live/db", "echo $AETHER_EPOCH") }).toEqual(before);
+      expect((await operator.run("app", "backup", "create", "trial")).stderr).toContain("no volume of trial has a repository");
+    });
+
+    it("of a snapshot replaces the earlier copy, with consent", async () => {
+      expect(await operator.run(...copy("--snapshot", "noon"))).toMatchObject({
+        code: 4,
+        stderr: expect.stringContaining("--yes"),
+      });
+      await operator.succeed(...copy("--snapshot", "noon", "--yes"));
+      expect(await logIn()).toBe("welcome second\n");
+    });
+
+    it("never starts if its mask fails", async () => {
+      const failed = await operator.run(...copy("--now", "--yes", "--mask", "echo no such table; exit 3", "--mask-in", "db"));
+      expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining("aether logs trial/mask-data") });
+      expect(await aether("logs trial/mask-data")).toContain("no such table");
+      await aether("app start trial --detach");
+      await expect
+        .poll(async () => (await operator.run("why", "trial/db")).stdout, patiently)
+        .toContain("the copy trial has failed");
+      expect((await operator.run(...copy("--now", "--yes"))).stderr).toContain("trial is a masked copy");
+    });
+
+    it("of the present is masked while only its database runs, although the command and the leader are killed", async () => {
+      const mask = `touch ${at("masking")}; until test -e ${at("go")}; do sleep 0.1; done; sed -i "s/\${PASSWORD}/masked/" data/row`;
+      const making = operator.begin(copy("--now", "--yes", "--mask", mask, "--mask-in", "db", "--mask-with", "db"));
+      await expect.poll(() => existsSync(at("masking")), patiently).toBe(true);
+      making.process.kill("SIGKILL");
+      expect(await inside("trial/db", "cat data/row")).toBe("third");
+      expect((await operator.run("exec", "trial/web", "--", "true")).code).not.toBe(0);
+      await operator.killMember("n1");
+      await aether("cluster start");
+      writeFileSync(at("go"), "");
+      await expect.poll(() => logIn().catch(String), patiently).toBe("welcome third\n");
+      expect(await inside("trial/db", "cat data/row")).toBe("masked");
+      expect(await inside("live/db", "cat data/row")).toBe("third");
+      expect(await aether("app snapshot list live")).not.toContain("copy-");
+    });
+
+    it("is deleted with its volumes and secrets", async () => {
+      for (const name of ["trial", "live"]) await aether(`app expire ${name} --yes`);
+      await expect.poll(() => aether("volume list"), patiently).not.toMatch(/trial|live/);
+      expect(await aether("secret list")).not.toContain("trial");
+    });
   });
 
   it("shows the password neither in the log nor among restic's arguments", async () => {

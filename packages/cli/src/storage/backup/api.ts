@@ -127,7 +127,7 @@ export function pollJob(api: Api, id: string, waiting: Waiting, isReady = (_job:
 }
 
 /** Like `waitFor`, for work that may take hours, and that outlasts a change of leader. */
-function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Probed<Result>>): Promise<Result> {
+export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Probed<Result>>): Promise<Result> {
   const began = performance.now();
   let failures = 0;
   return waitFor(waiting, async () => {

@@ -29,6 +29,7 @@ const flagsOfSources = {
 /** The flags that each of these does not take. */
 const conflicts = {
   backup: ["at"],
+  now: ["backup", "at", "snapshot"],
   path: ["node"],
   to: ["node", "detach", "as", "keep-definition", "stopped"],
 };
@@ -36,7 +37,7 @@ const conflicts = {
 export async function restore<S extends Subject>(kind: SubjectKind<S>, subject: S): Promise<void> {
   const { call } = subject;
   const given = listGivenFlags(call);
-  refuseMixedFlags(call, given);
+  refuseMixedFlags(call, given, kind.flagsWithSnapshot);
   const [, other] = Object.entries(kind.otherRestores).find(([flag]) => given.includes(flag)) ?? [];
   if (other !== undefined) return other(subject);
   // `aether workload revert` names the snapshot by an argument.
@@ -74,12 +75,13 @@ function listGivenFlags(call: Invocation): readonly string[] {
   return call.command.flags.filter(isGiven).map(({ name }) => name);
 }
 
-function refuseMixedFlags(call: Invocation, given: readonly string[]): void {
+function refuseMixedFlags(call: Invocation, given: readonly string[], withSnapshot: readonly string[] = []): void {
+  const sources = { ...flagsOfSources, snapshot: [...flagsOfSources.snapshot, ...withSnapshot] };
   const refuse = (flag: string, other: string | undefined): void => {
     if (!given.includes(flag) || other === undefined) return;
     throw usage(`--${flag} and --${other} do not go together`, `see: aether ${call.command.path.join(" ")} --help`);
   };
-  for (const [source, taken] of Object.entries(flagsOfSources))
+  for (const [source, taken] of Object.entries(sources))
     refuse(
       source,
       given.find((flag) => flag !== source && !taken.includes(flag)),

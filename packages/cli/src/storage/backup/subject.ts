@@ -33,6 +33,8 @@ export interface SubjectKind<S extends Subject> {
   readonly planUndo: (subject: S) => Promise<Restore>;
   /** By the flag that makes `restore` do something else than the three above. The first whose flag is given runs. */
   readonly otherRestores: Readonly<Record<string, (subject: S) => Promise<void>>>;
+  /** Those of these flags that go together with `--snapshot`. */
+  readonly flagsWithSnapshot?: readonly string[];
 }
 
 /** Jobs that the cluster has accepted. */

@@ -8,6 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { attachmentNeeds, specWithDisks } from "../../workloads/placement/disks.ts";
 import type { Placement, PlacementRow } from "../../workloads/placement/state.ts";
+import { explainCopyHold } from "../../delivery/app-copy/state.ts";
 import { findSetHold, jobsOfSet, restoreOf, volumeJobs } from "../../storage/job/state.ts";
 import { asMigrated, unbound, volumes, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../../storage/vm-snapshot/state.ts";
@@ -101,7 +102,7 @@ export function findPendingInstance(
   const stray = isSingleton(spec) ? strayNode(world, name, spec.template.stay) : undefined;
   if (stray !== undefined) return { reason: "stray", detail: strayText(world, name, stray, spec.template.stay) };
 
-  const held = spec.template.volumes.length === 0 ? null : explainSetHold(world, id, slot, spec);
+  const held = explainCopyHold(world, id, spec) ?? explainSetHold(world, id, slot, spec);
   if (held !== null) return { reason: "volume", detail: held };
   // Jobs on volumes are found by stem: the NAME.SLOT with which a volume's id begins.
   const stems = spec.template.volumes.length === 0 ? [] : stemsOf(id, slot, spec.template.volumes);
@@ -226,6 +227,7 @@ function afterHandover(world: World, volume: Volume, constraints: Constraints): 
 }
 
 function explainSetHold(world: World, workload: string, slot: string, spec: WorkloadSpec): string | null {
+  if (spec.template.volumes.length === 0) return null;
   const ids = spec.template.volumes.map((entry) => volumeIdOf(workload, slot, entry));
   const hold = findSetHold(world, workload, ids);
   if (hold === undefined) return null;

@@ -11,6 +11,7 @@
  * One refused event refuses the whole command. Work that the cluster begins by itself, such as a drain's migration or a scheduled
  * snapshot, is not gated. The exception is the leader's start of a rollout, because a person has asked for that rollout.
  */
+import { ApplicationCopyRequested } from "../../delivery/app-copy/events.ts";
 import { UpgradeStarted } from "../../cluster/upgrade/events.ts";
 import { compareVersions, versionOf } from "../../cluster/upgrade/versions.ts";
 import { nothing, reject, type DecideContext, type Rejection, type Decision } from "../../kernel/command.ts";
@@ -55,6 +56,7 @@ const versionsHint = "first adopt a profile that allows it; see: aether site pro
 const operationByEventType = new Map<string, GatedOperation>([
   [WorkloadRestarted.type, "restart"],
   [VolumeOriginSet.type, "restoreNew"],
+  [ApplicationCopyRequested.type, "restoreNew"],
   [RebootRequested.type, "reboot"],
   [UpgradeStarted.type, "upgrade"],
   [RolloutRequested.type, "rollout"],

@@ -50,6 +50,7 @@ import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
 import type { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
+import { isStandalone } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { planDispatch, orderOn } from "./dispatch.ts";
@@ -238,6 +239,8 @@ function dataFault(world: World, { volume, task, requested, order }: VolumeJobRo
   // A clone may fill a standalone volume. A volume of that name which was created after the request is another volume.
   for (const targetId of copyTargetsOf(task)) {
     const target = world.get(volumes, targetId)?.row;
+    // The volume of an application's copy is only declared, and gets its row with the order to swap.
+    if (target === undefined && !isStandalone(targetId) && declarationOf(world, targetId) !== undefined) continue;
     if (target?.wanted !== "kept" || (target.created ?? 0) > requested.index) return `${targetId} is removed`;
   }
   const row = world.get(volumes, volume)?.row;

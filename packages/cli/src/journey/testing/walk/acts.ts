@@ -2,7 +2,14 @@
 import { volumeOf } from "./blueprint.ts";
 import { followMovedTag, serveComposeProject } from "./compose-procedures.ts";
 import { backUpApplication, dataActs, fillStage, newestBackup, restoreApplication } from "./data-acts.ts";
-import { deleteFileInVolume, fillStageAndUndo, fillStageElsewhere, verifyApplication, verifyVolume } from "./data-procedures.ts";
+import {
+  deleteFileInVolume,
+  fillStageAndUndo,
+  fillStageElsewhere,
+  makeMaskedCopy,
+  verifyApplication,
+  verifyVolume,
+} from "./data-procedures.ts";
 import { attachNewComputer, changeAddress } from "./loss-procedures.ts";
 import * as expected from "./model.ts";
 import { type Application, type Model, type Store, isDeployed, isSettled } from "./model.ts";
@@ -297,6 +304,10 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     },
     application: { when: (application) => isDeployed(application) && application.backups.length > 0, run: verifyApplication },
     volume: { when: (application) => isDeployed(application) && "sqlite" in application.newestBackups, run: verifyVolume },
+    copy: {
+      when: (application, { away }) => away === "none" && isSettled(application) && expected.shouldServe(application, "web"),
+      run: makeMaskedCopy,
+    },
     export: { when: always, run: operator.compareExport },
     secret: { when: isSettled, run: operator.readKey },
     files: { when: isSettled, run: deleteFileInVolume },

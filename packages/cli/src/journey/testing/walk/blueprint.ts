@@ -39,6 +39,7 @@ export function formatBlueprint(application: Application, site: Site, { fault, i
     environment: { ROLE: role, ...environment, ...(fault === role && { FAULT: role }) },
     files: [
       { path: `${root}program.sh`, content: readProgram("program.sh"), mode: "755" },
+      { path: `${root}mask.sh`, content: readProgram("mask.sh"), mode: "755" },
       { path: `${root}www/cgi-bin/rows`, content: readProgram("rows.sh"), mode: "755" },
     ],
   });

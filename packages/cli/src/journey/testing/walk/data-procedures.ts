@@ -50,6 +50,22 @@ export async function verifyVolume({ site, aether, before }: Scene): Promise<voi
   if (code !== 0 || !stdout.includes("rows.db")) throw new Fault("a backup does not show its files", stdout + stderr);
 }
 
+/** The checks after the step show that the original has kept its rows. */
+export async function makeMaskedCopy({ site, aether, name, before }: Scene): Promise<void> {
+  const mask = site.image === null ? "./mask.sh" : "/mask.sh";
+  const internet = site.hosts === null ? " --internet" : "";
+  await aether(
+    `app restore ${name} --as trial --now --mask ${mask} --mask-in web --mask-with ${before.settings.databaseName}${internet}`,
+  );
+  const { stdout, stderr } = await site.terminal.read(`exec trial/web -- ${mask} list`);
+  if (stdout !== "masked\n") throw new Fault("a copy does not have the masked rows", stdout + stderr);
+  await aether("app expire trial --yes");
+  await eventually(45_000, 1_000, async () => {
+    const { stdout: listed } = await site.terminal.read("volume list");
+    if (listed.includes("trial")) throw new Fault("a deleted copy has volumes", listed);
+  });
+}
+
 export async function fillStageAndUndo(scene: Scene): Promise<void> {
   await fillStage(scene, "");
   await scene.aether(`volume restore ${stageVolume(scene)} --undo --yes`);

@@ -72,6 +72,7 @@ export const fixedWalks = {
     "migrate:postgres@0",
     "git:take-over@0",
     "kill-leader:member@0",
+    "drill:copy@0",
     "drill:attach@0",
     "drill:set-address@0",
   ],

@@ -23,8 +23,10 @@ type KnownSnapshot = KnownSet<Snapshot> & { readonly name: string };
 
 const chooseMembers = (world: World, command: SnapshotCommand) => listSnapshotMembers(world, scopeOf(command)).members;
 
+export const snapshotRule = SnapshotApplication.decidedBy(withMembers(decideSnapshot, chooseMembers));
+
 export const snapshotSetRules = [
-  SnapshotApplication.decidedBy(withMembers(decideSnapshot, chooseMembers)),
+  snapshotRule,
   RevertApplication.decidedBy(withMembers<RevertCommand>(decideRevert, chooseMembers)),
 ];
 
