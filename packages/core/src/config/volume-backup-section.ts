@@ -38,7 +38,7 @@ export const volumeBackup = is.struct({
     is.optional(is.choice(["snapshot", "live"], "snapshot or live")),
     '"live"',
     volumeBackupDefaults.method,
-    "Whether a backup reads a copy made while the instance is frozen, or the live files.",
+    "Whether a backup freezes the instance for the last changes, or holds only the live files.",
   ),
   max_pause: key(line, '"1m"', volumeBackupDefaults.max_pause, "How long an instance may be frozen. Then the backup fails."),
   keep_hourly: key(count, "24", "0", "Keeps the last backup of so many hours that have one. 0 turns this rule off."),

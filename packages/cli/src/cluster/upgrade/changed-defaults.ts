@@ -58,7 +58,7 @@ const ofWorkloads: readonly { readonly change: string; readonly appliesTo: (spec
     appliesTo: (spec) => hasRepository(spec) && spec.backup?.schedule === undefined,
   },
   {
-    change: 'backups freeze the instance to copy one moment; to read the live files, write method = "live"',
+    change: 'backups freeze the instance to copy its last changes; to read the live files, write method = "live"',
     appliesTo: (spec) => hasRepository(spec) && spec.backup?.method === undefined && spec.template.kind !== "vm",
   },
   {

@@ -45,7 +45,8 @@ const verbs = defineBackupCommands({
     },
     createSnapshot: {
       summary: "Keep a volume's present content beside it",
-      about: "A folder is copied while its instance is frozen. The hooks of [backup] run before and after.",
+      about:
+        "A folder is copied while its instance runs, which is frozen only for the last changes. The hooks of [backup] run before and after.",
       examples: [{ line: "aether volume snapshot create db.0.data --name before-upgrade", about: "" }],
     },
     listSnapshots: {

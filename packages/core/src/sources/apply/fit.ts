@@ -18,6 +18,8 @@ import { mayOverlap } from "../../scheduling/plan/overlap.ts";
 import { Spread, spreadKeyOf } from "../../scheduling/auction/spread.ts";
 import { needsSuccessor } from "../../scheduling/plan/succession.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
+import { explainBusyFile } from "../../storage/backup/busy-file.ts";
+import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { volumeDemand } from "../../storage/claim/volume-claims.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
@@ -103,6 +105,7 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
     const failures = trial.slots.flatMap((slot) => trial.place(slot) ?? []);
     instances += trial.slots.length;
     warnings.push(...trial.backups.warnings);
+    warnings.push(...volumesOfWorkload(world, demand.workload).flatMap(({ id }) => explainBusyFile(world, id)));
     const reasons = failures[0]?.list().map(tallyText);
     if (reasons === undefined) continue;
     const counts = {
@@ -112,7 +115,7 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
     };
     waiting.push({ name: demand.name, ...counts, reasons: reasons.length === 0 ? ["nodes: none is on duty"] : reasons });
   }
-  return { instances, complete: true, waiting, ...(warnings.length > 0 && { warnings }) };
+  return { instances, complete: true, waiting, ...(warnings.length > 0 && { warnings: [...new Set(warnings)] }) };
 }
 
 /** `answers`: as for {@link estimateFit}. That of the node that would drain only tells whether it makes backups. */

@@ -147,9 +147,14 @@ function decideReceipt(world: World, command: typeof ReportVolumeJob.Type, conte
   if ("outcome" in receipt) return { events: recordOutcome(world, job, receipt.outcome, context) };
   if ("reached" in receipt) {
     const { set } = job.row;
-    const nextStep = set?.passed === undefined ? "prepared" : "captured";
-    const isNew = set?.inStep === true && receipt.reached === nextStep && set.reached !== nextStep;
-    return isNew ? { events: [VolumeJobReached.of(id, { step: nextStep })] } : nothing;
+    const step = receipt.reached;
+    const isDue = {
+      read: set?.reached === undefined,
+      prepared: set?.passed !== "prepared",
+      captured: set?.passed === "prepared",
+    };
+    const isNew = set?.inStep === true && set.passed !== "captured" && set.reached !== step && isDue[step];
+    return isNew ? { events: [VolumeJobReached.of(id, { step })] } : nothing;
   }
   if ("staged" in receipt) {
     // `replacedBy` lists the volumes that a restore, a rollback or a clone writes. Other jobs have nothing to stage.

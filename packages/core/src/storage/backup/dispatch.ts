@@ -6,7 +6,7 @@ import { agentSupports } from "../../cluster/agent/state.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { computeScore, noBidText } from "../../workloads/bid/score.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
@@ -226,6 +226,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
     ...(borrowsClusterSecrets(world, volume, repositoryTask) && { usesClusterSecrets: true }),
     ...noted,
+    ...(capturesInPasses(world, job.row, node) && { inPasses: true as const }),
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row),
     ...setLabelTerms(world, job, node),
@@ -239,6 +240,11 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   };
   const withStorage = { ...terms, ...storageTerms(world, job.row, terms) };
   return VolumeJobOrdered.of(job.id, { terms: { ...withStorage, ...roundTerms(world, job, withStorage) } });
+}
+
+function capturesInPasses(world: World, { task, vm }: VolumeJobRow, node: string): boolean {
+  const captures = vm === undefined && (task.kind === "backup" || task.kind === "snapshot");
+  return captures && supports(world, "capturesInPasses") && agentSupports(world, node, "capturesInPasses");
 }
 
 /** An agent without `ownRepositories` needs the password of the shared repository, which may not have the policy's yet. */

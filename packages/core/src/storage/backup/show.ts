@@ -7,6 +7,7 @@ import { explainMisdated } from "./dates.ts";
 import { planDispatch } from "./dispatch.ts";
 import { jobsOf, swapObstacle } from "./review.ts";
 import type { CatalogShown, JobShown } from "./shapes.ts";
+import { explainBusyFile } from "./busy-file.ts";
 import { catalogOf, isOfWorkload } from "./state.ts";
 import { resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
@@ -79,6 +80,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     problems: [
       ...failures,
       ...explainMissingSecrets(jobs),
+      ...(failures.length === 0 ? explainBusyFile(world, volume) : []),
       ...(location === repository ? explainMisdated(world, volume) : []),
       ...overdue.map(({ task, waiting }) => `its scheduled ${task.kind} waits: ${waiting}`),
     ],

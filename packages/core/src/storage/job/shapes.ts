@@ -150,8 +150,8 @@ export type SetLabel = typeof SetLabel.Type;
 export const SetTask = Schema.Struct({ ...SetLabel.fields, workload: optional(text(128)) });
 export type SetTask = typeof SetTask.Type;
 
-/** The steps of a backup that its node reports, and all steps. backup/sets/advance.ts explains them. */
-export const CaptureStep = Schema.Literals(["prepared", "captured"]);
+/** The steps of a backup that its node reports, and all steps. backup/sets/advance.ts explains them. `read` needs feature level 9. */
+export const CaptureStep = Schema.Literals(["read", "prepared", "captured"]);
 export type CaptureStep = typeof CaptureStep.Type;
 export const SetStep = Schema.Literals([...CaptureStep.literals, "staged", "stopped", "ended"]);
 export type SetStep = typeof SetStep.Type;
@@ -288,6 +288,8 @@ export const Outcome = Schema.Struct({
   isSharedMissing: optional(Schema.Literal(true)),
   /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. */
   isRepositoryLocal: optional(Schema.Literal(true)),
+  /** A file that keeps changing makes the pause long, or has failed the job. Feature level 9. */
+  busyFile: optional(Schema.Struct({ path: BackupPath, bytes: Index })),
   /** Other volumes of its tenant that the repository has backups of. */
   others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),

@@ -3,6 +3,9 @@ import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluste
 import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showSets } from "@aether/core/internal/storage/backup/sets/routes";
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { estimateFit } from "@aether/core/internal/sources/apply/fit";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
@@ -38,6 +41,33 @@ describe("the backup of an application", () => {
     expect(passed(site.open("backup"))).toEqual(["captured"]);
     await site.upload(site.open("backup"));
     expect(site.sets().backups).toMatchObject([{ volumes: { length: 5 }, missing: [], oneMoment: true, obstacle: null }]);
+  });
+
+  it("runs no hook before all volumes have been read, also beside a job that skips that step", async () => {
+    const site = await deployed();
+    for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 9 });
+    await site.order("BackUpApplication", "shop");
+    const nextOrdered = () => site.open("backup").find(({ row }) => row.order !== null && row.set?.reached === undefined)!;
+    expect(nextOrdered().row.order?.inPasses).toBe(true);
+    for (const reached of ["prepared", "read", "read", "read"] as const) await report(site, nextOrdered().id, { reached });
+    expect(passed(site.open("backup"))).toEqual([undefined]);
+    await report(site, nextOrdered().id, { reached: "read" });
+    expect(passed(site.open("backup"))).toEqual(["read"]);
+    await site.reportAll(site.open("backup"), { reached: "prepared" });
+    expect(passed(site.open("backup"))).toEqual(["prepared"]);
+  });
+
+  it("warns of a large file that keeps changing, in the list and in a plan, until a backup meets none", async () => {
+    const site = await deployed();
+    const backup = { id: "5f3a9c1e", bytes: 1, addedBytes: 1, consistency: "frozen" } as const;
+    const demand = { name: "db", workload: "db", spec: site.world.get(workloads, "db")!.row.spec, needs: [] };
+    const warnings = () => [showCatalog(site.world, "db.0.data").problems, estimateFit(site.world, [demand], {}).warnings];
+    await report(site, await ask(site, { kind: "backup" }), { outcome: { backup, busyFile: { path: "rows", bytes: 2 ** 33 } } });
+    const warning = [expect.stringMatching(/^rows \(8 GiB\) in db.0.data keeps changing, .* move the volume/)];
+    expect(warnings()).toEqual([warning, warning]);
+    await site.reportAll(site.open("verify"), { outcome: {} });
+    await report(site, await ask(site, { kind: "backup" }), { outcome: { backup } });
+    expect(warnings()).toEqual([[], undefined]);
   });
 
   it("is not whole if one volume fails, and cannot be restored then", async () => {

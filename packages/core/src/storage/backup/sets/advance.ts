@@ -3,7 +3,8 @@
  *
  * | set     | step       | passed when                          | then                                                 |
  * |---------|------------|--------------------------------------|------------------------------------------------------|
- * | backup  | `prepared` | all have run their `before` hooks    | each node pauses its writers, and takes the snapshot |
+ * | backup  | `read`     | all have made their first passes     | the `before` hooks run                               |
+ * |         | `prepared` | all have run their `before` hooks    | each node pauses its writers, and takes the snapshot |
  * |         | `captured` | all have their snapshots             | the writers go on, and the snapshots are uploaded    |
  * | restore | `staged`   | all have their data beside a volume  | all instances are drained and stopped                |
  * |         | `stopped`  | no instance has one of the volumes   | all swap. This is the commit point                   |
@@ -50,8 +51,11 @@ function advanceBackup(world: World, jobs: readonly VolumeJob[], newId: string):
   const why = ended === undefined ? silent : describeEnd(ended);
   if (why !== undefined) return [...failAll(jobs, why), ...requestStandIns(jobs, newId)];
 
-  const step = jobs.some(({ row }) => row.set?.passed === "prepared") ? "captured" : "prepared";
-  return jobs.every(({ row }) => row.set?.reached === step) ? pass(jobs, step) : [];
+  const passed = jobs[0]?.row.set?.passed;
+  const step = passed === "prepared" ? "captured" : "prepared";
+  if (jobs.every(({ row }) => row.set?.reached === step)) return pass(jobs, step);
+  // A job without `inPasses` skips the step `read`.
+  return passed === undefined && jobs.every(({ row }) => row.set?.reached !== undefined) ? pass(jobs, "read") : [];
 }
 
 function explainSilence(world: World, { row }: VolumeJob): string | null {

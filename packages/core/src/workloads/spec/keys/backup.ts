@@ -131,7 +131,7 @@ const backupKeys = {
       is.oneOf(Method),
       '"live"',
       inherited(defaults.method),
-      "Whether the backup of a folder reads a copy made while the instance is frozen, or the live files. A machine's disk is never read live.",
+      "Whether the backup of a folder freezes the instance for the last changes, or holds only the live files. A machine's disk is never read live.",
     ),
     stored: field("method", optional(Method)),
     tenants: free,
@@ -141,7 +141,7 @@ const backupKeys = {
       is.duration(0, 600_000),
       '"20s"',
       inherited(defaults.max_pause),
-      "How long the instance may be frozen while a snapshot is copied.",
+      "How long the instance may be frozen while the last changes are copied.",
     ),
     // This value, and that of `verify_percent`, stand for a key that is not written. See `overrides`.
     stored: field("maxPauseMs", between(0, 600_000), { default: 5_000 }),

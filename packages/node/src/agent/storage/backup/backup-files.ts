@@ -1,16 +1,13 @@
-/** Lists the files of a backup. Paths are bytes in a latin1 string, without a slash at either end. */
+/** Lists the files of one of restic's snapshots. Paths are bytes in a latin1 string, without a slash at either end. */
 import { bytesOf } from "@aether/core/internal/storage/job/backup-path";
+import type { Item } from "../capture/tree.ts";
 import { asCount, parseMessage } from "./restic-output.ts";
 import type { Restic } from "./restic.ts";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 
-export interface Entry {
-  readonly path: string;
-  readonly type: "file" | "folder" | "link" | "other";
-  readonly bytes: number;
+export interface Entry extends Item {
   /** Its permission bits. */
   readonly mode: number;
-  readonly modifiedAt: number;
 }
 
 const types: ReadonlyMap<unknown, Entry["type"]> = new Map([
@@ -46,7 +43,15 @@ export async function* listEntries(
   let linesToSkip = 0;
   try {
     for await (const line of list(["--json"])) {
-      const { struct_type: kind, path: name, type, size, mode, mtime } = parseMessage(Buffer.from(line, "latin1").toString());
+      const {
+        struct_type: kind,
+        path: name,
+        type,
+        size,
+        mode,
+        mtime,
+        ctime,
+      } = parseMessage(Buffer.from(line, "latin1").toString());
       if (kind !== "node" || typeof name !== "string") continue;
       const lineCount = name.split("\n").length;
       let bytes = bytesOf(name);
@@ -62,22 +67,12 @@ export async function* listEntries(
         bytes: asCount(size),
         mode: asCount(mode) % 0o1000,
         modifiedAt,
+        changedAt: asCount(Date.parse(String(ctime))),
       };
     }
   } finally {
     await plain.return(undefined);
   }
-}
-
-/** By path, those that the backup has. */
-export async function findEntries(restic: Restic, id: string, paths: readonly string[]): Promise<ReadonlyMap<string, Entry>> {
-  const wanted = new Set(paths);
-  const found = new Map<string, Entry>();
-  for await (const entry of listEntries(restic, id, paths, false)) {
-    if (wanted.has(entry.path)) found.set(entry.path, entry);
-    if (found.size === wanted.size) break;
-  }
-  return found;
 }
 
 const asciiOf = (text: string): string => text.replaceAll(/[^ -~]/g, "");

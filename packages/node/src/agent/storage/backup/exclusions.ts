@@ -4,12 +4,10 @@
  */
 import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { excludedMax } from "@aether/core/internal/storage/job/limits";
+import { literalPattern } from "../capture/tree.ts";
 import type { Stored } from "./restic-output.ts";
 
 type Tagged = Pick<Stored, "id" | "tags">;
-
-/** restic takes every path for a pattern of Go's filepath.Match, in which a backslash makes the next character plain. */
-export const literalPattern = (path: string): string => path.replaceAll(/[\\*?[\]]/g, "\\$&");
 
 /** restic matches the patterns against absolute paths, so `top` must be free of links. A tag can hold no comma, hence the encoding. */
 export const exclusionWords = (top: string, folders: readonly string[]): readonly string[] =>

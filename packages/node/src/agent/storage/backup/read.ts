@@ -2,14 +2,15 @@
 import { once } from "node:events";
 import { formatBackupPath, isBelow, parseBackupPath, type BackupFile } from "@aether/core/internal/storage/job/backup-path";
 import { awaitsReaderStep, leftOutCode } from "@aether/core/internal/storage/job/limits";
-import { padding, readTar, tarEnd, tarHeader, tarTypes } from "../../../host/tar.ts";
+import { padding, tarEnd, tarHeader, tarTypes } from "../../../host/tar.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { findEntries, listEntries, withLastArguments, type Entry } from "./backup-files.ts";
+import type { Entry } from "./backup-files.ts";
 import { excludedIn, LeftOut, NotInBackup, notInBackup, Unreadable } from "./exclusions.ts";
 import type { Job } from "./job.ts";
 import type { Reader } from "./reader.ts";
 import type { Restic } from "./restic.ts";
-import { findBackup, type Source } from "./restore.ts";
+import { findBackup } from "./restore.ts";
+import { findFiles, listFiles, readFile, readFolder, type Source } from "./stored-files.ts";
 
 const notFoundCode = 3;
 /** A reader that takes nothing for so long, as one behind a pager, must not hold up backups. */
@@ -75,8 +76,7 @@ const lineOf = (file: BackupFile): string => `${JSON.stringify(file)}\n`;
 
 async function* listing(restic: Restic, source: Source, path: string, isRecursive: boolean): AsyncGenerator<string> {
   let isFound = path === "";
-  // The backup of an empty volume holds a placeholder.
-  for await (const entry of source.tags.has("empty") ? [] : listEntries(restic, source.id, [path], isRecursive)) {
+  for await (const entry of listFiles(restic, source, [path], isRecursive)) {
     isFound = true;
     if (entry.path !== path || entry.type !== "folder") yield lineOf(describe(entry));
   }
@@ -98,35 +98,24 @@ const describe = ({ path, type, bytes, mode, modifiedAt }: Entry): BackupFile =>
 
 /** As a copy from an instance: a file is one entry, and a folder is "./" and what is below it. */
 async function* archive(restic: Restic, source: Source, path: string): AsyncGenerator<Buffer> {
-  const top: Entry = { path, type: "folder", bytes: 0, mode: 0o700, modifiedAt: 0 };
-  const isEmpty = source.tags.has("empty");
-  const found = path === "" || isEmpty ? undefined : (await findEntries(restic, source.id, [path])).get(path);
-  const entry = path === "" ? top : found;
+  const top = { type: "folder", mode: 0o700, modifiedAt: 0 } as const;
+  const entry = path === "" ? top : (await findFiles(restic, source, [path])).get(path);
   if (entry === undefined) throw notInBackup(source, path);
   if (entry.type !== "file" && entry.type !== "folder")
     throw new NotInBackup(`${formatBackupPath(path)} is no file or folder; take the folder that holds it`);
 
-  const dump = restic.output(["dump", "--no-lock", source.id], withLastArguments(`/${path}`));
   const header = { mode: entry.mode, mtimeS: Math.floor(entry.modifiedAt / 1_000) };
   if (entry.type === "file") {
     yield tarHeader({ ...header, name: "./file", size: entry.bytes });
-    yield* exactly(dump, entry.bytes);
+    yield* exactly(readFile(restic, entry), entry.bytes);
   } else {
     yield tarHeader({ ...header, name: "./", type: tarTypes.folder });
-    if (!isEmpty) yield* below(dump, path);
+    for await (const { body, name, ...inner } of readFolder(restic, source, path)) {
+      yield tarHeader({ ...inner, name: `./${path === "" ? name : name.slice(path.length + 1)}` });
+      yield* exactly(body, inner.size);
+    }
   }
   yield tarEnd;
-}
-
-/** restic names the entries of its archive from the top of the backup. */
-async function* below(dump: AsyncIterable<Buffer>, folder: string): AsyncGenerator<Buffer> {
-  for await (const { body, ...entry } of readTar(dump)) {
-    const name = entry.name.replace(/^\/+/, "").replace(/\/$/, "");
-    if (name === folder) continue;
-    if (!isBelow(name, folder)) throw new Error("restic has given a file of another folder");
-    yield tarHeader({ ...entry, name: `./${folder === "" ? name : name.slice(folder.length + 1)}` });
-    yield* exactly(body, entry.size);
-  }
 }
 
 /** The body of a tar entry, with its padding. */

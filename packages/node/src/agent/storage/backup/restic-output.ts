@@ -16,6 +16,10 @@ export interface Stored {
   readonly tags: ReadonlyMap<string, string>;
   /** Its repository, if that is below the address. */
   readonly repository?: string;
+  /** Of a backup in passes: the ids of both its snapshots (two-parts.ts). */
+  readonly parts?: readonly string[];
+  /** With it, the snapshot `id` has only the changes since this one. */
+  readonly firstPart?: string;
 }
 
 export interface Omission {

@@ -35,6 +35,7 @@ import {
 import { watchSilence } from "./silence.ts";
 import { prepareSsh } from "./ssh.ts";
 import { removeStaleLocks, type LockEvidence } from "./stale-locks.ts";
+import { joinBackups } from "./two-parts.ts";
 
 export interface ResticSetting extends LockEvidence {
   readonly repository: Repository;
@@ -238,8 +239,13 @@ export class Restic {
     }
   }
 
-  /** Oldest first. It takes no lock, so it also works during a prune and with keys that only read. */
+  /** The backups, oldest first. */
   async list(...filter: readonly string[]): Promise<readonly Stored[]> {
+    return joinBackups(await this.listSnapshots(...filter));
+  }
+
+  /** Oldest first. It takes no lock, so it also works during a prune and with keys that only read. */
+  async listSnapshots(...filter: readonly string[]): Promise<readonly Stored[]> {
     return storedIn(await this.run(["snapshots", "--json", "--no-lock", ...filter]));
   }
 

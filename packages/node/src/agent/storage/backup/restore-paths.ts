@@ -8,13 +8,13 @@ import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/interna
 import { databaseHeaderBytes, listJournalEndings } from "@aether/core/internal/storage/job/journal-files";
 import { noData } from "../drivers/content.ts";
 import { copyTree } from "../drivers/folder-content.ts";
-import { findEntries, withLastArguments } from "./backup-files.ts";
-import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
+import { excludedIn, notInBackup } from "./exclusions.ts";
 import { graft } from "./graft.ts";
 import type { Job } from "./job.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Restic } from "./restic.ts";
-import { findBackup, keepExcluded, noteOriginOf, restoreFiles, type Source } from "./restore.ts";
+import { findBackup, keepExcluded, noteOriginOf } from "./restore.ts";
+import { findFiles, readFile, restoreFiles, type Source, type StoredFile } from "./stored-files.ts";
 import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
 
 /** `endings`: those of a database's journals, which are restored or removed with it. */
@@ -33,10 +33,8 @@ export async function restorePaths(job: Job, from: string, backup: string, writt
   await driver.replace(volume, sizeBytes, "folder", async (stage) => {
     const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);
     job.reportProgress({ step: "restoring and verifying" });
-    await job.withRoom(async (signal) => {
-      const through = withLastArguments(...items.flatMap(pathsOf).map((path) => `--include=/${literalPattern(path)}`));
-      await restoreFiles({ ...job, signal }, await job.restic(signal), source.id, downloaded, { through });
-    });
+    const only = items.flatMap(pathsOf);
+    await job.withRoom(async (signal) => restoreFiles(await job.restic(signal), source, downloaded, { signal, only }));
     await noteOriginOf(job, source, stage);
     await job.awaitSwap();
     const present = await driver.attachReader(volume);
@@ -60,24 +58,24 @@ const pathsOf = ({ path, endings }: Item): readonly string[] => [path, ...ending
 async function findItems(job: Job, restic: Restic, source: Source, written: readonly string[]): Promise<readonly Item[]> {
   const paths = written.map((each) => parseBackupPath(each) ?? "").toSorted();
   if (paths.includes("")) throw new Error("the path must lie below the top of the volume");
-  const entries = source.tags.has("empty") ? undefined : await findEntries(restic, source.id, paths);
+  const entries = await findFiles(restic, source, paths);
   const items: Item[] = [];
   for (const path of paths) {
     if (items.some((item) => pathsOf(item).includes(path) || isBelow(path, item.path))) continue;
-    const entry = entries?.get(path);
+    const entry = entries.get(path);
     if (entry === undefined) {
       const { message } = notInBackup(source, path);
       throw new Error(`${message}; see: aether volume backup show ${job.order.volume} --backup ${source.id.slice(0, 8)}`);
     }
-    const endings = entry.type === "file" ? listJournalEndings(path, await readHeader(restic, source, path)) : [];
+    const endings = entry.type === "file" ? listJournalEndings(path, await readHeader(restic, entry)) : [];
     items.push({ path, endings });
   }
   return items;
 }
 
-async function readHeader(restic: Restic, { id }: Source, path: string): Promise<string> {
+async function readHeader(restic: Restic, file: StoredFile): Promise<string> {
   let header = "";
-  for await (const piece of restic.output(["dump", "--no-lock", id], withLastArguments(`/${path}`))) {
+  for await (const piece of readFile(restic, file)) {
     header += piece.toString("latin1", 0, databaseHeaderBytes);
     if (header.length >= databaseHeaderBytes) break;
   }

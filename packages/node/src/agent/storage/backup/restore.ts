@@ -7,20 +7,17 @@ import { textIn } from "@aether/system/internal/read-or-empty";
 import type { Disk } from "../drivers/content.ts";
 import { refuseForeignData } from "../drivers/data-notes.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
-import { excludedIn } from "./exclusions.ts";
+import { excludedIn, notInBackup } from "./exclusions.ts";
 import { unpackSecrets } from "./data-secrets.ts";
 import { graft } from "./graft.ts";
-import { digHoles } from "./holes.ts";
 import { diskFile, type Job } from "./job.ts";
 import { disksOf } from "./machine-tags.ts";
 import { claimBackups } from "./ownership.ts";
 import { keepReplacedData } from "./replaced-data.ts";
-import type { Stored } from "./restic-output.ts";
-import type { Call, Restic } from "./restic.ts";
+import type { Restic } from "./restic.ts";
+import { findFiles, restoreFiles, type Source } from "./stored-files.ts";
 import { noteOriginal } from "../volumes/originals.ts";
 import { isId } from "../../workloads/tasks/view.ts";
-
-export type Source = Pick<Stored, "id" | "host" | "tags">;
 
 export async function restore(job: Job, from: string, backup: string): Promise<void> {
   const { volume, sizeBytes, machine, root, tenant, node, location } = job.order;
@@ -108,7 +105,7 @@ export async function findBackup(job: Job, from: string, backup: string): Promis
 }
 
 /** restic 0.14 tells no progress of a restore, but the kernel counts what it writes. */
-async function download(job: Job, restic: Restic, { id, tags }: Source, { type, path }: Disk): Promise<void> {
+async function download(job: Job, restic: Restic, source: Source, { type, path }: Disk): Promise<void> {
   let pid = 0;
   const onStart = (started: number): void => void (pid = started);
   const reportProgress = (): void => {
@@ -122,15 +119,17 @@ async function download(job: Job, restic: Restic, { id, tags }: Source, { type, 
   try {
     // A machine gets only the content of known files: the backup may be a container's, with links to the node's files.
     if (job.order.machine) {
-      for (const name of type === "device" ? [diskFile] : await listMachineFiles(restic, id)) {
+      const files = await findFiles(restic, source, type === "device" ? [diskFile] : [diskFile, ...Object.values(firmwareFiles)]);
+      if (files.size === 0) throw notInBackup(source, diskFile);
+      for (const [name, { snapshot, storedPath }] of files) {
         const output = type === "device" ? { through: ['exec "$@" >"$0"', path] as const } : { into: join(path, name) };
-        await restic.read(["dump", id, `/${name}`], { ...output, onStart });
+        await restic.read(["dump", snapshot, `/${storedPath}`], { ...output, onStart });
       }
-    } else if (!tags.has("empty")) await restoreFiles(job, restic, id, path, { onStart });
+    } else await restoreFiles(restic, source, path, { signal: job.signal, onStart });
   } finally {
     clearInterval(timer);
   }
-  if (!job.order.machine) await setRoot(path, tags.get("root") ?? "");
+  if (!job.order.machine) await setRoot(path, source.tags.get("root") ?? "");
 }
 
 /** `root` is UID:GID:MODE. Anything else changes nothing. */
@@ -140,25 +139,4 @@ async function setRoot(path: string, root: string): Promise<void> {
   if (process.getuid?.() === 0) await runTool("chown", [`+${uid}:+${gid}`, "--", path]);
   // Five digits also clear the bits that a folder has inherited.
   await runTool("chmod", [mode.padStart(5, "0"), "--", path]);
-}
-
-/** The disk and the state of its firmware. A backup with neither fails at the dump of the disk. */
-async function listMachineFiles(restic: Restic, id: string): Promise<readonly string[]> {
-  const names = [diskFile, ...Object.values(firmwareFiles)];
-  const listed = (await restic.read(["ls", id, ...names.map((name) => `/${name}`)])).split("\n");
-  const found = names.filter((name) => listed.includes(`/${name}`));
-  return found.length === 0 ? [diskFile] : found;
-}
-
-/** `--sparse` came with restic 0.15. */
-export async function restoreFiles(job: Job, restic: Restic, id: string, path: string, call: Call): Promise<void> {
-  const words = ["restore", id, "--target", path, "--verify"];
-  if ((await restic.run(["help", "restore"])).includes("--sparse")) return void (await restic.read([...words, "--sparse"], call));
-  await restic.read(words, call).catch((error: Error) => {
-    if (!error.message.includes("a disk is full")) throw error;
-    throw new Error(`restic 0.14 needs room for the holes of sparse files too, and 0.15 does not; ${error.message}`, {
-      cause: error,
-    });
-  });
-  await digHoles(path, job.signal);
 }

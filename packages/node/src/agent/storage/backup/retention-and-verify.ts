@@ -8,8 +8,8 @@ import { hostOf, type Job } from "./job.ts";
 import { machineOf, volumesOf } from "./machine-tags.ts";
 import { applicationOf, backupsFor, claimBackups, isRemovable, listMissedSets, type Claimed } from "./ownership.ts";
 import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
-import { lacksRepository, type Restic } from "./restic.ts";
 import { listSpentNotes, markLeftBehind } from "./restore-notes.ts";
+import { listLoneParts, partsOf } from "./two-parts.ts";
 
 export async function list(job: Job, from: string): Promise<void> {
   const { tenant, storage } = job.order;
@@ -52,8 +52,10 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   job.outcome.verifiedPercent = percent;
 
   const removes = isUpkeep && Object.keys(policy.keep).length > 0;
+  if (isUpkeep) await forgetLoneParts(job);
   if (removes) {
     await applyRetention(job, all, hostOf(vm?.instance ?? volume, tenant), from);
+    await forgetLoneParts(job);
     all = await forgetSpent(job, (await job.repositories.list()).all, from);
   }
   // The catalog loses the forgotten backups also if a prune fails.
@@ -112,9 +114,17 @@ async function forgetSpent(job: Job, all: readonly Stored[], from: string): Prom
   return all.filter(({ id }) => !spent.some((each) => each.id === id));
 }
 
+/** restic's rules would count the first part that a failed job has left, and they remove only the first part of a backup. */
+async function forgetLoneParts(job: Job): Promise<void> {
+  const { volume, vm, tenant, cluster } = job.order;
+  if (vm !== undefined) return;
+  const restic = await job.restic();
+  const lone = listLoneParts(await restic.listSnapshots("--tag", `cluster=${cluster}`), hostOf(volume, tenant));
+  if (lone.length > 0) await restic.run(["forget", ...lone.map(({ id }) => id)]);
+}
+
 async function forget(job: Job, backups: readonly Stored[]): Promise<void> {
-  for (const [name, group] of Map.groupBy(backups, repositoryOf))
-    await runIn(job, name, ["forget", ...group.map(({ id }) => id)]);
+  for (const [name, group] of Map.groupBy(backups, repositoryOf)) await runIn(job, name, ["forget", ...group.flatMap(partsOf)]);
 }
 
 /**
@@ -137,12 +147,6 @@ function retentionScope(order: JobOrder, stored: readonly Stored[], removable: r
   const selection = jobTagsOf(ours).flatMap((tag) => (spared.has(tag) ? [] : ["--tag", `cluster=${cluster},${tag}`]));
   return selection.length === 0 ? null : [...selection, ...protection];
 }
-
-export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[]> =>
-  restic.list(...filter).catch((error: unknown) => {
-    if (lacksRepository(error)) return [];
-    throw error;
-  });
 
 export const listed = (stored: readonly Claimed[]) =>
   stored.slice(-backupsListedMax).map((each) => {

@@ -70,7 +70,7 @@ async function startNode(maxPauseMs: number, mounted = names) {
   }
   return {
     order,
-    pass: (passed?: SetStep) => order(set.id, { kind: "backup" }, { set: { ...set, ...(passed && { passed }) } }),
+    pass: (passed?: SetStep) => order(set.id, { kind: "backup" }, { inPasses: true, set: { ...set, ...(passed && { passed }) } }),
     async reach(reached: SetStep): Promise<void> {
       await expect.poll(reports, patiently).toMatchObject(names.map(() => ({ reached })));
     },
@@ -86,6 +86,8 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
   it("share one pause from the first step to the second, and stay in the repository while the leader says so", async () => {
     const node = await startNode(60_000);
     node.pass();
+    await node.reach("read");
+    node.pass("read");
     await node.reach("prepared");
     expect(node.isPaused()).toBe(false);
     node.pass("prepared");
@@ -112,6 +114,8 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
   it("pass both steps also where no instance has the volume", async () => {
     const node = await startNode(60_000, ["left"]);
     node.pass();
+    await node.reach("read");
+    node.pass("read");
     await node.reach("prepared");
     node.pass("prepared");
     await node.reach("captured");
@@ -121,8 +125,10 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
   });
 
   it("let the instance go on, and fail, if the leader is not heard within max_pause", async () => {
-    const node = await startNode(1_000);
+    const node = await startNode(2_000);
     node.pass();
+    await node.reach("read");
+    node.pass("read");
     await node.reach("prepared");
     node.pass("prepared");
     expect(await node.end()).toEqual(names.map(() => ({ fault: expect.stringContaining("raise max_pause") })));

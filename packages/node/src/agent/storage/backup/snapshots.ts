@@ -1,12 +1,15 @@
 /** Jobs on the snapshots that a volume's driver keeps. */
+import { join } from "node:path";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
-import { hasNewWriter, whileAllPaused, type Writer } from "../replication/pause.ts";
-import type { Task } from "../../workloads/runtime/runtime.ts";
+import { joinParts } from "../capture/parts.ts";
+import { inFolder, listInodes, runIn } from "../capture/tree.ts";
 import { noSnapshot } from "../drivers/content.ts";
+import { copyTree, FolderContent } from "../drivers/folder-content.ts";
 import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
-import { betweenHooks } from "./hooks.ts";
 import { isPooled, type Job } from "./job.ts";
 import { flushVolume, sharesFileTimes } from "./mapped-files.ts";
+import { captureMoment, refuseSecondMoment } from "./moment.ts";
+import { beginCapture, canReadInPasses, endCapture, entranceOf } from "./passes.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 
 export async function snapshot(job: Job, name = snapshotName(job)): Promise<void> {
@@ -19,39 +22,71 @@ export async function snapshot(job: Job, name = snapshotName(job)): Promise<void
   for (const old of expired) await driver.deleteSnapshot(volume, old);
 }
 
+/** This volume's part of an application's snapshot. If the set breaks, the part is deleted, because no catalog would list it. */
+export async function snapshotInStep(job: Job, name: string): Promise<void> {
+  const driver = await job.driver();
+  try {
+    await job.withRoom(() => refuseIfLow(driver, job.order));
+    job.outcome.snapshot = { name, consistency: await takeSnapshot(job, name) };
+  } catch (error) {
+    await driver.deleteSnapshot(job.order.volume, name);
+    throw error;
+  }
+}
+
 /** An existing snapshot of that name is deleted first: it is from an interrupted attempt, and its consistency is unknown. */
 export async function takeSnapshot(job: Job, name: string): Promise<Consistency> {
+  refuseSecondMoment(job);
   const driver = await job.driver();
-  const { volume, policy } = job.order;
-  let consistency: Consistency = job.writer() === undefined ? "stopped" : "snapshot";
+  const { volume } = job.order;
   await driver.deleteSnapshot(volume, name);
-  await betweenHooks(job, async () => {
-    job.reportProgress({ step: "taking a snapshot" });
-    if (sharesFileTimes(job)) await flushVolume(job);
-    await driver.takeSnapshot(volume, name, async (work) => {
-      const copy = (over: AbortSignal) => job.withRoom((signal) => work(AbortSignal.any([over, signal])));
-      if (job.writer() === undefined) return copy(job.signal).finally(job.restartOnWriter()).then(job.refuseIfMoved);
-      const writers = locateWriters(job);
-      if (writers.some(({ pid }) => pid === undefined))
-        throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
-      consistency = "frozen";
-      await whileAllPaused(writers, policy.maxPauseMs, (over) =>
-        copy(over).catch((error: unknown) => {
-          throw over.aborted ? over.reason : error;
-        }),
-      );
-      if (hasNewWriter(writers, locateWriters(job)))
-        throw new Error("another instance has started while the files were copied; try again");
+  if (!(driver instanceof FolderContent))
+    return captureMoment(job, {
+      isAtomic: true,
+      prepare: async () => void (sharesFileTimes(job) && (await flushVolume(job))),
+      take: () => driver.takeSnapshot(volume, name),
     });
+  let consistency: Consistency = "stopped";
+  await driver.fillSnapshot(volume, name, async (data, scratch) => {
+    const isInPasses = job.writer() !== undefined && (await canReadInPasses(job));
+    consistency = await (isInPasses ? copyInPasses(job, data, scratch) : copyAtOnce(job, data));
   });
   return consistency;
 }
 
-/** A user that only reads an application's volume need not be paused. */
-export function locateWriters({ writers, launcher, order }: Job): readonly Writer[] {
-  const onlyReads = ({ template }: Task): boolean =>
-    template.volumes.some(({ ofApplication, readOnly }) => ofApplication?.id === order.volume && readOnly === true);
-  return writers().flatMap((task) => (onlyReads(task) ? [] : launcher.locate(task)));
+async function copyInPasses(job: Job, data: string, scratch: string): Promise<Consistency> {
+  const first = join(scratch, "first");
+  const capture = await beginCapture(job, scratch, []);
+  const live = { path: await job.place(), enter: entranceOf(job), exclude: [], isLive: true };
+  job.reportProgress({ step: "copying the files" });
+  await job.withRoom((signal) => runIn({ ...live, signal }, ["cp", "-a", "--reflink=auto", "-T", "--", ".", first]));
+  // The copy may lack a folder that is asked for, as a live tree may.
+  const copy = { ...live, path: first, enter: inFolder, signal: job.signal };
+  const { folder, consistency } = await endCapture(job, capture, {
+    hasGaps: false,
+    async *list(from, isRecursive) {
+      // A copy's ctime is not the original's.
+      for await (const { changedAt: _own, ...item } of listInodes(copy, { from, isFlat: !isRecursive })) yield item;
+    },
+  });
+  await joinParts(first, folder, data, job.signal);
+  return consistency;
+}
+
+/** Without a writer the copy is made before a set's other writers are paused. It is of their moment unless a writer comes. */
+async function copyAtOnce(job: Job, data: string): Promise<Consistency> {
+  const place = await job.place();
+  const copy = (pauseEnded: AbortSignal) =>
+    job.withRoom((signal) => copyTree(place, data, AbortSignal.any([pauseEnded, signal])));
+  if (job.writer() !== undefined) return captureMoment(job, { take: copy });
+  const stopWatching = job.restartOnWriter();
+  try {
+    job.reportProgress({ step: "copying the files" });
+    await copy(job.signal);
+    return await captureMoment(job, { take: () => Promise.resolve() });
+  } finally {
+    stopWatching();
+  }
 }
 
 export async function rollBack(job: Job, name: string): Promise<void> {

@@ -36,12 +36,21 @@ export abstract class FolderContent implements VolumeContent {
 
   async takeSnapshot(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
     const place = await this.locate(id);
+    await this.fillSnapshot(id, name, (data) => hold((over) => copyTree(place, data, over)));
+  }
+
+  /** `fill` makes the folder `data`, with the volume's content. `scratch` is an empty folder on the same file system. */
+  async fillSnapshot(id: string, name: string, fill: (data: string, scratch: string) => Promise<void>): Promise<void> {
+    const place = await this.locate(id);
     const snapshot = join(snapshotsFolder(place), checkedName(name));
     await finishRestore(place);
     if (await isFolder(snapshot)) return;
     if (!(await isFolder(place))) throw noData(id);
     await makeFolder(snapshotsFolder(place));
-    await publish(place, snapshot, (temporary) => hold((over) => copyTree(place, join(temporary, "data"), over)));
+    await publish(place, snapshot, async (temporary) => {
+      await makeFolder(`${temporary}.work`);
+      await fill(join(temporary, "data"), `${temporary}.work`);
+    });
   }
 
   /** Has the next swap turn the data that it replaces into this snapshot, without a copy. Until then the snapshot is an empty folder. */

@@ -1,6 +1,6 @@
 /** Stores a machine's tree with restic, and makes sure that restic has read no placeholder. */
 import { afterRestoreTags } from "../after-restore.ts";
-import { forgetAttempts } from "../backup.ts";
+import { forgetAttempts } from "../upload.ts";
 import { hostOf, type Job } from "../job.ts";
 import { asCount, parseMessage, shortId } from "../restic-output.ts";
 import { isIncomplete, timeText, type Restic } from "../restic.ts";

@@ -67,6 +67,8 @@ export interface JobSetting {
   /** For a job on volumes of several drivers. */
   readonly drivers?: Readonly<Record<string, DiskDriver>>;
   readonly instance: () => Instance | undefined;
+  /** The end of the job's id. Default: a number that is new in this process. */
+  readonly name?: string;
   /** An agent that died has begun the job. */
   readonly isResumed?: true;
   /** The value that the members give for the repository's password. */
@@ -106,7 +108,7 @@ export function startJob(setting: JobSetting, task: JobTask, changes: Partial<Jo
   jobCount += 1;
   const runner = new JobRunner(
     portsOf(setting),
-    `${order.volume}.${jobCount}`,
+    `${order.volume}.${setting.name ?? jobCount}`,
     order,
     isResumed ? { order, owesHook: false, outcome: null } : null,
   );
