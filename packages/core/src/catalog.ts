@@ -243,6 +243,7 @@ const entries = [
   ["VolumeNamed", { noun: "volume", times: [] }],
   ["VolumeMountsChanged", { noun: "volume", times: [] }],
   ["VolumeLeftByDrain", { noun: "volume", times: [] }],
+  ["VolumeLimited", { noun: "volume", times: [] }],
   ["DrbdConfigured", { noun: "volume", times: [] }],
   ["DrbdCopyAdded", { noun: "volume", times: [] }],
   ["DrbdCopyMarked", { noun: "volume", times: [] }],

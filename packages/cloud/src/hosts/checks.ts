@@ -15,6 +15,7 @@ import { daemonOn, dialFrom, dialFromHere, listenOn, routeOf, type Listener } fr
 import { isOn } from "./power.ts";
 import { checkTunnelPort } from "./tunnel-checks.ts";
 import { checkHostFacts } from "./verdicts.ts";
+import { inspectDataDisk } from "./data-disk.ts";
 
 export const hostCheckNames: readonly string[] = [
   "login",
@@ -28,6 +29,7 @@ export const hostCheckNames: readonly string[] = [
   "rsync",
   "memory",
   "disk",
+  "data disk",
   "sync time",
   "clock",
   "leftovers",
@@ -148,6 +150,8 @@ async function examine(
 ): Promise<Examined> {
   const { logins, settings } = instances.options;
   const withoutLogin = (check: PreflightCheck): Examined => ({ host, checks: [check], canDial: false, listener: null });
+  if (host.login === null && host.dataDisk !== undefined)
+    return withoutLogin(refused("data disk", "it cannot be prepared without a login", mountByHand));
   if (host.login === null)
     return withoutLogin(
       warned("login", "none, so nothing is checked", `aether cluster host command ${host.name} prints what to run there`),
@@ -163,6 +167,7 @@ async function examine(
       hasPrivateNetwork: needs?.tunnelPort !== undefined,
       getsPackages: needs?.getsPackages === true,
     }),
+    ...(host.dataDisk === undefined ? [] : [await checkDataDisk(instances, host, host.dataDisk)]),
     ...(host.bundle === null ? [] : [checkBundle(host.bundle)]),
     ...(host.powerCommand === null ? [] : [await checkPower(instances, host)]),
   ];
@@ -174,6 +179,14 @@ async function examine(
 
 const checkBundle = (path: string): PreflightCheck =>
   existsSync(path) ? passed("bundle", path) : refused("bundle", `there is no ${path}`, "`aether cloud bundle FILE` makes one");
+
+const mountByHand = "mount the disk at /var/lib/aether yourself, and leave `data_disk` out";
+
+async function checkDataDisk({ options }: HostInstances, host: Host, disk: string): Promise<PreflightCheck> {
+  const state = await inspectDataDisk(options.logins, host, disk).catch(asAnswer);
+  if (state instanceof CloudFailure) return refused("data disk", state.message, `name an empty disk; or ${mountByHand}`);
+  return passed("data disk", state === "empty" ? `${disk} is empty, and will be formatted` : `${disk} is prepared`);
+}
 
 async function checkPower({ options }: HostInstances, host: Host): Promise<PreflightCheck> {
   const on = await isOn(host, options.env).catch(asAnswer);

@@ -55,7 +55,7 @@ const healFits = (value: string): boolean => {
   return ms >= healRangeMs[0] && ms <= healRangeMs[1];
 };
 
-/** Room for the system, the log, images and several volumes of a Compose project, each of which reserves 5 GiB. */
+/** Room for the system, the log, images and the volumes of a Compose project. */
 export const diskDefaultGiB = 40;
 /** Azure's largest disk for an operating system has 4095 GiB. */
 const diskRangeGiB = [10, 4095] as const;
@@ -111,7 +111,7 @@ export const cloud = struct({
     optional(truth),
     "true",
     inNewCluster("true"),
-    "Whether a new machine that runs workloads installs HAProxy, restic, rsync and, unless it has Docker, podman.",
+    "Whether a new machine that runs workloads installs HAProxy, restic, rsync, xfsprogs and, unless it has Docker, podman.",
   ),
   packages: key(
     list(packageNamePattern, "a package's name of 2 to 64 letters, digits and _ . + -"),

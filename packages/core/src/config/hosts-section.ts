@@ -65,6 +65,12 @@ export const hosts = struct({
     "one is made of this installation",
     "A file here that `aether cloud bundle` made for this machine's processor. Needed only for another processor, without an npm registry.",
   ),
+  data_disk: key(
+    optionalText(/^\/dev\/[\w/:.+-]{1,200}$/, "a path below /dev"),
+    '"/dev/disk/by-id/scsi-0HC_Volume_1234"',
+    "the data lies on the system's disk",
+    "An empty disk. Before the machine gets its node, the disk is formatted with XFS and mounted for all data. One that holds anything is refused.",
+  ),
   power_command: key(
     line,
     '"ipmitool -I lanplus -H 192.0.2.111 -U admin -E chassis power"',

@@ -18,6 +18,8 @@ export interface Host {
   /** A path on the operator's computer. */
   readonly bundle: string | null;
   readonly powerCommand: string | null;
+  /** The path of a device. */
+  readonly dataDisk?: string;
 }
 
 export interface HostsSettings {
@@ -42,6 +44,7 @@ export function toHost(entry: typeof hosts.Type, nodePort: number): Host {
     routes: Object.fromEntries(Object.entries(entry.routes ?? {}).map((pair) => pair.map(whole))),
     bundle: entry.bundle ?? null,
     powerCommand: entry.power_command ?? null,
+    ...(entry.data_disk !== undefined && { dataDisk: entry.data_disk }),
   };
 }
 
@@ -59,6 +62,7 @@ export function storedHosts({ inventory }: HostsSettings, references: Readonly<R
       peer_address: host.peerAddress,
       routes: routes.length === 0 ? null : routes.toSorted(),
       bundle: host.bundle,
+      ...(host.dataDisk !== undefined && { data_disk: host.dataDisk }),
       power_command: references[`hosts.${at}.power_command`] ?? host.powerCommand,
     };
     return Object.entries(keys).map(([key, value]) => [`${host.name}.${key}`, value]);

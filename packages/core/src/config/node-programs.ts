@@ -30,6 +30,7 @@ const packageOfProgram = {
   haproxy: { apt: "haproxy" },
   restic: { apt: "restic" },
   rsync: { apt: "rsync" },
+  "mkfs.xfs": { apt: "xfsprogs" },
 
   qemu: { apt: "qemu-system-x86", dnf: "qemu-kvm" },
   "qemu-img": { apt: "qemu-utils", dnf: "qemu-img" },
@@ -62,7 +63,7 @@ export const networkPrograms = {
 export const enginePrograms: readonly Program[] = ["crun", "netavark", "iptables", "update-ca-certificates", "podman"];
 
 /** With a container engine, these are `[cloud] standard_packages`. */
-export const standardPrograms: readonly Program[] = ["haproxy", "restic", "rsync"];
+export const standardPrograms: readonly Program[] = ["haproxy", "restic", "rsync", "mkfs.xfs"];
 
 export const isProgram = (name: string): name is Program => Object.hasOwn(packageOfProgram, name);
 

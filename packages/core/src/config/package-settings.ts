@@ -10,7 +10,7 @@ export interface PackageKeys {
 
 export interface WantedPackages {
   readonly network: NetworkTools;
-  /** A container engine, HAProxy, restic and rsync. */
+  /** A container engine, HAProxy, restic, rsync and xfsprogs. */
   readonly standard: boolean;
   /** By the names of the machine's distribution. */
   readonly further: readonly string[];

@@ -22,6 +22,8 @@ export const featureTable = {
   allSecretsWithData: { level: 9, title: "secrets that follow a Compose project again after a restore" },
   mergedComposeFiles: { level: 9, title: "records of the Compose override files that a git source reads" },
   guardedVolumes: { level: 9, agents: true, title: "volumes that keep their mounts, paths and owners" },
+  volumeLimits: { level: 9, agents: true, title: "sizes of folder volumes that are limits, and grow without a restart" },
+  dataDisks: { level: 9, title: "hosts with a `data_disk`" },
   keptRootDisks: { level: 9, agents: true, title: "root disks of machines and files of containers that outlast a restart" },
   processUsers: { level: 9, agents: true, title: "a user for each application's processes" },
   requiredVolumes: { level: 9, agents: true, title: "checks of an image's volumes before a container is replaced" },

@@ -34,8 +34,11 @@ export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefi
 }
 
 /** "39 MiB (195 %)". Undefined if the volume's node has not measured it. */
-export const usageText = ({ usedBytes, sizeBytes }: VolumeShown): string | undefined =>
-  usedBytes === undefined ? undefined : `${sizeText(usedBytes)} (${Math.floor((100 * usedBytes) / sizeBytes)} %)`;
+export function usageText({ usedBytes, sizeBytes }: VolumeShown): string | undefined {
+  if (usedBytes === undefined) return undefined;
+  if (sizeBytes === 0) return sizeText(usedBytes);
+  return `${sizeText(usedBytes)} (${Math.floor((100 * usedBytes) / sizeBytes)} %)`;
+}
 
 const prepositions = { reserved: "for", attaching: "to", attached: "to", detaching: "from" };
 const attachmentTones = { reserved: "idle", attaching: "busy", attached: "good", detaching: "busy" } as const;

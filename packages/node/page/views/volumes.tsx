@@ -23,6 +23,7 @@ import { estimateLoss, usageText, volumeState } from "../text/volumes.ts";
 import { sentenceCase, sizeText } from "../text/words.ts";
 import { nameCell, shownName } from "@aether/core/internal/workloads/names/words";
 import { toneOf } from "../text/tones.ts";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 type List<T> = { readonly volumes: readonly T[] };
 
@@ -122,7 +123,7 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
         "Could lose": ({ volume, catalog }) => volume && <CouldLose volume={volume} catalog={catalog} />,
         State: ({ volume }) => <VolumeStatus of={volume} />,
         Node: ({ volume }) => volume?.node,
-        Size: ({ volume }) => volume && <span class="status">{`${sizeText(volume.sizeBytes)}, ${volume.driver}`}</span>,
+        Size: ({ volume }) => volume && <span class="status">{`${volumeSizeText(volume.sizeBytes)}, ${volume.driver}`}</span>,
         Used: ({ volume }) => volume && usageText(volume),
         Replica: ({ volume }) =>
           volume?.copies?.flatMap(({ node }) => (node === volume.node ? [] : node)).join(", ") ?? volume?.replication?.node,
@@ -194,7 +195,7 @@ function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly c
             Workload: volume.users === undefined && workload && <ThingLink thing={`workload/${workload}`} />,
             "Used by": volume.users?.join(", "),
             Node: node !== "" && <NodeLink name={node} />,
-            Size: sizeText(sizeBytes) + (standalone?.growingTo ? `, growing to ${sizeText(standalone.growingTo)}` : ""),
+            Size: volumeSizeText(sizeBytes) + (standalone?.growingTo ? `, growing to ${sizeText(standalone.growingTo)}` : ""),
             Used: usageText(volume),
             Driver: driver,
             Location: location,

@@ -59,6 +59,7 @@ import { Supervisor } from "./workloads/tasks/supervisor.ts";
 import { keptArtifactsOf, keptImagesOf, volumeIdsOf, volumesOf } from "./workloads/tasks/view.ts";
 import { BridgedMachines } from "./workloads/runtime/vm/bridge/machines.ts";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
+import { findExceededLimit, volumeFiguresOf } from "./storage/volumes/limits.ts";
 
 export class NodeWork implements Work {
   readonly names: NodeNames;
@@ -86,12 +87,14 @@ export class NodeWork implements Work {
   readonly listTasks = (): Supervisor["tasks"] => this.#supervisor.tasks;
   readonly #listDiskUsers = () => this.#supervisor.tasks.filter((task) => isWatched(task) && this.runtimes.launcher.runs(task));
   readonly #sessions = new WritingSessions(() => this.#view);
+  readonly #figures = volumeFiguresOf(this, () => this.#view);
   #view = emptyView;
   #change: NodeJS.Immediate | undefined;
   #isClosed = false;
 
   /** The caller must hold the folder's lock. */
   static async open(o: NodeWorkOptions): Promise<NodeWork> {
+    await NodeVolumes.mount(o.folder.path);
     const store = new TaskStore(o.folder);
     const runtimes = new Runtimes(o.folder.path);
     const stored = await store.load((id) => runtimes.launcher.remove(store.placeOf(id)));
@@ -121,6 +124,7 @@ export class NodeWork implements Work {
     void work.#repeat(everyMs.folders, restFactor, () => work.checkDiskUse());
     void work.#repeat(everyMs.use, 1, async () => work.pools.check());
     void work.#repeat(everyMs.use, 1, () => work.#volumes.checkLinks());
+    void work.#repeat(everyMs.use, 1, () => work.#volumes.maintain());
     void work.#repeat(everyMs.folders, restFactor, () => work.pools.measureFolders());
     void work.#repeat(everyMs.use, pressureRestFactor, () => work.relieveDiskPressure(), work.#pressure.nextPauseMs);
     void work.#repeat(everyMs.logs, restFactor, () => work.logs.applyRetention());
@@ -146,7 +150,7 @@ export class NodeWork implements Work {
     this.pools = new StoragePools({ ...options, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
     const foldersOf = async (task: Task) => (await runtimes.of(task)).foldersOf?.(task).catch(() => []) ?? [];
     const protectsDisk = (): boolean => portPolicyInView.entries(this.#view)[0]?.[1].protectsDisk === true;
-    this.#pressure = new DiskPressure(options.folder.path, foldersOf, options.memberFolder, protectsDisk);
+    this.#pressure = new DiskPressure(options.folder.path, foldersOf, this.#figures, options.memberFolder, protectsDisk);
     this.names = new NodeNames({
       ...options,
       checkInstance,
@@ -202,6 +206,7 @@ export class NodeWork implements Work {
       lackOf: (need) => this.#needs.lackOf(need),
       findRefusal: async (assignment) =>
         (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ??
+        findExceededLimit(this.#figures, assignment) ??
         this.#pressure.findRefusal(assignment, this.#listDiskUsers),
       evictSquatters: (template) => evictSquatters(template, this.#supervisor, runtimes.launcher),
     });
@@ -347,6 +352,10 @@ export class NodeWork implements Work {
   async checkDiskUse(): Promise<void> {
     for (const { task, bytes } of await this.meter.measureFolders(this.#supervisor.tasks, this.#view))
       this.#supervisor.evict(task.id, `it has written ${Math.ceil(bytes / 2 ** 20)} MiB, more than its disk reservation`);
+    for (const task of this.#listDiskUsers()) {
+      const why = findExceededLimit(this.#figures, task);
+      if (why !== null) this.#supervisor.evict(task.id, why, "no-room");
+    }
   }
 
   async relieveDiskPressure(): Promise<void> {

@@ -151,10 +151,14 @@ describe("an application's volume", () => {
     expect(site.events("VolumeReleased")).toHaveLength(times);
   });
 
-  it("grows once", async () => {
+  it("grows once, and none of its users restarts", async () => {
     const site = await deployed();
+    site.reportAgent(site.volume().node, { level: 9 });
     await site.deploy(shop().replace("1GiB", "2GiB"));
     expect([site.volume().sizeBytes, site.events("VolumeGrown").length]).toEqual([2 * GiB, 1]);
+    await site.pass(120_000);
+    expect([site.events("PlacementStopOrdered"), site.events("PlacementRestartOrdered")]).toEqual([[], []]);
+    expect((await site.deploy(shop().replace("1GiB", "2GiB"))).services.map(({ action }) => action)).toEqual(["none", "none"]);
   });
 
   it("keeps the room for its growth while its users stop, and holds it once", async () => {

@@ -20,7 +20,7 @@ it.skipIf(labObstacle() !== null)(
     await rented.aether(`cluster init ${file} --host admin@192.0.2.11`);
     expect
       .soft(await rented.aether(`cluster bootstrap ${file}`))
-      .toMatch(/packages: haproxy, restic could not be installed: E: .*node check --fix/);
+      .toMatch(/packages: haproxy, restic, xfsprogs could not be installed: E: .*node check --fix/);
     expect.soft(await rented.aether("node check --only packages", exit.failed)).toContain("Unable to locate package haproxy");
     const proxy = async () => /"proxy":\s*"(builtin|haproxy)"/.exec(await rented.aether("ingress list -o json"))?.[1];
     expect.soft(await proxy()).toBe("builtin");

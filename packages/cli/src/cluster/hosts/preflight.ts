@@ -9,6 +9,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
 import { installPackages } from "./install-packages.ts";
+import { prepareDataDisk } from "@aether/cloud/internal/hosts/data-disk";
 
 export interface Candidates {
   readonly hosts: readonly Host[];
@@ -25,7 +26,7 @@ export interface Candidates {
 }
 
 /** Checks that cannot be ignored, because the installation itself would fail. */
-const binding = ["login", "leftovers", "bundle"];
+const binding = ["login", "leftovers", "bundle", "data disk"];
 
 export function workloadNeedsIn(configuration: unknown, role: "member" | "agent" = "member"): WorkloadNeeds | undefined {
   if (role === "member" && !memberRolesIn(configuration).agents) return undefined;
@@ -33,7 +34,7 @@ export function workloadNeedsIn(configuration: unknown, role: "member" | "agent"
   return { tunnelPort: network?.port, range: network?.range, getsPackages: wantedPackagesIn(configuration, role).standard };
 }
 
-/** Then it installs the packages that are missing. Resolves with a summary. */
+/** Then it installs the packages that are missing, and prepares the data disks. Resolves with a summary. */
 export async function refuseUnfit(instances: HostInstances, candidates: Candidates): Promise<string> {
   const { hosts, members, ignored, warn, role, configuration } = candidates;
   const names = hostCheckNames.filter((name) => !binding.includes(name));
@@ -46,6 +47,7 @@ export async function refuseUnfit(instances: HostInstances, candidates: Candidat
   for (const warning of warnings) warn(`${formatCheck(warning)}; ${warning.hint}`);
   if (broken.length > 0) throw preflightFailure(broken);
   await completeHosts(instances, candidates, warnings);
+  await prepareDataDisks(instances, candidates);
   const told = warnings.length === 0 ? "" : `, ${counted(warnings.length, "warning")}`;
   return `${counted(hosts.length, "host")}, ${counted(checks.length - warnings.length, "check")} passed${told}`;
 }
@@ -65,6 +67,15 @@ async function completeHosts({ options }: HostInstances, candidates: Candidates,
     await installPackages(options.logins, host, wanted, warn);
   });
   await Promise.all(installing);
+}
+
+async function prepareDataDisks({ options }: HostInstances, { hosts, report }: Candidates): Promise<void> {
+  for (const host of hosts) {
+    const { dataDisk } = host;
+    if (dataDisk === undefined) continue;
+    report?.(`preparing ${dataDisk} of ${host.name}`);
+    await onHosts(() => prepareDataDisk(options.logins, host, dataDisk));
+  }
 }
 
 const formatCheck = ({ host, check, detail }: HostCheck): string => `${host}, ${check}: ${detail}`;

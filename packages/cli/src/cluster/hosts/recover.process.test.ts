@@ -1,5 +1,6 @@
-/** Two of three own hosts are lost, on the file that `aether cluster init` writes. */
-import { rmSync, writeFileSync } from "node:fs";
+/** Two of three own hosts are lost, on the file that `aether cluster init` writes. Their volumes have limits, and one host has a data disk. */
+import { execFileSync } from "node:child_process";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
@@ -16,7 +17,7 @@ it.skipIf(labObstacle() !== null)(
   { timeout: 900_000 },
   async () => {
     const hosts = ["alpha", "beta", "gamma"];
-    const lab = await HostsLab.open(hosts.map((name) => ({ name, engine: "podman" })));
+    const lab = await HostsLab.open(hosts.map((name) => ({ name, engine: "podman", hasLoopDevices: true })));
     onTestFinished(() => lab.close());
     await offerPackages(lab, hosts);
     const operator = operatorIn(lab, "production", 3, []);
@@ -28,11 +29,28 @@ it.skipIf(labObstacle() !== null)(
     };
     rmSync(operator.file);
     await aether("cluster init --host admin@alpha --host admin@beta --host admin@gamma");
+    const disk = await lab.addDisk(6);
+    const file = readFileSync(operator.file, "utf8");
+    writeFileSync(operator.file, file.replace(/^login = "admin@alpha".*$/m, `$&\ndata_disk = "${disk}"`));
+    await lab.on("alpha", `printf precious | dd of=${disk} bs=1M seek=6143 conv=fsync status=none`);
+    expect(await aether("cluster bootstrap --ignore-check all", exit.failed)).toContain("it has data without a signature");
+    await lab.on("alpha", `dd if=/dev/zero of=${disk} bs=1M seek=6143 count=1 conv=fsync status=none`);
     await aether("cluster bootstrap");
+    expect(await lab.on("alpha", "findmnt -no SOURCE,FSTYPE /var/lib/aether")).toMatch(new RegExp(`^${disk} +xfs`));
     writeFileSync(join(operator.folder, "notes.toml"), notes);
     await aether("run notes.toml");
     const [, instance] = /(notes\.\d)\.data +n1 /.exec(await aether("volume list")) ?? expect.unreachable();
     await aether(`exec ${instance} -- touch data/kept`);
+
+    const write = (mebibytes: number, code?: number) =>
+      aether(`exec ${instance} -- dd if=/dev/zero of=data/big bs=1M count=${mebibytes}`, code);
+    const listSleepers = () => lab.on("alpha", "pgrep -x sleep");
+    const sleepers = await listSleepers();
+    expect(await write(20, 1)).toContain("No space left on device");
+    writeFileSync(join(operator.folder, "notes.toml"), notes.replace("16MiB", "320MiB"));
+    await aether("run notes.toml");
+    await expect.poll(() => write(300), patiently).toContain("300+0 records out");
+    expect(await listSleepers()).toBe(sleepers);
 
     for (const host of ["beta", "gamma"]) await lab.powerOff(host);
     const line = "cluster recover --from-member n1 --lost n2 --lost n3";
@@ -48,9 +66,14 @@ it.skipIf(labObstacle() !== null)(
         .poll(() => lab.on(host, "journalctl -q -u aetherd -o cat -n 20"), patiently)
         .toContain("recovered without this member");
 
+    await expect.poll(() => lab.on("beta", "findmnt -lno TARGET -t xfs"), patiently).toMatch(/volumes\/notes\.\d\.data$/m);
+
     await aether("cluster host clean beta --confirm-volume notes.0.data,notes.1.data,notes.2.data");
     expect(await aether("cluster scale --members 2")).toContain("added n4");
     await aether("cluster destroy --yes --volumes");
     for (const host of hosts) expect(await lab.on(host, "ls /etc")).not.toContain("aether");
+    const listLoopFiles = () => execFileSync("losetup", ["--list", "--output", "BACK-FILE"], { encoding: "utf8", env: lab.env });
+    await lab.powerOff("gamma");
+    await expect.poll(listLoopFiles, patiently).not.toMatch(/notes\.\d\.data@disk/);
   },
 );

@@ -24,9 +24,9 @@ function convert(
 const stored = (service: string, name: string) => ({ name, sizeBytes: 5 * 2 ** 30, own: { service, from: `${service}.0` } });
 
 it.each([
-  ["absent", {}, { size: "5GiB" }],
-  ["empty", { "config/.gitkeep": "" }, { size: "5GiB" }],
-  ["filled", { "config/app.ini": "a=1" }, { size: "1GiB", seed: "./config" }],
+  ["absent", {}, {}],
+  ["empty", { "config/.gitkeep": "" }, {}],
+  ["filled", { "config/app.ini": "a=1" }, { seed: "./config" }],
 ])("a writable folder that is %s is the same volume", (_state, files, keys) => {
   expect(convert({ web: "./config:/config" }, files).services[0]?.volumes).toEqual([
     { name: "config", path: "/config", ...keys },
@@ -41,19 +41,19 @@ it.each([
   ["film", "x".repeat(33 * 2 ** 20), "more than 32 MiB"],
 ])("a folder with %s is not uploaded", (name, content, why) => {
   const { services, told } = convert({ web: "./state:/state" }, { [`state/${name}`]: content });
-  expect(services[0]?.volumes).toEqual([{ name: "state", path: "/state", size: "5GiB" }]);
+  expect(services[0]?.volumes).toEqual([{ name: "state", path: "/state" }]);
   expect(told).toContain(why);
 });
 
 it("a writable file lasts in a volume of its own", () => {
   const [web] = convert({ web: "./app.ini:/etc/app.ini" }, { "app.ini": "a=1" }).services;
-  expect(web?.volumes).toEqual([{ name: "etc-app-ini", size: "64MiB", seed: "./app.ini" }]);
+  expect(web?.volumes).toEqual([{ name: "etc-app-ini", seed: "./app.ini" }]);
   expect(web?.volume_mounts).toMatchObject([{ volume: "etc-app-ini", subpath: "app.ini", path: "/etc/app.ini" }]);
 });
 
 it("services see the same files through nested binds, and a reader too", () => {
   const { declared, services } = convert({ web: "./data:/srv", worker: "./data/in:/in", nginx: "./data/out:/www:ro" });
-  expect(declared).toEqual([{ name: "srv", size: "5GiB" }]);
+  expect(declared).toEqual([{ name: "srv" }]);
   expect(services).toMatchObject([
     { volumes: [{ name: "srv", path: "/srv" }] },
     { volumes: [{ name: "srv" }], volume_mounts: [{ subpath: "in", path: "/in" }] },
@@ -63,7 +63,7 @@ it("services see the same files through nested binds, and a reader too", () => {
 
 it("a shared folder gets another name where a second one has the same path", () => {
   const { declared } = convert({ web: "./a:/config", worker: "./a:/config", other: "./b:/config" });
-  expect(declared).toEqual([{ name: "bind-a", size: "5GiB" }]);
+  expect(declared).toEqual([{ name: "bind-a" }]);
 });
 
 it("stored volumes keep their names and sizes, also one inside another", () => {
@@ -75,7 +75,7 @@ it("stored volumes keep their names and sizes, also one inside another", () => {
   );
   expect(declared).toBeUndefined();
   expect(services.flatMap((service) => service.volumes)).toMatchObject([
-    { name: "app-data", size: "5GiB" },
+    { name: "app-data" },
     { name: "var-lib-mysql", path: "/var/lib/mysql" },
   ]);
 });
@@ -91,8 +91,8 @@ it("a tenant gets read-only copies of single files", () => {
 it("a volume gets the image's files, unless it has nocopy", () => {
   const { services } = convert({ web: "/a, { type: volume, target: /b, volume: { nocopy: true } }" });
   expect(services[0]?.volumes).toEqual([
-    { name: "a", path: "/a", size: "5GiB", fill: "image" },
-    { name: "b", path: "/b", size: "5GiB" },
+    { name: "a", path: "/a", fill: "image" },
+    { name: "b", path: "/b" },
   ]);
 });
 

@@ -11,13 +11,17 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 import { generatedProjects, projectFiles } from "./testing/generated-projects.ts";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import type { ClusterNetwork } from "@aether/node/internal/delivery/compose/convert/conversion";
+import type { Destination } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
+import type { WorkloadFile } from "@aether/core/internal/workloads/file/schema";
 
 const readFromRoot = (path: string): string => readFileSync(new URL(`../../../../../${path}`, import.meta.url), "utf8");
 
-function convert(folder: string, text: string, network = usualNetwork) {
+function convert(folder: string, text: string, network = usualNetwork, destination?: Destination) {
   writeFileSync(join(folder, "compose.yaml"), text);
   const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
-  return importProject(call, {}, {}, undefined, undefined, network).blueprint;
+  return importProject(call, {}, {}, undefined, destination, network).blueprint;
 }
 
 it("a generated project gives a valid blueprint, or a refusal that the manual explains", { timeout: 120_000 }, () => {
@@ -37,6 +41,12 @@ it("a generated project gives a valid blueprint, or a refusal that the manual ex
   expect(refusals.length).toBeLessThan(projects.length / 3);
 });
 
+/** That converter gave each volume a size, and a smaller one to those that are filled from this computer. */
+function toFormerTemplate(file: WorkloadFile): Template {
+  const volumes = file.volumes?.map((entry) => ({ ...entry, size: (entry.seed === undefined ? 5 : 1) * 2 ** 30 })) ?? [];
+  return toSpec({ ...file, volumes }, {}).template;
+}
+
 /** Another template would restart the service at its next deployment or commit. The converter of b16d00e wrote the record: never rewrite it. */
 it("projects get the templates that 0.7.0 gave them", { timeout: 120_000 }, () => {
   const folder = projectWith(projectFiles);
@@ -48,11 +58,13 @@ it("projects get the templates that 0.7.0 gave them", { timeout: 120_000 }, () =
       '"traefik.enable=true","traefik.http.routers.$2$1',
     );
     // From level 9 on the values of env files are secrets, which the cluster takes for another wording.
-    const { services, jobs = [] } = convert(folder, served, {
-      ...usualNetwork,
-      supports: (feature) => feature !== "projectValues",
-    });
-    const templates = [...services, ...jobs].map(({ workload }) => toSpec(workload.file, {}).template);
+    const network: ClusterNetwork = { ...usualNetwork, supports: (feature) => feature !== "projectValues" };
+    const listParts = (destination?: Destination) => {
+      const { services, jobs = [] } = convert(folder, served, network, destination);
+      return [...services, ...jobs];
+    };
+    const running = new Map(listParts().map(({ name, workload }) => [name, toFormerTemplate(workload.file)]));
+    const templates = listParts({ volumes: [], running }).map(({ workload }) => toSpec(workload.file, {}).template);
     expect(`${hash("sha256", canonicalJson(templates))} ${text}`).toBe(line);
   }
 });

@@ -264,7 +264,7 @@ describe("a bind", () => {
       expect.arrayContaining([
         "4: ./html is uploaded, and read-only at /www",
         "4: ./run.sh is uploaded, and read-only at /run.sh",
-        expect.stringContaining("4: ./pg becomes the volume var-lib-postgresql of 5GiB, which gets NONE of its files"),
+        expect.stringContaining("4: ./pg becomes the volume var-lib-postgresql, which gets NONE of its files"),
       ]),
     );
   });

@@ -2,7 +2,7 @@
 import { parse } from "smol-toml";
 import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { listStoredVolumes } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
+import { listStoredVolumes, type Destination } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 
@@ -22,7 +22,7 @@ function convert(services: Readonly<Record<string, string>>, stored: Readonly<Re
 
 const writes = "volumes: [media:/media]";
 const reads = "volumes: [media:/srv:ro]";
-const media = { name: "media", size: "5GiB" };
+const media = { name: "media" };
 
 it("a volume with one writer stays that service's", () => {
   expect(convert({ web: writes, nginx: reads }, { "web.0.media": "shop/web.0.media" })).toEqual({
@@ -32,6 +32,20 @@ it("a volume with one writer stays that service's", () => {
       { ...media, path: "/srv", from: "web.0", access: "read-only" },
     ],
   });
+});
+
+it("a volume has no size, unless it has one in the cluster or is a tenant's", () => {
+  const file = projectWith({ "compose.yaml": `name: shop\nservices:\n  web: { image: app, volumes: [/cache, ./state:/state] }` });
+  const call = { args: { file }, texts: () => [] } as unknown as Invocation;
+  const listSizes = (destination: Destination) =>
+    importProject(call, {}, {}, undefined, destination).text.match(/(?<=size = ")\w+/g);
+  const stored = [
+    { name: "cache", sizeBytes: 5 * 2 ** 30, own: { service: "web" } },
+    { name: "state", sizeBytes: 2 ** 30, own: { service: "web" } },
+  ];
+  expect(listSizes({ volumes: [] })).toBeNull();
+  expect(listSizes({ volumes: stored })).toEqual(["5GiB", "1GiB"]);
+  expect(listSizes({ volumes: [], isTenant: true })).toEqual(["5GiB", "5GiB"]);
 });
 
 it("a volume with several writers becomes the application's", () => {

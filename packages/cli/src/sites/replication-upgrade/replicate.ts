@@ -10,6 +10,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { readOperation, withOperations } from "../../maintenance/operation/follow.ts";
 import { blockerLines } from "../../maintenance/operation/picture.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 /** `aether site replicate [VOLUME]`. */
 export const run: Run = (call, shell) => {
@@ -55,7 +56,7 @@ function parseRequest(call: Invocation): UpgradeRequest {
 const formatPlan = ({ copies, volumes, limits, notes, digest }: UpgradePlanShown): string =>
   [
     `to ${copies} copies, one volume at a time: snapshot, add, sync, verify, switch`,
-    ...volumes.map(({ id, sizeBytes, from, to }) => `  ${id} (${bytesText(sizeBytes)}): ${from} -> ${to.join(", ")}`),
+    ...volumes.map(({ id, sizeBytes, from, to }) => `  ${id} (${volumeSizeText(sizeBytes)}): ${from} -> ${to.join(", ")}`),
     `at most ${bytesText(limits.bytesPerSecond)} a second; the copy rests while writes take over ${limits.maxLatencyMs} ms`,
     ...notes.map((note) => `note: ${note}`),
     `digest: ${digest}`,

@@ -1,4 +1,3 @@
-import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Api } from "../../base/context/api.ts";
@@ -17,6 +16,7 @@ import { mayLoseCell } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 import { findingColumn } from "../../base/placement/text.ts";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 type Row = VolumeShown & { readonly backup: CatalogShown | null };
 
@@ -24,7 +24,7 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
   { title: "ID", cell: nameCell(rows, ({ id }) => id) },
   { title: "NODE", cell: ({ node }) => node || "-" },
   { title: "DRIVER", cell: ({ driver }) => driver, spare: 1 },
-  { title: "SIZE", cell: ({ sizeBytes }) => bytesText(sizeBytes), right: true },
+  { title: "SIZE", cell: ({ sizeBytes }) => volumeSizeText(sizeBytes), right: true },
   { title: "STATE", cell: stateText },
   {
     title: "REPLICA",

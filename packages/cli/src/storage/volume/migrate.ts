@@ -1,7 +1,6 @@
 /** `aether volume migrate`. */
 import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
 import { randomBytes } from "node:crypto";
-import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { MovePlanShown, MoveShown } from "@aether/core/internal/migration/volume/routes";
 import { isSamePlace, type Storage } from "@aether/core/internal/workloads/spec/storage";
@@ -18,6 +17,7 @@ import { confirmLeftBehind, leftBehindLines } from "../../base/placement/left-be
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 import { withConnection } from "../../base/context/connection.ts";
 import { driverNames } from "@aether/core/internal/workloads/spec/drivers";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 export const run: Run = async (call, shell) => {
   const volume = call.arg("volume");
@@ -77,7 +77,7 @@ function planText(plan: MovePlanShown): string {
   return [
     ...volumes.map(
       (each) =>
-        `${each.id} (${bytesText(each.sizeBytes)}): ${storageText(each.from)} on ${from} to ${storageText(each.to)} on ${to ?? "the best node"}`,
+        `${each.id} (${volumeSizeText(each.sizeBytes)}): ${storageText(each.from)} on ${from} to ${storageText(each.to)} on ${to ?? "the best node"}`,
     ),
     how[mode],
   ].join("\n");

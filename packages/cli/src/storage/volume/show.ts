@@ -16,6 +16,8 @@ import { usageText } from "./usage-text.ts";
 import { nounsByKind, shownName } from "@aether/core/internal/workloads/names/words";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import { warnOfFindings } from "../../base/context/findings.ts";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
+import { isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 /** `aether volume show ID`. */
 export const run: Run = (call, shell) =>
@@ -43,7 +45,8 @@ export const run: Run = (call, shell) =>
       writer: volume.users === undefined ? (volume.workload ?? "") : "",
       users: volume.users?.join(", ") ?? "",
       readers: volume.readers?.join(", ") ?? "",
-      size: `${bytesText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
+      size: `${volumeSizeText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
+      limit: sizeBytes > 0 && isPlainFolder(driver) && volume.isLimited !== true ? "none; a raised size becomes one" : "",
       used: usageText(volume) ?? "",
       from:
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,

@@ -1,7 +1,6 @@
 /** What a dry run says would run. */
 import { durationText } from "@aether/core/internal/config/backup-settings";
 import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";
-import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { listChecks, type Check } from "@aether/core/internal/workloads/spec/checks";
@@ -9,6 +8,7 @@ import { nextDueTime } from "@aether/core/internal/workloads/spec/schedule";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { momentText } from "../../base/terminal/moment.ts";
 import { commandText, factLines, specFacts } from "./spec-text.ts";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 /** Without `artifact` and `image`, which only a cluster or a registry can pin. `sources` has them as the file names them. */
 export interface Unpinned {
@@ -43,7 +43,7 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
     files: template.files.map(({ path, mode }) => `${path}, mode ${mode.toString(8).padStart(3, "0")}`),
     ports: portLines(spec),
     volumes: template.volumes.map(
-      ({ name, path, sizeBytes, driver }) => `${name} ${placeText(path)}, ${bytesText(sizeBytes)}, ${driver}`,
+      ({ name, path, sizeBytes, driver }) => `${name} ${placeText(path)}, ${volumeSizeText(sizeBytes)}, ${driver}`,
     ),
     mounts: template.mounts.map(({ source, path, readOnly }) => `${source} at ${path}${readOnly ? ", read-only" : ""}`),
     assets: (template.container?.assets ?? []).map(({ file, path }) => `${file.name} at ${path}`),

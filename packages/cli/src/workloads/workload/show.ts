@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ShownRefusal } from "@aether/core/internal/network/status/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
-import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { hasHomeNode } from "@aether/core/internal/workloads/spec/node-folders";
 import { isTiedToNode } from "@aether/core/internal/workloads/spec/lease";
 import { readTarget } from "../exec/instances.ts";
@@ -23,6 +22,7 @@ import { formatNics } from "./nic-text.ts";
 import { factLines, specFacts } from "./spec-text.ts";
 import { withWorkloads } from "./with-workloads.ts";
 import { shownName } from "@aether/core/internal/workloads/names/words";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 const earlierShown = 3;
 
@@ -66,7 +66,7 @@ const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
   { title: "VOLUME", cell: ({ id, deleting }) => (deleting ? `${id} (being deleted)` : id), long: "cut" },
   { title: "NODE", cell: ({ node }) => node },
   { title: "DRIVER", cell: ({ driver }) => driver },
-  { title: "SIZE", cell: ({ sizeBytes }) => bytesText(sizeBytes), right: true },
+  { title: "SIZE", cell: ({ sizeBytes }) => volumeSizeText(sizeBytes), right: true },
 ];
 
 const overdueText = ", overdue: the run before has not ended";

@@ -3,7 +3,9 @@
 
 state=$(realpath -m /var/lib/aether)
 agent_state=$(realpath -m /var/lib/aetherd-agent)
-while read -r _ _ _ _ point _; do
+while read -r _ _ _ root point _; do
+  # The agent unmounts the disks of its own volumes.
+  case $root:$point in /aether-volume:* | *@disk/mount) continue ;; esac
   case $point in
     "$state"/* | "$agent_state"/* | /opt/aether/* | /etc/aether/*)
       printf 'nothing was removed: %s is a mount point, and its files would be deleted too; unmount it first\n' "$point" >&2

@@ -15,6 +15,8 @@ export interface LabMachine {
   readonly engine?: ContainerEngine;
   /** The size of its disk, which then lies in memory. Without it, the machines share the disk of the lab's folder. */
   readonly diskGiB?: number;
+  /** With this it can mount files, so its volumes get file systems of their own. The kernel frees each device when the machine's mounts end. */
+  readonly hasLoopDevices?: true;
 }
 
 const lastOf = (at: number): number => 11 + at;

@@ -114,6 +114,17 @@ export class HostsLab {
     return `/proc/${this.#pid}/root/run/netns/${name}`;
   }
 
+  /** Makes an empty disk for a machine with loop devices, and resolves with its path. Its device is freed when the lab closes. */
+  async addDisk(sizeGiB: number): Promise<string> {
+    const device = await this.sh(`file=$(mktemp -p machines); truncate --size ${sizeGiB}G "$file"
+device=$(losetup --find --show "$file")
+exec 3<"$device"
+setsid sleep infinity <&3 >/dev/null 2>&1 &
+losetup --detach "$device"
+echo "$device"`);
+    return device.trim();
+  }
+
   async powerOn(name: string): Promise<void> {
     await this.sh(`sh machine.sh ${name} on
 for _ in $(seq 600); do [ -z "$(ip netns exec ${name} ss -Hltn sport 22)" ] || exit 0; sleep 0.1; done
@@ -165,6 +176,7 @@ function diskScript(machine: LabMachine, at: number): string {
   const ownDisk = `mkdir machines/${name}; mount -t tmpfs -o size=${diskGiB}G,mode=755 tmpfs machines/${name}`;
   return `${diskGiB === undefined ? "" : ownDisk}
 mkdir -p ${etc}/ssh machines/${name}/work machines/${name}/root
+${machine.hasLoopDevices ? `touch machines/${name}/loop-devices` : ""}
 cp hosts ${etc}/; cp key.pub ${etc}/ssh/authorized_keys; echo ${name} >${etc}/hostname
 ssh-keygen -q -t ed25519 -N '' -f ${etc}/ssh/ssh_host_ed25519_key
 echo "${known.map((one) => (network === "nat" ? `[${one}]:2222` : one)).join(",")} $(cat ${etc}/ssh/ssh_host_ed25519_key.pub)" >>known_hosts

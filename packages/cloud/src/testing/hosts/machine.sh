@@ -39,6 +39,10 @@ case $2 in
     mount -t tmpfs -o mode=755 tmpfs dev
     # A machine gets device files of its own. Through a bind mount, a change of their owner would reach those of this computer.
     for device in null zero full random urandom tty; do cp -a /dev/$device dev/$device; done
+    if [ -e "$machine/loop-devices" ]; then
+      cp -a /dev/loop-control dev/
+      for number in $(seq 0 127); do mknod -m 600 "dev/loop$number" b 7 "$number"; done
+    fi
     # All machines see this folder, as if they had mounted it from a file server.
     mkdir -p "$lab/shared" srv/lab
     mount --bind "$lab/shared" srv/lab

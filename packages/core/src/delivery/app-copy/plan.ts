@@ -61,7 +61,7 @@ function measure(world: World, id: string): number | null {
 export function sumRoom(copied: readonly CopiedService[], paired: readonly CopiedVolume[]): AppCopyPlan["room"] {
   const sum = (field: keyof Template["resources"]): number =>
     copied.reduce((total, { template, instances }) => total + instances * template.resources[field], 0);
-  const volumeBytes = paired.reduce((total, { shown }) => total + shown.sizeBytes, 0);
+  const volumeBytes = paired.reduce((total, { shown }) => total + Math.max(shown.sizeBytes, shown.usedBytes ?? 0), 0);
   return { cpuMillis: sum("cpuMillis"), memoryBytes: sum("memoryBytes"), diskBytes: sum("diskBytes") + volumeBytes };
 }
 

@@ -49,6 +49,7 @@ import { findOwner, planMove, whyNotTarget, type MovePlan } from "./plan.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import { needsOfGroup, portsOfGroup, roomOfMembers } from "../../storage/claim/volume-group.ts";
 import { cannotBackUp, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
+import { roomBytesOf } from "../../storage/volume/usage.ts";
 
 /** What the nodes are asked about a migration. */
 export interface MoveDemand {
@@ -238,8 +239,8 @@ export function chooseNode(world: World, demand: MoveDemand, bidding: Bidding): 
 }
 
 /** The room that the volumes and their instances take on the target. */
-export const roomOfMove = ({ plan, reservation }: MoveDemand): Reservation =>
-  plan.volumes.reduce((sum, { to, sizeBytes }) => plus(sum, roomFor(to, sizeBytes)), reservation);
+export const roomOfMove = (world: World, { plan, reservation }: MoveDemand): Reservation =>
+  plan.volumes.reduce((sum, { id, to }) => plus(sum, roomFor(to, roomBytesOf(world, id))), reservation);
 
 /** The node's own words for the first of these needs that it does not meet, or null. A node without an answer fails even if there are no needs. */
 function findLack(answer: unknown, needs: readonly string[]): string | null {
@@ -277,7 +278,7 @@ function evaluateAnswer(world: World, ledger: Ledger, demand: MoveDemand, node: 
 
   const supply = { offer: answer.offer, reserved: ledger.account("node", node).reserved, limits: candidate.profile.limits };
   // The score grows with the share of the node that stays free. A node without room for the demand gets a reason instead.
-  const score = computeScore(roomOfMove(demand), supply, poolRules(world, candidate.pool));
+  const score = computeScore(roomOfMove(world, demand), supply, poolRules(world, candidate.pool));
   return typeof score === "number" ? { is: "bid", node, score, siblings } : noBid(noBidText(score));
 }
 

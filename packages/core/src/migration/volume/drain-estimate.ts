@@ -20,6 +20,7 @@ import { findMachine, formatRefusal, planDrainMove } from "./drain.ts";
 import type { MovePlan } from "./plan.ts";
 import { keepsImage } from "./protocol.ts";
 import { openMoveOf } from "./state.ts";
+import { roomBytesOf } from "../../storage/volume/usage.ts";
 
 /** A set with a `demand` needs an auction. For any other, `move` is complete. */
 export interface VolumeSet {
@@ -58,13 +59,13 @@ export function estimateMoves(
     if (demand === undefined) return move;
     const chosen = chooseNode(world, demand, { selection: selectNodes(world, demand.plan), answers, ledger });
     if ("why" in chosen) return { volumes: move.volumes, users: move.users, whyNot: chosen.why };
-    ledger.charge("node", chosen.node, roomOfMove(demand));
+    ledger.charge("node", chosen.node, roomOfMove(world, demand));
     return { ...move, to: chosen.node };
   });
 }
 
 function findSet(world: World, volume: Volume): VolumeSet {
-  const alone = showVolumes(world, [{ id: volume.id, sizeBytes: volume.row.sizeBytes }]);
+  const alone = showVolumes(world, [volume]);
   if (!supports(world, "drainedVolumes")) return { move: { ...alone, whyNot: formatRefusal(refuseFeature("drainedVolumes")) } };
   const begun = openMoveOf(world, volume.id)?.row;
   if (begun !== undefined) return { move: { ...showVolumes(world, begun.volumes), to: begun.target.node } };
@@ -87,9 +88,9 @@ function stopsForDrain(world: World, volume: Volume): boolean {
   return machine !== undefined && workload !== undefined && !holdsUpDrain(world, workload, machine);
 }
 
-function showVolumes(world: World, volumes: PlannedMove["volumes"]): PlannedMove {
+function showVolumes(world: World, volumes: readonly { readonly id: string }[]): PlannedMove {
   const users = volumes.flatMap(({ id }) => usersOfVolume(world, id)).map(({ id }) => instanceOf(id));
-  return { volumes: volumes.map(({ id, sizeBytes }) => ({ id, sizeBytes })), users: [...new Set(users)].toSorted() };
+  return { volumes: volumes.map(({ id }) => ({ id, sizeBytes: roomBytesOf(world, id) })), users: [...new Set(users)].toSorted() };
 }
 
 function selectNodes(world: World, plan: MovePlan) {

@@ -20,6 +20,8 @@ export const Move = Schema.Struct({
   from: VolumeStorage,
   to: VolumeStorage,
   sizeBytes: Bytes,
+  /** Feature level 9. */
+  isLimited: Schema.optionalKey(Schema.Literal(true)),
   tenant: Schema.NullOr(Name),
   isMachine: Schema.Boolean,
 });

@@ -62,7 +62,7 @@ import { validateConversion, validateFirmware, whyNotReceiver } from "./conversi
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { rootDiskRefusal } from "./root-disk.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
-import { isImage, isMirrored } from "../../workloads/spec/drivers.ts";
+import { abilitiesOf, isImage, isMirrored } from "../../workloads/spec/drivers.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -162,7 +162,15 @@ function describeMove({ id, row }: Volume, { spec }: Owner, newStorage?: Storage
   const from = storageOf(row);
   // A volume without an owner counts as a machine's: only its data can tell, and a device can only be a machine's.
   const isMachine = spec === undefined ? row.shortName === undefined : spec.template.kind === "vm";
-  return { id, from, to: newStorage ?? from, sizeBytes: row.sizeBytes, tenant: row.tenant, isMachine };
+  return {
+    id,
+    from,
+    to: newStorage ?? from,
+    sizeBytes: row.sizeBytes,
+    tenant: row.tenant,
+    isMachine,
+    ...(row.isLimited && { isLimited: true }),
+  };
 }
 
 /** An instance wants a volume if its workload is declared, and the volume is attached to it or is named in the workload's file. */
@@ -262,6 +270,8 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
     const [, message] = locationFault;
     return reject("invalid", message, "see: aether volume migrate --help");
   }
+  if (row.sizeBytes === 0 && abilitiesOf(storage.driver).form !== "folder")
+    return reject("conflict", `${id} has no size, and ${storage.driver} needs one`, "first give it a size in its file");
   const conversionRefusal = convertsImage({ from: row, to: storage }) ? validateConversion(volume, spec, storage) : null;
   if (conversionRefusal !== null) return conversionRefusal;
   if (row.replica !== null || replicationOf(world, id) !== undefined)

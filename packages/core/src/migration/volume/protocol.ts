@@ -52,6 +52,7 @@ export interface VolumeMove {
   readonly from: Storage;
   readonly to: Storage;
   readonly sizeBytes: number;
+  readonly isLimited?: true;
   readonly tenant: string | null;
   /** It is a machine's, so a file `disk.raw` in a folder may become a device. */
   readonly isMachine: boolean;

@@ -1,23 +1,26 @@
 /**
  * The two ways in which a machine runs on although its workload has a new revision (docs/internals/workloads/virtual-machines.md#changes):
- * its node makes the change while the guest runs, or a person has deferred the change to the next restart.
+ * its node makes the change while the guest runs, or a person has deferred the change to the next restart. A process or container takes one
+ * change in the first way: larger folder volumes.
  */
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
-import { VolumeGrown } from "../../storage/volume/events.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
+import { asMigrated, volumes } from "../../storage/volume/state.ts";
 import { PlacementCarriedOver, PlacementUpdateDeferred } from "../../workloads/placement/events.ts";
 import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
 import { isLiveChange } from "../../workloads/spec/live-change.ts";
 import type { Template } from "../../workloads/spec/spec.ts";
-import { volumeIdOf } from "../../workloads/spec/storage.ts";
+import { isReader, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { templateAt } from "../../workloads/workload/state.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { migrationOf, volumesOfPlacement } from "../mobility/migratable.ts";
 import { countOwedRestarts } from "./succession.ts";
 import { volumeDemand } from "../../storage/claim/volume-claims.ts";
-import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { abilitiesOf, isMirrored } from "../../workloads/spec/drivers.ts";
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 
 /** Whether the placement's node can give it this template without a restart. */
 export function takesWhileRunning(world: World, workload: Workload, placement: Placement, wanted: Template): boolean {
@@ -25,7 +28,11 @@ export function takesWhileRunning(world: World, workload: Workload, placement: P
   if (workloadType === "job" || report?.state.phase !== "running" || countOwedRestarts(workload, placement) !== 0) return false;
   const running = templateAt(workload.row, revision);
   if (running === undefined || !isLiveChange(running, wanted)) return false;
-  return volumesOfPlacement(world, placement.row).every(({ row }) => !isMirrored(row.driver));
+  const rows = volumesOfPlacement(world, placement.row).map(({ row }) => row);
+  if (wanted.kind === "vm") return rows.every(({ driver }) => !isMirrored(driver));
+  // A migration may have taken a volume to a driver that grows only at a start.
+  const hasOnlyFolders = rows.every(({ driver }) => abilitiesOf(driver).form === "folder");
+  return hasOnlyFolders && supports(world, "volumeLimits") && agentSupports(world, placement.row.node, "volumeLimits");
 }
 
 export const growsDisks = (world: World, { id, row }: Workload, slot: string): boolean =>
@@ -40,11 +47,13 @@ export function planLiveChange(world: World, { id, row }: Workload, placement: P
     world.by(volumeJobs, "volume", volume.id).some((job) => job.row.order !== null),
   );
   if (hasRunningJob || migrationOf(world, placement.id) !== undefined) return null;
-  const growths = row.spec.template.volumes.flatMap((entry) => {
-    const volume = world.get(volumes, volumeIdOf(id, placement.row.slot, entry));
-    const { sizeBytes } = entry;
-    return volume !== undefined && sizeBytes > volume.row.sizeBytes ? VolumeGrown.of(volume.id, { sizeBytes }) : [];
-  });
+  const { kind, volumes: entries } = row.spec.template;
+  const growths = entries
+    .filter((entry) => !isReader(entry))
+    .flatMap((entry) => {
+      const volume = world.get(volumes, volumeIdOf(id, placement.row.slot, entry));
+      return volume === undefined ? [] : sizeEvents(world, kind, volume.id, asMigrated(entry, volume.row));
+    });
   return [...growths, PlacementCarriedOver.of(placement.id, { revision: row.revision, run: row.run })];
 }
 

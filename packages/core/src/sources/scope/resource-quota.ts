@@ -12,6 +12,7 @@ import type { World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { listApplications, ownsVolume } from "../../workloads/scope/ownership.ts";
 import { isReader, volumeIdOf } from "../../workloads/spec/storage.ts";
+import { roomBytesOf } from "../../storage/volume/usage.ts";
 
 type Resources = Required<ResourceQuota>;
 
@@ -50,10 +51,10 @@ function sumResources(world: World, scope: AccessScope): Resources {
   return sum;
 }
 
-/** The volumes of removed services count too, because their data stays. */
+/** The volumes of removed services count too, because their data stays. One without a size counts with what it holds. */
 function sumVolumes(world: World, scope: AccessScope, parts: readonly Part[]): number {
   const existing = [...world.all(volumes)].filter(({ id }) => ownsVolume(world, scope, id));
-  const bytesById = new Map(existing.map(({ id, row }) => [id, row.sizeBytes]));
+  const bytesById = new Map(existing.map(({ id }) => [id, roomBytesOf(world, id)]));
   for (const part of parts)
     for (const entry of part.spec.template.volumes.filter((each) => !isReader(each)))
       for (const slot of listSlots(world, part)) {

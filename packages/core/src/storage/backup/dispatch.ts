@@ -216,6 +216,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
     ...storageOf(known),
     sizeBytes: known.sizeBytes,
+    ...(world.get(volumes, volume)?.row.isLimited && { isLimited: true as const }),
     machine: specOfVolume(world, volume)?.template.kind === "vm",
     policy,
     cluster: theCluster(world)?.row.clusterId ?? "",

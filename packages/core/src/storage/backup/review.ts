@@ -79,6 +79,7 @@ import { findKeyFault, findSharedOnlyFault } from "./repositories/access.ts";
 import { recordSharedRepository } from "./repositories/review.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
+import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -303,6 +304,8 @@ function makePrimary(world: World, volume: string, tenant: string | null, place:
     if (location !== undefined) events.push(VolumeLocated.of(volume, { location, ...(options && { options }) }));
     const spec = specOfVolume(world, volume);
     const entry = entryOfVolume(world, volume);
+    // The backup may hold more than a size that was no limit then. Only a tenant's quota weighs more than such a restore.
+    if (tenant !== null && spec !== undefined) events.push(...sizeEvents(world, spec.template.kind, volume, place));
     if (spec !== undefined && entry !== undefined) events.push(...namingEvents(world, spec, entry, volume));
   } else if (row.replica != null) {
     // The replica has the old data.

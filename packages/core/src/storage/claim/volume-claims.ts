@@ -54,6 +54,7 @@ import type { WantedVolume } from "../../workloads/successor/events.ts";
 import { isGrowing, sumGrowth } from "../../workloads/capacity/volume-growth.ts";
 import { type Entry, storageMismatch } from "../../workloads/workload/volume-refusals.ts";
 import { beginEvents } from "./new-volume.ts";
+import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
 
 /** One instance of a workload. */
 export interface Claimant {
@@ -234,7 +235,7 @@ function* writerEvents(
   // The driver and location of a volume that exists cannot change, so its key differs only if the mount options do.
   if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
     yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
-  if (row !== undefined && sizeBytes > row.sizeBytes) yield events.VolumeGrown.of(id, { sizeBytes });
+  yield* sizeEvents(world, spec.template.kind, id, entry);
   if (isApplicationVolume(world, id)) return yield* sharingEvents(world, spec, entry, id, node);
   // A volume belongs to the workload in its id until it is adopted. So a new volume with another's name in `from` is adopted at once.
   if (workloadOfVolume(world, id) !== workload) yield events.VolumeAdopted.of(id, { workload });

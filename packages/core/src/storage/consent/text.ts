@@ -37,7 +37,8 @@ export function formatVolumeAtStake(stake: VolumeAtStake): string {
 }
 
 export function formatData({ sizeBytes, usedBytes, node, copiesOn = [], lastBackupAt }: VolumeAtStake): string {
-  const size = usedBytes === null ? bytesText(sizeBytes) : `${bytesText(usedBytes)} of ${bytesText(sizeBytes)}`;
+  const known = [usedBytes, sizeBytes === 0 ? null : sizeBytes].filter((bytes) => bytes !== null);
+  const size = known.length === 0 ? "not measured" : known.map((bytes) => bytesText(bytes)).join(" of ");
   const place = node === null ? size : `${size} on ${node}`;
   const copies = copiesOn.length === 0 ? [] : [`a copy on ${copiesOn.join(" and ")}`];
   const backup = lastBackupAt === null ? "no backup" : `last backup ${minuteText(lastBackupAt)}`;

@@ -50,6 +50,8 @@ export const Terms = Schema.Struct({
   node: NodeName,
   incarnation: Index,
   ...storageFields,
+  /** Feature level 9. */
+  isLimited: Schema.optionalKey(Schema.Literal(true)),
   machine: Schema.Boolean,
   policy: BackupPolicy,
   /** The repository's secrets are not those of the volume's tenant. */

@@ -50,6 +50,7 @@ import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
 import { volumeFailsOver } from "../failover/automatic.ts";
+import { roomBytesOf } from "./usage.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -269,7 +270,7 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
 }
 
 /** The volume's size after the update that is under way, if that enlarges it. */
-const findNextSize = (world: World, { id, row }: Volume): number => Math.max(row.sizeBytes, findHeldSize(world, id));
+const findNextSize = (world: World, { id }: Volume): number => Math.max(roomBytesOf(world, id), findHeldSize(world, id));
 
 /** Why there is no replica, or no fresh copy. The same fault is logged once. */
 const recordFault = ({ id, row }: Volume, fault: string): Decision =>

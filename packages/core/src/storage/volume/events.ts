@@ -70,6 +70,8 @@ export const Location = Schema.Struct({ location: VolumeLocation, options: Schem
 /** Follows `VolumeBound` for a volume with a location. It is written again only when the mount options change. */
 export const VolumeLocated = defineEvent({ type: "VolumeLocated", fields: Location.fields });
 export const VolumeGrown = defineEvent({ type: "VolumeGrown", fields: { sizeBytes: Bytes } });
+/** Its size is a limit from now on, although it is a plain folder. */
+export const VolumeLimited = defineEvent({ level: levelFor("volumeLimits"), type: "VolumeLimited", fields: {} });
 /** This workload is its writer from now on. */
 export const VolumeAdopted = defineEvent({ type: "VolumeAdopted", fields: { workload: Name } });
 /** The workloads that may have instances which read it. */
@@ -208,6 +210,7 @@ export const volumeEvents = [
   VolumeNamed,
   VolumeMountsChanged,
   VolumeLeftByDrain,
+  VolumeLimited,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

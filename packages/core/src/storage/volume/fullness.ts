@@ -1,6 +1,6 @@
 /** How full a volume is. The agent reports a change of this at once, and the members raise an alert by it. An agent loads this file. */
 
-/** Shares of a volume's size, in rising order. `exceeded` is possible only where the size is not enforced. */
+/** Shares of a volume's size, in rising order. `exceeded` is possible only where no file system enforces the size. */
 const thresholds = [
   ["roomy", 0],
   ["nearly-full", 0.9],
@@ -10,8 +10,11 @@ const thresholds = [
 
 export type Fullness = (typeof thresholds)[number][0];
 
-export const fullnessOf = (usedBytes: number, sizeBytes: number): Fullness =>
-  thresholds.findLast(([, share]) => usedBytes >= share * sizeBytes)?.[0] ?? "roomy";
+/** A volume without a size is never full. */
+export function fullnessOf(usedBytes: number, sizeBytes: number): Fullness {
+  if (sizeBytes === 0) return "roomy";
+  return thresholds.findLast(([, share]) => usedBytes >= share * sizeBytes)?.[0] ?? "roomy";
+}
 
 /** The most volumes whose usage one node reports. */
 export const usagesMax = 200;

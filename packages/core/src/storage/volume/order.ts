@@ -8,7 +8,10 @@ export interface VolumeOrder extends Storage {
   readonly wanted: "kept" | "deleted";
   /** The log index of the entry that gave the order. */
   readonly index: number;
+  /** 0: it has no size, and so neither a limit nor a reservation. */
   readonly sizeBytes: number;
+  /** The size of a plain folder is a limit only with this (workloads/capacity/volume-limit.ts). Level 9. */
+  readonly isLimited?: true;
   /** It has data, so no start may make it again. */
   readonly used?: boolean;
   /** When it was made as a new volume. Data with an older epoch mark is an earlier volume's. Level 9. */

@@ -21,6 +21,7 @@ import {
   VolumeCreated,
   VolumeDated,
   VolumeKeptFor,
+  VolumeLimited,
   VolumeLocated,
   VolumeMoved,
   VolumeNamed,
@@ -52,6 +53,7 @@ const Desired = Schema.Struct({
   ownerNames: Schema.optionalKey(listOf(Name, ownerNamesMax)),
   formerFullNames: Schema.optionalKey(listOf(Schema.Struct({ name: text(255), until: Timestamp }), formerFullNamesMax)),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
+  isLimited: Schema.optionalKey(Schema.Literal(true)),
   used: Schema.Boolean,
   begunAt: Schema.optionalKey(Timestamp),
   /** A person has deleted it, and its node has not yet. */
@@ -82,6 +84,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...standalone,
       ...(formerly && { formerly }),
       ...(origin && { origin }),
+      ...(row.isLimited && { isLimited: true }),
       ...(row.begunAt !== undefined && { begunAt: row.begunAt }),
       ...(row.wanted === "deleted" && { deleted: true }),
     };
@@ -91,7 +94,10 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     const { deleted: _deleted, ...desired } = wanted as typeof Desired.Type;
     return { ...unreplicated, ...desired, ...(observed as Pick<VolumeRow, "wanted" | "index">) };
   },
-  level: (wanted) => ((wanted as typeof Desired.Type).begunAt === undefined ? 0 : levelFor("guardedVolumes")),
+  level: (wanted) => {
+    const { begunAt, isLimited } = wanted as typeof Desired.Type;
+    return Math.max(begunAt === undefined ? 0 : levelFor("guardedVolumes"), isLimited ? levelFor("volumeLimits") : 0);
+  },
   restore: (id, now, wanted, world) => {
     // The record of a deleted volume would ask for its data, and a rebuild would restore that.
     if (isDeletedVolume(wanted)) return now?.wanted === "kept" ? "a restore never deletes or moves a volume" : [];
@@ -105,6 +111,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ({
         used,
         begunAt,
+        isLimited,
         location,
         options,
         workload,
@@ -141,6 +148,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
         ),
         // Without this time a rebuild would fill it from the backups of a deleted volume of its name.
         ...(begunAt === undefined ? [] : [VolumeDated.of(id, { begunAt })]),
+        ...(isLimited ? [VolumeLimited.of(id, {})] : []),
         ...(used ? [VolumeUsed.of(id, {})] : []),
       ],
     );

@@ -6,7 +6,7 @@ import type { Storage } from "../../workloads/spec/storage.ts";
 import type { CopyOrder, DrbdOrder, DrbdReport } from "../drbd/order.ts";
 
 export interface VolumeRow
-  extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened" | "madeAt"> {
+  extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened" | "madeAt" | "isLimited"> {
   /** When it began empty, unless a backup has been restored into it since. Level 9. */
   readonly begunAt?: number;
   /** The workload that writes to it. Default: the first part of the volume's id. */

@@ -63,6 +63,8 @@ export const VolumeShown = named(
     tenant: TextOrNull,
     findings: Schema.optionalKey(ListedFindings),
     inUse: Schema.Boolean,
+    /** Writes beyond its size fail, or stop its instance. Absent if the size is only reserved, or is 0 for none. */
+    isLimited: Schema.optionalKey(Schema.Literal(true)),
     /** What it holds, to about 5 %. Absent until its node has measured it, and for shared storage. */
     usedBytes: Schema.optionalKey(Count),
     /** The `hostname` of the removed container that has written to it, or null if that had none. */

@@ -13,7 +13,7 @@ import { listLeftovers } from "./leftovers.ts";
 import { showOrigin } from "./origin.ts";
 import type { AttachmentShown, VolumeShown } from "./shapes.ts";
 import { replicationOf } from "./replicas.ts";
-import { usedBytesOf } from "./usage.ts";
+import { hasLimit, usedBytesOf } from "./usage.ts";
 import { keptUntil, spareRole, volumeMigrations } from "../../migration/volume/state.ts";
 import { copyOn } from "../drbd/state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
@@ -50,6 +50,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     node,
     driver,
     sizeBytes,
+    ...(hasLimit(row) && { isLimited: true }),
     ...(usedBytes !== null && { usedBytes }),
     tenant,
     deleting: wanted === "deleted",

@@ -172,6 +172,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return withLocation(row, event.location, event.options);
     case "VolumeGrown":
       return withSizes(row, event.sizeBytes, row.growingTo);
+    case "VolumeLimited":
+      return { ...row, isLimited: true };
     case "VolumeGrowOrdered": {
       const { delay: _delay, ...undelayed } = row;
       return withSizes(undelayed, row.sizeBytes, event.sizeBytes);

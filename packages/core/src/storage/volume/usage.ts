@@ -10,12 +10,22 @@ import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { isPlainFolder } from "../../workloads/spec/drivers.ts";
+import { findReportedBytes } from "../../workloads/capacity/volume-limit.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
 export function usedBytesOf(world: World, { id, row }: Pick<Volume, "id" | "row">): number | null {
-  const usages = world.get(agents, row.node)?.row.report?.state.volumeUsage;
-  return usages?.find(({ volume }) => volume === id)?.usedBytes ?? null;
+  return findReportedBytes(world, row.node, id) ?? null;
 }
+
+/** What another node needs for the volume. One without a size needs what it holds. */
+export function roomBytesOf(world: World, id: string): number {
+  const volume = world.get(volumes, id);
+  if (volume === undefined) return 0;
+  return volume.row.sizeBytes > 0 ? volume.row.sizeBytes : (usedBytesOf(world, volume) ?? 0);
+}
+
+export const hasLimit = ({ driver, isLimited }: VolumeRow): boolean =>
+  isPlainFolder(driver) ? isLimited === true : !isShared(driver);
 
 /** The volumes that have a figure. */
 export function* listUsages(world: World): Generator<{ readonly volume: Volume; readonly usedBytes: number }> {
@@ -38,14 +48,17 @@ export const volumeFull: Condition<VolumeRow> = {
     // A machine's disk keeps every block that its guest has ever written, so its usage does not tell whether the guest has room.
     if (writer.spec.template.kind === "vm") return null;
     const usedBytes = usedBytesOf(world, { id, row });
+    if (row.sizeBytes === 0) return null;
     if (usedBytes === null) return "unknown";
     const fullness = fullnessOf(usedBytes, row.sizeBytes);
     if (fullness === "roomy") return null;
     const size = bytesText(row.sizeBytes);
     const next = { when: "to see what it holds; then raise its size or delete files", command: `aether volume show ${id}` };
     if (fullness === "nearly-full") return { summary: `volume ${id} has nearly filled its ${size}`, next };
-    if (!isPlainFolder(row.driver))
-      return { summary: `volume ${id} has filled its ${size}, so writes fail`, next, severity: "critical" };
+    if (hasLimit(row)) {
+      const effect = fullness === "exceeded" && row.isLimited ? "its writers are stopped" : "writes fail";
+      return { summary: `volume ${id} has filled its ${size}, so ${effect}`, next, severity: "critical" };
+    }
     const fact = fullness === "full" ? "has filled" : "holds more than";
     return { summary: `volume ${id} ${fact} its ${size}, and may go on to fill the disk of ${row.node}`, next };
   },

@@ -17,6 +17,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       index,
       ...storageOf(row),
       sizeBytes,
+      ...(levelSupports(level, "volumeLimits") && row.isLimited && { isLimited: true }),
       used,
       ...(levelSupports(level, "guardedVolumes") && row.madeAt !== undefined && { madeAt: row.madeAt }),
       ...(row.reopened !== undefined && { reopened: row.reopened }),

@@ -115,7 +115,6 @@ describe("a workload file", () => {
       "1 comand: comand is not known; did you mean command?",
       '2 memory: memory must be a size with its unit, at least 4MiB; add its unit, in quotes: "256MiB"',
       expect.stringMatching(/^3 schedule: the schedule has 1 field, and needs 5/),
-      '4 volumes.0.size: size is missing; for example: size = "1GiB"',
       expect.stringMatching(/^6 volumes.0.path: a process cannot have the path/),
       "7 volumes.0.replicas: replicas is not known in [[volumes]]; move it to the top of the file, above the first [section]",
     ]);

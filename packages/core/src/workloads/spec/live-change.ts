@@ -1,4 +1,4 @@
-/** Which changes of its template a machine takes while it runs. Agents load this file, so it imports nothing of Effect. */
+/** Which changes of its template an instance takes while it runs. Agents load this file, so it imports nothing of Effect. */
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Template } from "./spec.ts";
 import { isPlugged } from "./storage.ts";
@@ -15,5 +15,9 @@ export function withLiveChanges(running: Template, wanted: Template): Template {
   return { ...running, volumes, stop: { ...running.stop, graceMs: wanted.stop.graceMs } };
 }
 
-export const isLiveChange = (running: Template, wanted: Template): boolean =>
-  running.vm?.engine === "qemu" && isSameJson(withLiveChanges(running, wanted), wanted);
+/** A machine under QEMU takes both of these changes. A process or container takes only larger sizes. */
+export function isLiveChange(running: Template, wanted: Template): boolean {
+  const changed = withLiveChanges(running, wanted);
+  if (running.kind !== "vm") return isSameJson({ ...running, volumes: changed.volumes }, wanted) && !isSameJson(running, wanted);
+  return running.vm?.engine === "qemu" && isSameJson(changed, wanted);
+}

@@ -96,6 +96,9 @@ const isFolderSet = ({ template: { failoverMs, kind, volumes } }: WorkloadSpec):
 function* storageFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
   if (isImage(entry.driver) && !runsUnderQemu(spec))
     yield [["driver"], "only a virtual machine under QEMU can use qcow2", "leave the driver out"];
+  const needsSize = spec.template.kind === "vm" || abilitiesOf(entry.driver).form !== "folder";
+  if (needsSize && entry.sizeBytes === 0 && !isReader(entry))
+    yield [wholeEntry, "only a folder of a process or container can be without a size", 'add size = "10GiB"'];
   yield* locationFaults(entry);
 }
 

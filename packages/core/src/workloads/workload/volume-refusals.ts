@@ -11,6 +11,8 @@ import { workloads } from "./state.ts";
 import { mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
 import { isRemoved } from "./transitions.ts";
 import { isMirrored } from "../spec/drivers.ts";
+import { bytesText } from "../../kernel/text/bytes-text.ts";
+import { canBeLimited, findReportedBytes } from "../capacity/volume-limit.ts";
 
 export type Entry = Template["volumes"][number];
 
@@ -18,6 +20,13 @@ export type Entry = Template["volumes"][number];
 export function volumesRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
   const attachmentConflict = attachmentRefusal(world, workload, spec);
   if (attachmentConflict !== null) return attachmentConflict;
+  const unsized = spec.template.volumes.find((entry) => entry.sizeBytes === 0 && !isReader(entry));
+  if (spec.tenant !== undefined && unsized !== undefined)
+    return reject(
+      "invalid",
+      `the volume ${unsized.name} needs a size, for the quota of tenant ${spec.tenant}`,
+      'add size = "5GiB"',
+    );
   // The workload's own name is checked also without volumes, since another tenant may have a volume of that name.
   const names = new Set([workload, ...spec.template.volumes.map((entry) => claimedName(workload, entry))]);
   for (const name of names) {
@@ -61,6 +70,7 @@ function nameRefusal(world: World, workload: string, spec: WorkloadSpec, name: s
       ownershipRefusal(world, workload, volume, entry) ??
       storageRefusal(volume, entry) ??
       sizeRefusal(volume, entry) ??
+      limitRefusal(world, volume, entry, spec) ??
       migratedRefusal(volume, entry, spec);
     if (refusal !== null) return refusal;
   }
@@ -84,9 +94,9 @@ function storageRefusal(volume: Volume, entry: Entry): Rejection | null {
   return reject("conflict", mismatch, `first: aether volume migrate ${volume.id} --driver ${entry.driver}${locationFlag}`);
 }
 
-/** A writer may let the volume grow, and never shrink. The size in a reader's entry is ignored. */
+/** A writer may let the volume grow, and never shrink. The size in a reader's entry is ignored, and an entry without one changes nothing. */
 function sizeRefusal({ id, row }: Volume, entry: Entry): Rejection | null {
-  if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
+  if (isReader(entry) || entry.sizeBytes === 0 || entry.sizeBytes === row.sizeBytes) return null;
   if (entry.sizeBytes < row.sizeBytes) {
     const hint = `keep size = "${exactSizeText(row.sizeBytes)}", and keep its name: a volume of another name starts empty`;
     return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
@@ -94,6 +104,15 @@ function sizeRefusal({ id, row }: Volume, entry: Entry): Rejection | null {
   if (row.drbd !== undefined)
     return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
   return null;
+}
+
+/** A raised size becomes a limit, which must not be reached at once. */
+function limitRefusal(world: World, volume: Volume, entry: Entry, { template }: WorkloadSpec): Rejection | null {
+  if (isReader(entry) || entry.sizeBytes <= volume.row.sizeBytes) return null;
+  const usedBytes = findReportedBytes(world, volume.row.node, volume.id) ?? 0;
+  if (usedBytes < entry.sizeBytes || !canBeLimited(world, template.kind, asMigrated(entry, volume.row))) return null;
+  const message = `volume ${volume.id} holds ${bytesText(usedBytes)}, and a size of ${bytesText(entry.sizeBytes)} would be its limit`;
+  return reject("conflict", message, "write a larger size");
 }
 
 /** The rules of specs have seen only the storage that the entry names. A writer's spec must also suit the storage that the volume has now. */

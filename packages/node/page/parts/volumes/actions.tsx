@@ -14,7 +14,7 @@ import { randomHex } from "../../text/bytes.ts";
 import { aether } from "../../text/command.ts";
 import { withQuery } from "../../text/place.ts";
 import { snapshotNamePattern } from "../../text/volumes.ts";
-import { counted, durationText, sentenceCase, sizeText } from "../../text/words.ts";
+import { counted, durationText, sentenceCase } from "../../text/words.ts";
 import { Action } from "../action.tsx";
 import { Loaded, Time } from "../basics.tsx";
 import { Field, Select, type Answers } from "../form.tsx";
@@ -22,6 +22,7 @@ import { TypedName } from "../guards.tsx";
 import { StakesOf } from "../stakes.tsx";
 import { lossConsentIn, SeenAsLost } from "./seen-as-lost.tsx";
 import { fateText, formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 export interface VolumeProps {
   /** Undefined for one that is gone, and has only backups. */
@@ -184,8 +185,8 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
     <Loaded read={read}>
       {({ mode, from, volumes, instance, users, leftBehind = [] }) => (
         <p>
-          {volumes.map((one) => `${one.id} (${sizeText(one.sizeBytes)})`).join(", ")} {volumes.length === 1 ? "leaves" : "leave"}{" "}
-          {from}.{" "}
+          {volumes.map((one) => `${one.id} (${volumeSizeText(one.sizeBytes)})`).join(", ")}{" "}
+          {volumes.length === 1 ? "leaves" : "leave"} {from}.{" "}
           {
             {
               cold: `${instance === null ? "Nothing can use it" : `${formatUsers({ instance, users })} does not run`} until all is copied.`,

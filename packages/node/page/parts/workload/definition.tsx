@@ -8,11 +8,11 @@ import { useMemo } from "preact/hooks";
 import { useRead, useWorld } from "../../data/use-read.ts";
 import { describeSpec } from "../../text/definition.ts";
 import { withQuery } from "../../text/place.ts";
-import { sizeText } from "../../text/words.ts";
 import { Card, Status, ThingLink, Time } from "../basics.tsx";
 import { NodeLink } from "../instances.tsx";
 import { Table } from "../table.tsx";
 import { CouldLose, lossAgeMs } from "../volumes/loss.tsx";
+import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 interface Props {
   readonly workload: WorkloadShown;
@@ -67,7 +67,7 @@ export function Volumes({ workload: { volumes, attachedVolumes = [] } }: Props) 
         keyOf={({ id }) => id}
         columns={{
           Volume: ({ id, volume }) => <ThingLink thing={`volume/${id}`}>{volume?.fullName}</ThingLink>,
-          Size: ({ volume }) => volume && sizeText(volume.sizeBytes),
+          Size: ({ volume }) => volume && volumeSizeText(volume.sizeBytes),
           Driver: ({ volume }) => volume?.driver,
           Node: ({ volume }) => volume?.node && <NodeLink name={volume.node} />,
           "Could lose": ({ id, volume }) =>

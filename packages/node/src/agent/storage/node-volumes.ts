@@ -6,6 +6,9 @@ import { lostPromotions, notedPromotions } from "./drivers/promotion-note.ts";
 import { LazyReplicator } from "./replication/lazy-replicator.ts";
 import type { ReplicatorOptions } from "./replication/replicator.ts";
 import { VolumeFaults } from "./volumes/faults.ts";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { volumesFolder } from "./drivers/folder.ts";
+import { mountVolumes } from "./drivers/limited-folder.ts";
 
 type Ports = ReplicatorOptions & { readonly clock: AgentClock };
 
@@ -15,6 +18,9 @@ export class NodeVolumes {
   readonly #faults: VolumeFaults;
   #lostPromotions = {};
   #promotions: ReturnType<typeof notedPromotions> = [];
+
+  /** Call it when the agent starts, before anything reads a volume. */
+  static mount = (dataDir: string): Promise<void> => mountVolumes(volumesFolder(dataDir));
 
   constructor(ports: Ports) {
     this.#ports = ports;
@@ -49,6 +55,15 @@ export class NodeVolumes {
     for (const id of volumesOf(this.#ports.view()).keys())
       await this.#faults.watch("reach", id, refuseStrayData(tasks, id)).catch(() => undefined);
     this.replicator.recheck();
+  }
+
+  /** Lets the volumes with a limit grow while they are in use. */
+  async maintain(): Promise<void> {
+    for (const [id, order] of volumesOf(this.#ports.view())) {
+      if (order.isLimited !== true || order.wanted !== "kept") continue;
+      const driver = await this.#ports.driver(order);
+      if (driver.maintain !== undefined) await succeeds(this.#faults.watch("maintain", id, driver.maintain(id, order.sizeBytes)));
+    }
   }
 
   close = (): Promise<void> => this.replicator.close();

@@ -47,14 +47,16 @@ function openMachine(programs: readonly string[] = [], managerName = "apt-get") 
 it("a bare machine installs everything at once, and HAProxy's own service is masked before it exists", () => {
   expect(openMachine(["ip", "unshare"]).boot({ ...standard, network: "wireguard", further: ["git", "awk"] }).calls).toEqual([
     "systemctl -q mask haproxy.service",
-    "install nftables wireguard-tools conntrack crun netavark iptables ca-certificates podman haproxy restic rsync git",
+    "install nftables wireguard-tools conntrack crun netavark iptables ca-certificates podman haproxy restic rsync xfsprogs git",
     done,
   ]);
 });
 
 it("leaves the owner's Docker and HAProxy alone, and adds no podman to a Docker that the file names", () => {
-  expect(openMachine(["docker", "haproxy"]).boot(standard).calls).toEqual(["install restic rsync", done]);
-  expect(openMachine(["haproxy"]).boot({ ...standard, further: ["docker.io"] }).calls[0]).toBe("install restic rsync docker.io");
+  expect(openMachine(["docker", "haproxy"]).boot(standard).calls).toEqual(["install restic rsync xfsprogs", done]);
+  expect(openMachine(["haproxy"]).boot({ ...standard, further: ["docker.io"] }).calls[0]).toBe(
+    "install restic rsync xfsprogs docker.io",
+  );
 });
 
 it("uses the names of dnf", () => {
@@ -65,7 +67,7 @@ it("uses the names of dnf", () => {
 it("a misspelt package costs no other, is named, and does not hold the agent back", () => {
   const machine = openMachine(["docker"]);
   const { calls, failures } = machine.boot({ ...standard, further: ["typo", "git"] });
-  expect(calls.slice(1)).toEqual(["install haproxy", "install restic", "install rsync", "install git"]);
+  expect(calls.slice(1)).toEqual(["install haproxy", "install restic", "install rsync", "install xfsprogs", "install git"]);
   expect(failures[0]).toEqual({ name: "typo", cause: "E: Unable to locate package typo" });
   expect(["state/failed.typo", "packages.sh.tried", "state/first-attempt"].map(machine.has)).toEqual([true, true, false]);
 });
@@ -91,7 +93,7 @@ it("names a mirror that is away, and tries again later", () => {
 });
 
 it("after a power cut it finishes a package whose program was unpacked already", () => {
-  const machine = openMachine(["docker", "haproxy", "rsync"]);
+  const machine = openMachine(["docker", "haproxy", "rsync", "mkfs.xfs"]);
   machine.stub("dpkg", "ln -s true bin/restic; kill $PPID");
   machine.boot(standard);
   machine.stub("dpkg", "");

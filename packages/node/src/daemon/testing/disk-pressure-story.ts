@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { waitUntil } from "../../agent/delivery/ingress/proxy-folder.ts";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
@@ -16,7 +15,7 @@ execFileSync("sh", ["-ec", 'ip link set lo up; mount -t tmpfs -o size=200m,mode=
 // A member comes to this disk near the end.
 const memberFolder = join(dataDir, "member");
 const work = await openWork(dataDir, undefined, memberFolder);
-const things: Record<string, Assignment> = {};
+const things: Record<string, unknown> = {};
 const reportOf = (id: string) => work.observe().states[`placement/${id}`] as PlacementReport | undefined;
 const reaches = async (id: string, phase: string) =>
   assert.ok(await waitUntil(async () => reportOf(id)?.phase === phase, 60_000), `${id}: ${JSON.stringify(reportOf(id))}`);
@@ -114,6 +113,18 @@ await awaitsRoom("burst.0.aa");
 assert.equal(reportOf("modest.0.bb")?.phase, "running");
 assert.equal(statSync(join(dataDir, "volumes/modest.0.data/file")).size, 9 * MiB);
 rmSync(join(dataDir, "volumes/burst.0.data/file"));
+
+// Where no file system enforces a limit, the instance is stopped, and starts again once the size is raised.
+const limited = { wanted: "kept", index: 1, driver: "folder", sizeBytes: 10 * MiB, used: true, isLimited: true };
+await write("modest.0.bb", "data/more", 2);
+things["volume/modest.0.data"] = limited;
+order(work, { ...things });
+await work.checkDiskUse();
+await reaches("modest.0.bb", "restarting");
+assert.match(reportOf("modest.0.bb")?.message ?? "", /volume modest\.0\.data holds 11 MiB, more than its size of 10 MiB/);
+things["volume/modest.0.data"] = { ...limited, sizeBytes: 20 * MiB };
+order(work, { ...things });
+await reaches("modest.0.bb", "running");
 
 order(work, {});
 assert.ok(await waitUntil(async () => work.observe().running.length === 0, 30_000));

@@ -69,8 +69,8 @@ function volumeMetrics(world: World): readonly Metric[] {
     {
       name: "aether_volume_size_bytes",
       type: "gauge",
-      help: "The size of a volume whose usage is known.",
-      samples: usages.map(({ labels, sizeBytes }) => ({ labels, value: sizeBytes })),
+      help: "The size of a volume that has one, and whose usage is known.",
+      samples: usages.filter(({ sizeBytes }) => sizeBytes > 0).map(({ labels, sizeBytes }) => ({ labels, value: sizeBytes })),
     },
   ];
 }

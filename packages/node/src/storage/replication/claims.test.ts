@@ -7,6 +7,8 @@ import { volumes } from "@aether/core/internal/storage/volume/state";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";
+import { VolumeGrown } from "@aether/core/internal/storage/volume/events";
+import { roomBytesOf } from "@aether/core/internal/storage/volume/usage";
 
 const id = "db.0.data";
 const plain = { name: "data", path: "data", sizeBytes: GiB, driver: "folder" } as const;
@@ -24,13 +26,14 @@ it.each([
   [{ location: "/mnt/../etc" }, "no absolute path"],
   [{ driver: "zfs", location: "/mnt" }, "the agent's settings"],
   [{ driver: "qcow2" }, "under QEMU"],
+  [{ driver: "zfs", sizeBytes: 0 }, "can be without a size"],
   [{ from: "other.0" }, "only a reader"],
   [{ ...reader, owner: "nobody" }, "up to the volume's writer"],
 ] as const)("a volume with %j is refused", (changes, why) =>
   expect(() => new Market().declare("db", {}, { singleton: true, volumes: [{ ...plain, ...changes }] })).toThrow(why),
 );
 
-it("a volume grows with its next placement, if its node has the room, and never shrinks", async () => {
+it("a volume grows, if its node has the room, and never shrinks", async () => {
   const m = new Market("a1");
   const declare = (sizeBytes: number) => m.run("db", {}, { volumes: [{ ...plain, sizeBytes }] });
   await declare(GiB);
@@ -39,6 +42,43 @@ it("a volume grows with its next placement, if its node has the room, and never 
   await declare(3 * GiB);
   expect([m.where("db"), reserved(m)]).toEqual([["a1 running"], 3]);
   await expect(declare(2 * GiB)).rejects.toThrow("cannot shrink");
+});
+
+it("a new volume's size is a limit, which grows without a restart", async () => {
+  const m = new Market("a1");
+  m.reportAgent("a1", { level: 9 });
+  for (const sizeBytes of [GiB, 3 * GiB]) await m.run("db", {}, { volumes: [{ ...plain, sizeBytes }] });
+  expect(shown(m)).toMatchObject({ sizeBytes: 3 * GiB, isLimited: true });
+  expect(m.events("PlacementStopOrdered")).toEqual([]);
+});
+
+it("a volume without a size reserves nothing, needs what it holds elsewhere, and gets no limit below that", async () => {
+  const m = new Market("a1", "a2");
+  const declare = (sizeBytes: number) => m.run("db", {}, { volumes: [{ ...plain, sizeBytes }] });
+  await declare(0);
+  const { node } = shown(m);
+  m.reportAgent(node, { volumeUsage: [{ volume: id, usedBytes: 2 * GiB }] });
+  expect([sumAccount(m.world, "node", node).reserved.diskBytes, shown(m).isLimited]).toEqual([0, undefined]);
+  expect(roomBytesOf(m.world, id)).toBe(2 * GiB);
+  await expect(declare(GiB)).rejects.toThrow("holds 2 GiB, and a size of 1 GiB would be its limit");
+  await declare(3 * GiB);
+  expect(shown(m).isLimited).toBe(true);
+});
+
+it("a volume from before limits gets none by a restart or an update, but by a raised size", async () => {
+  const m = new Market("a1");
+  await m.run("db", {}, { volumes: [{ ...plain, sizeBytes: 0 }] });
+  m.apply([VolumeGrown.of(id, { sizeBytes: GiB })]);
+  await m.run("db", {}, { command: ["anew"], volumes: [{ ...plain, sizeBytes: GiB }] });
+  expect([m.where("db"), shown(m).isLimited]).toEqual([["a1 running"], undefined]);
+  await m.run("db", {}, { command: ["anew"], volumes: [{ ...plain, sizeBytes: 2 * GiB }] });
+  expect(shown(m).isLimited).toBe(true);
+});
+
+it("a tenant's volume needs a size", () => {
+  const m = new Market("a1");
+  m.must("SetTenant", "shop", { tenant: { quota: {}, vlan: null } });
+  expect(() => m.declare("db", { tenant: "shop" }, { volumes: [{ ...plain, sizeBytes: 0 }] })).toThrow("needs a size");
 });
 
 it("a volume that its workload no longer names is not in use, and is deleted while the workload runs", async () => {

@@ -28,7 +28,7 @@ export function formatBlueprint(application: Application, site: Site, { fault, i
   const repository = join(site.sharedFolder.onNodes, "backups");
   const root = site.image === null ? "" : "/";
   const mount = (name: string) => ({ name, path: root + name });
-  const ownVolume = (name: string) => ({ ...mount(name), size: "128MiB" });
+  const ownVolume = (name: string) => ({ ...mount(name), size: "512MiB" });
   const workload = (role: string, environment: Record<string, string>) => ({
     name: role,
     ...(site.image !== null && { image: site.image }),

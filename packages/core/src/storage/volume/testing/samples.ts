@@ -11,6 +11,7 @@ export const samples = [
   events.VolumeLocated.of(id, { location: "files:/export", options: "vers=4.2" }),
   events.VolumeAdopted.of(id, { workload: "postgres" }),
   events.VolumeGrown.of(id, { sizeBytes: 2 ** 31 }),
+  events.VolumeLimited.of(id, {}),
   events.VolumeReadersChanged.of(id, { readers: ["report"] }),
   events.VolumeReclaimed.of(id, { node: "a2", epoch: { generation: 1, index: 90 } }),
   events.VolumeBegun.of(id, { generation: 1 }),

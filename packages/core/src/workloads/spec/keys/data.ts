@@ -108,8 +108,13 @@ const volumeKeys = {
     tenants: free,
   },
   size: {
-    ...key(is.size(1), '"1GiB"', null, "Reserved on the node. It can grow."),
-    stored: field("sizeBytes", Bytes, { default: 0 }),
+    ...key(
+      is.size(1),
+      '"1GiB"',
+      "no limit, and nothing reserved",
+      "Its limit, which is reserved on the node. It can grow. A disk, a pool's volume and a tenant's need one.",
+    ),
+    stored: field("sizeBytes", Bytes, { default: 0, toFile: (bytes: number) => (bytes === 0 ? undefined : bytes) }),
     tenants: free,
   },
   driver: {

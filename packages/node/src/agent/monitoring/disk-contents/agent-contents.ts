@@ -7,6 +7,7 @@ import type { StoragePools } from "../../storage/pools/storage-pools.ts";
 import { dockerImages } from "../../workloads/runtime/container/docker/images.ts";
 import { podmanImages } from "../../workloads/runtime/container/podman-images.ts";
 import { DiskMeter, type Content, type Listing } from "./disk-meter.ts";
+import { hasDisk } from "../../storage/drivers/limited-folder.ts";
 
 const folderKinds = new Map<string, ContentKind>([
   ["logs", "removed-logs"],
@@ -31,7 +32,9 @@ async function listContents(dataDir: string, pools: StoragePools): Promise<Listi
   const faults = [...pooled.faults];
   for (const root of [join(dataDir, "volumes"), ...pools.volumeRoots]) {
     try {
-      for (const name of await listFolder(root)) contents.push(classifyVolumeFolder(root, name));
+      // The folder of a volume with a disk only shows what is in that.
+      const entries = (await listFolder(root)).filter((name) => !hasDisk(join(root, name)));
+      for (const name of entries) contents.push(classifyVolumeFolder(root, name));
     } catch (error) {
       faults.push(`its volumes in ${root} were not measured: ${errorText(error)}`);
     }
@@ -54,5 +57,5 @@ function classifyVolumeFolder(parent: string, folder: string): Content {
   if (purpose.startsWith("aside-")) return { kind: "aside", name: path, path };
   if (purpose === "snapshots" || purpose === "replica") return { kind: purpose, name, path };
   if (["scratch", "trash", "restored", "changes"].includes(purpose)) return { kind: "transfers", path };
-  return purpose === "" ? { kind: "volume", name, path } : { kind: "other", path };
+  return purpose === "" || purpose === "disk" ? { kind: "volume", name, path } : { kind: "other", path };
 }

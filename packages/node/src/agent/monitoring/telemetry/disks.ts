@@ -37,12 +37,16 @@ export function parseAllMounts(text: string): readonly Mount[] {
 }
 
 export function parseMounts(text: string): readonly Mount[] {
-  const stores = parseAllMounts(text)
+  const mounts = parseAllMounts(text);
+  // A volume's own file system is no disk of the node (storage/drivers/xfs-file.ts).
+  const ofVolumes = new Set(mounts.filter(({ path }) => path.endsWith("@disk/mount")).map(({ device }) => device));
+  const stores = mounts
+    .filter(({ device }) => !ofVolumes.has(device))
     .filter(
       ({ path, type, source }) => path === "/" || withoutDevice.has(type) || (source.startsWith("/dev/") && !images.has(type)),
     )
     .toSorted((a, b) => a.path.length - b.path.length);
-  return [...Map.groupBy(stores, ({ device }) => device).values()].flatMap((mounts) => mounts.slice(0, 1));
+  return [...Map.groupBy(stores, ({ device }) => device).values()].flatMap((ofDevice) => ofDevice.slice(0, 1));
 }
 
 /** Block size, then all, free and available blocks. */

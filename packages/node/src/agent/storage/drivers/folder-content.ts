@@ -123,7 +123,7 @@ export abstract class FolderContent implements VolumeContent {
  * Invariant: the old data is discarded only when the new is complete and synced under the restored folder's name. That rename is the commit
  * point: a crash before it leaves the volume as it was, and after it `finishRestore` completes the swap.
  */
-async function replaceFolder(place: string, fill: (temporary: string) => Promise<void>): Promise<void> {
+export async function replaceFolder(place: string, fill: (temporary: string) => Promise<void>): Promise<void> {
   await finishRestore(place);
   await refuseMounts(place);
   // Somebody may mount a share during the long copy, and after the commit the swap could not be refused any more.
@@ -155,7 +155,7 @@ export async function finishRestore(place: string): Promise<void> {
   await clearScratch(place);
 }
 
-async function findEmptySnapshot(place: string): Promise<string | undefined> {
+export async function findEmptySnapshot(place: string): Promise<string | undefined> {
   const folder = snapshotsFolder(place);
   if (!(await isFolder(folder))) return undefined;
   const name = await runTool("find", [folder, ...childFolders, "-empty", "-printf", "%f", "-quit"]);

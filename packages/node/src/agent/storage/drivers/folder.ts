@@ -1,22 +1,43 @@
-/** Volumes as plain folders in the agent's data folder. Their size is reserved, and not limited. */
+/**
+ * Volumes as folders in the agent's data folder. An agent that is installed on a host gives a new volume with a limit a disk of its own
+ * (limited-folder.ts). Any other is a plain folder, whose limit only a stop of its instance enforces (volumes/limits.ts).
+ */
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { checkedName, timeText, type Hold, type OpenSnapshot } from "./content.ts";
 import { measureFileSystem } from "./file-system.ts";
-import { finishRestore, FolderContent, restoredFolder } from "./folder-content.ts";
+import { copyTree, finishRestore, FolderContent, restoredFolder, snapshotsFolder } from "./folder-content.ts";
+import * as limited from "./limited-folder.ts";
+import { contentOf, measureFreeBytes, mountDisk, readSize, unmountDisk } from "./xfs-file.ts";
 
-export const volumeFolder = (dataDir: string, id: string): string => join(dataDir, "volumes", id);
+export const volumesFolder = (dataDir: string): string => join(dataDir, "volumes");
+export const volumeFolder = (dataDir: string, id: string): string => join(volumesFolder(dataDir), id);
 export { replicaFolder } from "./folder-content.ts";
 
-export const folderDriver = (dataDir: string): DiskDriver => new FolderDriver(dataDir);
+export interface FolderOptions {
+  /** The volume's size is a limit. */
+  readonly isLimited?: boolean;
+  /** The agent may make file systems. By default only root may, in the folder of an installation: nothing would unmount a local cluster's. */
+  readonly ownsHost?: boolean;
+}
+
+const isInstalledAsRoot = (dataDir: string): boolean =>
+  process.getuid?.() === 0 && /^\/var\/lib\/aetherd?(?:-agent(?:-[^/]+)?)?$/.test(dataDir);
+
+export const folderDriver = (dataDir: string, options?: FolderOptions): FolderDriver => new FolderDriver(dataDir, options);
 
 export class FolderDriver extends FolderContent implements DiskDriver {
   readonly #dataDir: string;
+  readonly #makesDisks: boolean;
 
-  constructor(dataDir: string) {
+  constructor(dataDir: string, { isLimited = false, ownsHost = isInstalledAsRoot(dataDir) }: FolderOptions = {}) {
     super();
     this.#dataDir = dataDir;
+    this.#makesDisks = isLimited && ownsHost;
   }
 
   probe(): Promise<string | null> {
@@ -25,19 +46,106 @@ export class FolderDriver extends FolderContent implements DiskDriver {
 
   measurePool = () => measureFileSystem(this.#dataDir);
 
-  async has(id: string): Promise<boolean> {
-    const place = await this.locate(id);
-    return existsSync(restoredFolder(place)) || existsSync(place);
+  has(id: string): Promise<boolean> {
+    const place = volumeFolder(this.#dataDir, id);
+    return Promise.resolve(limited.hasDisk(place) || existsSync(restoredFolder(place)) || existsSync(place));
   }
 
-  async attach(id: string, _sizeBytes: number, _prefer: Disk["type"]): Promise<Disk> {
-    const path = await this.locate(id);
+  async attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk> {
+    const path = volumeFolder(this.#dataDir, id);
     if (existsSync(restoredFolder(path))) await finishRestore(path);
-    await mkdir(path, { recursive: true, mode: 0o700 });
+    const wantsDisk = this.#makesDisks && prefer === "folder" && sizeBytes > 0;
+    if (wantsDisk && !(await this.has(id))) await limited.replaceDisk(path, sizeBytes, () => Promise.resolve());
+    await limited.openDisk(path);
+    // A volume must also start on a full disk. `maintain` tries again, and reports why it fails.
+    await succeeds(this.maintain(id, sizeBytes));
+    if (!limited.hasDisk(path)) await mkdir(path, { recursive: true, mode: 0o700 });
     return { type: "folder", path };
   }
 
-  protected locate(id: string): Promise<string> {
-    return Promise.resolve(volumeFolder(this.#dataDir, id));
+  override async attachReader(id: string): Promise<Disk> {
+    await limited.openDisk(volumeFolder(this.#dataDir, id));
+    return super.attachReader(id);
   }
+
+  async maintain(id: string, sizeBytes: number): Promise<void> {
+    const place = volumeFolder(this.#dataDir, id);
+    await limited.openDisk(place, sizeBytes);
+    await limited.reserveDisk(place);
+  }
+
+  override async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    const place = await this.locate(id);
+    const presentBytes = limited.hasDisk(place) ? await readSize(limited.diskOf(place)) : 0;
+    const limitBytes = Math.max(presentBytes, sizeBytes);
+    const wantsDisk = limited.hasDisk(place) || (this.#makesDisks && type === "folder" && limitBytes > 0);
+    const isReplaced = wantsDisk && (await limited.replaceDisk(place, limitBytes, (path) => fill({ type: "folder", path })));
+    if (isReplaced) await succeeds(limited.reserveDisk(place));
+    else await super.replace(id, sizeBytes, type, fill);
+  }
+
+  /** For a promotion, which no limit may hold up: data that does not fit becomes a plain folder. What was there is set aside. */
+  async replaceAtAnySize(id: string, sizeBytes: number, fill: limited.Fill): Promise<void> {
+    try {
+      await this.replace(id, sizeBytes, "folder", ({ path }) => fill(path));
+    } catch (error) {
+      if (!/ENOSPC|no room/.test(errorText(error))) throw error;
+      await this.setAside(id, timeText());
+      await super.replace(id, sizeBytes, "folder", ({ path }) => fill(path));
+    }
+  }
+
+  override async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
+    const snapshot = await this.openSnapshot(id, name);
+    try {
+      await this.replace(id, 0, "folder", (stage) => hold((over) => copyTree(snapshot.path, stage.path, over)));
+    } finally {
+      await snapshot.close();
+    }
+  }
+
+  /** The data that a swap has kept is still in its disk. */
+  override async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
+    const disk = limited.diskOf(join(snapshotsFolder(await this.locate(id)), checkedName(name), "data"));
+    if (!existsSync(disk)) return super.openSnapshot(id, name);
+    await mountDisk(disk);
+    return { type: "folder", path: contentOf(disk), close: () => unmountDisk(disk) };
+  }
+
+  override async deleteSnapshot(id: string, name: string): Promise<void> {
+    await limited.unmountDisksIn(join(snapshotsFolder(volumeFolder(this.#dataDir, id)), checkedName(name)));
+    await super.deleteSnapshot(id, name);
+  }
+
+  override refuseMounts(id: string): Promise<void> {
+    return limited.refuseShares(volumeFolder(this.#dataDir, id));
+  }
+
+  override setAside(id: string, time: string): Promise<void> {
+    return limited.setVolumeAside(volumeFolder(this.#dataDir, id), time);
+  }
+
+  override async delete(id: string): Promise<void> {
+    await limited.deleteDisks(volumeFolder(this.#dataDir, id));
+    await super.delete(id);
+  }
+
+  /** A disk that cannot be mounted leaves the folder missing. Its snapshots can still be read, and a restore replaces it. */
+  protected async locate(id: string): Promise<string> {
+    const place = volumeFolder(this.#dataDir, id);
+    await succeeds(limited.openDisk(place));
+    return place;
+  }
+}
+
+/** The folder whose blocks the volume's reservation pays for. */
+export const reservedFolderOf = (place: string): string => (limited.hasDisk(place) ? limited.diskOf(place) : place);
+
+/** `countedBytes` are what du(1) finds. In a disk, all that cannot be written counts too, so the volume is full when its figure says so. */
+export async function correctUsedBytes(place: string, countedBytes: number): Promise<number> {
+  if (!limited.hasDisk(place)) return countedBytes;
+  const disk = limited.diskOf(place);
+  const [sizeBytes, freeBytes] = await Promise.all([readSize(disk), measureFreeBytes(disk)]).catch(() => []);
+  if (sizeBytes === undefined || freeBytes === undefined) return 0;
+  return Math.min(sizeBytes, Math.max(countedBytes, sizeBytes - freeBytes));
 }

@@ -3,12 +3,17 @@ import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { folderDriver } from "./folder.ts";
 
-export async function loadDriver(dataDir: string, { driver, location, options }: Storage): Promise<DiskDriver> {
-  const folders = async () =>
-    location === undefined ? folderDriver(dataDir) : new (await import("./shared-folder.ts")).LocatedDriver(location);
+/** With `isLimited` of a volume's order, where the driver may have to make the volume. */
+export type DriverChoice = Storage & { readonly isLimited?: true | undefined };
+
+export async function loadDriver(dataDir: string, { driver, location, options, isLimited }: DriverChoice): Promise<DiskDriver> {
+  const folders = async (makesLimits = false) =>
+    location === undefined
+      ? folderDriver(dataDir, { isLimited: makesLimits })
+      : new (await import("./shared-folder.ts")).LocatedDriver(location);
   switch (driver) {
     case "folder":
-      return folders();
+      return folders(isLimited);
     case "qcow2":
       return new (await import("./qcow2.ts")).Qcow2Driver(await folders());
     case "shared":

@@ -46,7 +46,7 @@ export class Site {
       move,
       role,
       volume,
-      await locateVolume(sources, volume.id, role === "source" ? volume.from : volume.to),
+      await locateVolume(sources, volume.id, role === "source" ? volume.from : { ...volume.to, isLimited: volume.isLimited }),
     );
   }
 

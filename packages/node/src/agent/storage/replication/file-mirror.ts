@@ -10,17 +10,18 @@ import { receiveFiles } from "./receive.ts";
 import type { Records } from "./records.ts";
 import { sendDisk, sendFirmware } from "./send-disk.ts";
 import { sendFiles } from "./send.ts";
-import { unpack } from "./unpack.ts";
-import { setFolderAside } from "../drivers/folder-content.ts";
+import { unpack, type Replace } from "./unpack.ts";
+import { replaceFolder } from "../drivers/folder-content.ts";
+import { setVolumeAside } from "../drivers/limited-folder.ts";
 import { timeText } from "../drivers/content.ts";
 
-export const fileMirror = (place: string): Mirror => ({
+export const fileMirror = (place: string, replace: Replace = (fill) => replaceFolder(place, fill)): Mirror => ({
   place,
   hasData: () => Promise.resolve(existsSync(place)),
   send: (records, source, signal) => sendFolder(records, place, source, signal),
   receive: (records, _signal, set) => receiveFiles(records, place, set),
-  promote: (index, signal) => unpack(place, index, signal),
-  setAside: () => setFolderAside(place, timeText()),
+  promote: (index, signal) => unpack(place, index, signal, replace),
+  setAside: () => setVolumeAside(place, timeText()),
   dropCopy: () => removeTree(replicaFolder(place)),
   async remains() {
     const paths = (await listNames(dirname(place))).toSorted().map((name) => join(dirname(place), name));

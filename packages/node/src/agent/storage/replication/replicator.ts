@@ -37,7 +37,7 @@ import { ZfsMirror } from "./zfs-mirror.ts";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import type { VolumeFaults } from "../volumes/faults.ts";
-import { volumeFolder } from "../drivers/folder.ts";
+import { FolderDriver, volumeFolder } from "../drivers/folder.ts";
 import { isImage, isMirrored } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
@@ -221,10 +221,14 @@ export class Replicator {
   }
 
   async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
-    const { disks, place } = await locateVolume({ runtimes: this.#options, dataDir: this.#options.dataDir }, id, storage);
+    // The volume may have grown since this part began.
+    const { sizeBytes = 0, isLimited } = volumesInView.get(this.#options.view(), id) ?? {};
+    const sources = { runtimes: this.#options, dataDir: this.#options.dataDir };
+    const { disks, place } = await locateVolume(sources, id, { ...storage, isLimited });
     if (disks instanceof ZfsDriver) return new ZfsMirror(place, id, disks);
     if (isMirrored(storage.driver)) return lvmLeftovers(place, id, disks as DrbdDriver);
     if (disks instanceof LvmDriver) return lvmMirror(place, id, disks);
+    if (disks instanceof FolderDriver) return fileMirror(place, (fill) => disks.replaceAtAnySize(id, sizeBytes, fill));
     return isImage(storage.driver) ? qcow2Mirror(place) : fileMirror(place);
   }
 

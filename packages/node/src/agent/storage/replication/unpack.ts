@@ -1,45 +1,42 @@
 /** Makes a volume's folder from its replica. */
 import { existsSync } from "node:fs";
-import { chmod, lchown, link, lutimes, mkdir, open, rename, symlink, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { chmod, lchown, link, lutimes, mkdir, open, symlink, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { syncPath } from "../drivers/epoch-mark.ts";
-import { setFolderAside } from "../drivers/folder-content.ts";
-import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import { setVolumeAside, type Fill } from "../drivers/limited-folder.ts";
 import { bytesOf, chunkBytes, type Entry, type FileEntry } from "./listing.ts";
 import { readContent } from "./segment-store.ts";
 import { ReplicaStore } from "./store.ts";
 import { timeText } from "../drivers/content.ts";
 
+/** Gives the volume the content that `fill` writes into an empty folder, wholly or not at all. */
+export type Replace = (fill: Fill) => Promise<void>;
+
 /**
  * Builds the volume from the replica, which stays as it is. `index` identifies the order to promote: a finished one is not done again.
  *
- * Invariant: the volume's name never leads to a partial tree. The tree is built and synced under another name, what was there is set aside,
- * and one rename swaps it in. After a crash at any step the order is repeated from the replica.
+ * Invariant: the volume's name never leads to a partial tree. The tree is built in a stage, what was there is set aside, and `replace` swaps
+ * the stage in. After a crash at any step the order is repeated from the replica.
  */
-export async function unpack(place: string, index: number, signal: AbortSignal): Promise<void> {
+export async function unpack(place: string, index: number, signal: AbortSignal, replace: Replace): Promise<void> {
   const store = new ReplicaStore(place);
-  const tree = join(store.path, "tree");
   const done = join(store.path, `promoted-${index}`);
   if (existsSync(done) && existsSync(place)) return;
   const entries = [...(await store.listing()).values()];
-  const inTree = (path: string): Buffer => Buffer.concat([Buffer.from(tree), bytesOf(path)]);
-  await removeTree(tree);
-  try {
+  await replace(async (tree) => {
+    const inTree = (path: string): Buffer => Buffer.concat([Buffer.from(tree), bytesOf(path)]);
     for (const entry of entries) {
       signal.throwIfAborted();
       const path = inTree(entry.path);
-      if (entry.type === "folder") await mkdir(path, 0o700);
+      // The first entry is the top folder, which the stage is already.
+      if (entry.type === "folder") await mkdir(path, { mode: 0o700, recursive: entry === entries[0] });
       else if (entry.type === "file") await writeContent(store, entry, path, signal);
       else if (entry.type === "hardlink") await link(inTree(entry.target), path);
       else await symlink(bytesOf(entry.target), path);
     }
     for (const entry of entries.toReversed()) if (entry.type !== "hardlink") await finish(entry, inTree(entry.path));
-    await setFolderAside(place, timeText());
-    await rename(tree, place);
-  } finally {
-    await removeTree(tree);
-  }
-  await syncPath(dirname(place));
+    await setVolumeAside(place, timeText());
+  });
   await writeFile(done, "");
 }
 

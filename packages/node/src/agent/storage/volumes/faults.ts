@@ -4,7 +4,7 @@ import { volumeFaultsMax } from "@aether/core/internal/cluster/agent/fault-limit
 import type { AgentClock } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 
-type Step = "delete" | "arrange" | "reach";
+type Step = "delete" | "arrange" | "reach" | "maintain";
 
 /** Each step is tried again sooner than this. A fault that is not met again belongs to an order that has gone. */
 const staleMs = 120_000;

@@ -35,6 +35,9 @@ const changeMin = { share: 0.05, bytes: 64 * 1024 };
  */
 const holdMs = { fall: 60_000, drift: 300_000 };
 
+/** Among the fullest volumes, one without a size counts as if it had this one. */
+const rankedAsBytes = 2 ** 30;
+
 export class VolumeUsage {
   readonly #ports: UsagePorts;
   /** The used bytes as they are reported. */
@@ -65,7 +68,8 @@ export class VolumeUsage {
     for (const { id, usedBytes } of due) this.#figures.set(id, usedBytes);
     if (gone.length + due.length === 0) return;
     const usages = Array.from(this.#figures, ([volume, usedBytes]) => ({ volume, usedBytes }));
-    const shareOf = ({ volume, usedBytes }: (typeof usages)[number]): number => usedBytes / (held.get(volume)?.sizeBytes ?? 1);
+    const shareOf = ({ volume, usedBytes }: (typeof usages)[number]): number =>
+      usedBytes / (held.get(volume)?.sizeBytes || rankedAsBytes);
     const fullest = usages.toSorted((a, b) => shareOf(b) - shareOf(a)).slice(0, usagesMax);
     this.#report = fullest.toSorted((a, b) => (a.volume < b.volume ? -1 : 1));
     this.#ports.onChange();

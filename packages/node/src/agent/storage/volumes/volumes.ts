@@ -47,6 +47,7 @@ import { findOriginals } from "./originals.ts";
 import { handOverFiles, ownerText, parseOwner, readOwner, takeOverFiles } from "../../workloads/runtime/owners.ts";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
+import type { DriverChoice } from "../drivers/list.ts";
 
 type Entry = Assignment["template"]["volumes"][number];
 
@@ -143,7 +144,7 @@ export function writerEpoch(placed: Epoch, entry: VolumeUse): Epoch {
 export async function locateVolume(
   { runtimes, dataDir }: Pick<VolumeSources, "runtimes" | "dataDir">,
   id: string,
-  storage: Storage,
+  storage: DriverChoice,
 ) {
   const disks = await runtimes.driver(storage);
   const place = await disks.placeOf?.(id);
@@ -154,8 +155,8 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   const { workload, slot, template } = assignment;
   const epoch = writerEpoch(assignment, entry);
   const id = volumeIdOf(workload, slot, entry);
-  const { disks, place, files } = await locateVolume(sources, id, entry);
   const order = volumesInView.get(sources.view(), id);
+  const { disks, place, files } = await locateVolume(sources, id, { ...entry, isLimited: order?.isLimited });
   const { tenant } = assignment;
   const application = assignment.origin?.application ?? "";
   await setEarlierDataAside(sources, id, entry, { tenant: tenant ?? "", application });
@@ -192,7 +193,9 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   };
   // For existing data a failed note is ignored: a volume that an older release made without notes must also start on a full disk.
   await (hasData ? note().catch(() => undefined) : note());
-  const attached = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
+  // An entry without a size leaves a volume the one that it has.
+  const sizeBytes = entry.sizeBytes > 0 ? entry.sizeBytes : (order?.sizeBytes ?? 0);
+  const attached = await disks.attach(id, sizeBytes, template.kind === "vm" ? "device" : "folder");
   const originals = template.kind === "process" ? await findOriginals(sources.view(), assignment, notes, attached.path) : [];
   const disk = { ...attached, ...(originals.length > 0 && { originals }) };
   if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);

@@ -12,7 +12,7 @@ import { runToEnd } from "@aether/system/internal/run-to-end";
 import type { View } from "../../ports.ts";
 import { pidsIn } from "../runtime/cgroups.ts";
 import { hasOwnUser, tmpFolderOf } from "../runtime/confinement.ts";
-import { replicaFolder, volumeFolder } from "../../storage/drivers/folder.ts";
+import { correctUsedBytes, replicaFolder, reservedFolderOf, volumeFolder } from "../../storage/drivers/folder.ts";
 import type { Launcher } from "../runtime/launcher.ts";
 import { workFolderOf } from "../runtime/work-folder.ts";
 import { processOf } from "../runtime/processes.ts";
@@ -175,7 +175,9 @@ export class Meter {
 
   /** Measures the folders that have a reservation. Resolves with the processes that have written more than they reserved. */
   async measureFolders(tasks: readonly Task[], view: View): Promise<readonly { readonly task: Task; readonly bytes: number }[]> {
-    this.#folderBytes = await measureFolders([...this.#reservedFolders(tasks, view).keys()]);
+    const measured = await measureFolders([...this.#reservedFolders(tasks, view).keys()]);
+    for (const [folder, bytes] of measured) measured.set(folder, await correctUsedBytes(folder, bytes));
+    this.#folderBytes = measured;
     const above = [];
     for (const task of tasks.filter(({ template }) => template.kind === "process")) {
       let bytes = (this.#folderBytes.get(workFolderOf(task)) ?? 0) + (this.#folderBytes.get(tmpFolderOf(task)) ?? 0);
@@ -201,7 +203,8 @@ export class Meter {
     }
     for (const [id, { driver, location, sizeBytes, holders }] of volumesOf(view)) {
       if (location !== undefined || !isInNodeFolder(driver)) continue;
-      folders.set(volumeFolder(this.#dataDir, id), sizeBytes);
+      folders.set(volumeFolder(this.#dataDir, id), 0);
+      folders.set(reservedFolderOf(volumeFolder(this.#dataDir, id)), sizeBytes);
       if (holders !== undefined) folders.set(replicaFolder(volumeFolder(this.#dataDir, id)), sizeBytes);
     }
     return folders;

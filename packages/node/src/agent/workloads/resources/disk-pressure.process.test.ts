@@ -30,6 +30,7 @@ describe.skipIf(whyNoSmallDisk() !== null)("a folder volume", () => {
       const pressure = new DiskPressure(
         dataDir,
         async () => [],
+        { orderOf: () => undefined, measuredBytes: () => undefined },
         undefined,
         () => isProtected,
       );
@@ -42,6 +43,28 @@ describe.skipIf(whyNoSmallDisk() !== null)("a folder volume", () => {
       expect((await pressure.findRefusal(task, () => [])) !== null).toBe(isProtected);
     },
   );
+
+  it("without a size is stopped beside a member for what it has taken since the disk had room, and not for what it holds", async () => {
+    const dataDir = mountDisk();
+    const held: Record<string, number> = { "db.0.data": 70 * MiB, "web.0.data": MiB };
+    const volumes = [{ name: "data", driver: "folder", sizeBytes: 0 }];
+    const tasks = ["db", "web"].map(
+      (workload) => ({ workload, slot: "0", tenant: null, template: { volumes } }) as unknown as Task,
+    );
+    const pressure = new DiskPressure(
+      dataDir,
+      async () => [],
+      { orderOf: () => undefined, measuredBytes: (id) => held[id] },
+      dataDir,
+    );
+    for (const [id, bytes] of Object.entries(held)) {
+      mkdirSync(join(dataDir, "volumes", id), { recursive: true });
+      writeFileSync(join(dataDir, "volumes", id, "file"), Buffer.alloc(bytes));
+    }
+    expect(await pressure.findEvictions(tasks)).toEqual([]);
+    appendFileSync(join(dataDir, "volumes/web.0.data/file"), Buffer.alloc(26 * MiB));
+    expect(await pressure.findEvictions(tasks)).toMatchObject([{ task: { workload: "web" } }]);
+  });
 
   it("on an overlay of two file systems has its size, without what is mounted inside it", async () => {
     const lower = mountDisk();

@@ -1,15 +1,19 @@
 /**
- * Keeps a tenant from filling a disk that others share. Folders have no quota, so the agent acts when room runs out, as a kubelet does.
+ * Keeps an instance from filling a disk that others share. A folder may have no limit, so the agent acts when room runs out, as a kubelet does.
  *
  * Invariant: only a tenant that holds a real share of that disk beyond its reservations loses an instance.
  * A disk that others have filled stops nothing. The operators' own workloads count only with their folder volumes, and only in two cases:
  * - They are about to end a member. It exits at its first failed write, and without a quorum nobody could remove the volume.
  * - The volume is using up the last room of other instances' volumes or, with `[volumes] protect_disk`, of the host.
+ *
+ * A volume without a size counts with what it has taken since the disk last had room.
  */
 import { stat, statfs } from "node:fs/promises";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { volumeFolder } from "../../storage/drivers/folder.ts";
+import { hasDisk } from "../../storage/drivers/limited-folder.ts";
+import { waysToRoom, type VolumeFigures } from "../../storage/volumes/limits.ts";
 import { measureFolders } from "../bid/meter.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { isInNodeFolder, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
@@ -20,8 +24,6 @@ const share = { free: 0.05, excess: 0.01 };
 const dangerBytes = 2 ** 30;
 /** The pause between two checks shrinks with the free space, so that a writer of 1 GiB/s takes at most a quarter of that meanwhile. */
 const pause = { msPerFreeGiB: 250, msMin: 250, msMax: 5_000 };
-
-const waysToRoom = "it starts when there is room. Raise the size, or delete files: aether workload browse --help";
 
 /** Folders that share one reservation. */
 interface Allowance {
@@ -38,7 +40,7 @@ interface Excess {
   readonly freeBytes: number;
 }
 
-type VolumeAllowance = Allowance & { readonly id: string };
+type VolumeAllowance = Allowance & { readonly id: string; readonly hasSize: boolean };
 
 interface Eviction {
   readonly task: Task;
@@ -53,6 +55,9 @@ export class DiskPressure {
   #freeBytes = Infinity;
   readonly #dataDir: string;
   readonly #foldersOf: (task: Task) => Promise<readonly string[]>;
+  readonly #figures: VolumeFigures;
+  /** What each volume held when the disk last had room. */
+  #heldWithRoom = new Map<string, number>();
   readonly #memberFolder: string | undefined;
   readonly #protectsDisk: () => boolean;
   /** For each of the operators' volumes that is beyond its size on a disk under pressure: the least that it has held since. */
@@ -62,12 +67,14 @@ export class DiskPressure {
   constructor(
     dataDir: string,
     foldersOf: (task: Task) => Promise<readonly string[]>,
+    figures: VolumeFigures,
     memberFolder?: string,
     protectsDisk = (): boolean => false,
   ) {
     this.#protectsDisk = protectsDisk;
     this.#dataDir = dataDir;
     this.#foldersOf = foldersOf;
+    this.#figures = figures;
     this.#memberFolder = memberFolder;
   }
 
@@ -75,8 +82,12 @@ export class DiskPressure {
   nextPauseMs = (): number => pauseMsWith(this.#freeBytes);
 
   async findEvictions(running: readonly Task[]): Promise<readonly Eviction[]> {
-    const { bavail, bsize } = await statfs(this.#dataDir);
+    const { bavail, blocks, bsize } = await statfs(this.#dataDir);
     this.#freeBytes = bavail * bsize;
+    if (bavail >= share.free * blocks) {
+      const ids = running.flatMap((task) => this.#volumesOf(task)).map(({ id }) => id);
+      this.#heldWithRoom = new Map(ids.map((id) => [id, this.#figures.measuredBytes(id) ?? 0]));
+    }
     const largest = await this.#findLargest(running);
     return [...largest, ...(await this.#findRunaway(running))];
   }
@@ -112,8 +123,7 @@ export class DiskPressure {
     this.#updateBaselines(excesses);
     for (const excess of excesses.filter((each) => this.#isRunaway(each))) {
       const task = watched.find((each) => this.#volumesOf(each).some(({ id }) => id === excess.id));
-      if (task !== undefined)
-        return [{ task, why: `${describe(`volume ${excess.id} has`, excess.excessBytes)} its size`, isForVolume: true }];
+      if (task !== undefined) return [{ task, why: describeVolume(excess), isForVolume: true }];
     }
     return [];
   }
@@ -143,7 +153,7 @@ export class DiskPressure {
       this.#isRunaway(excess) && (this.#protectsDisk() || hasNeighbour(assignment, listRunning()));
     const volume = excesses.find((excess) => (isLikeTenant ? excess.share >= share.excess : endangersOthers(excess)));
     if (volume === undefined) return null;
-    return `${describe(`volume ${volume.id} has`, volume.excessBytes)} its size; ${waysToRoom}`;
+    return `${describeVolume(volume)}; ${waysToRoom(volume.hasSize)}`;
   }
 
   async #isMemberInDanger(): Promise<boolean> {
@@ -156,8 +166,16 @@ export class DiskPressure {
   #volumesOf({ workload, slot, template }: Assignment): readonly VolumeAllowance[] {
     return template.volumes
       .filter((volume) => isPlainFolder(volume.driver) && !isReader(volume))
-      .map((volume) => ({ id: volumeIdOf(workload, slot, volume), bytes: volume.sizeBytes }))
-      .map((volume) => ({ ...volume, folders: [volumeFolder(this.#dataDir, volume.id)] }));
+      .flatMap((volume) => {
+        const id = volumeIdOf(workload, slot, volume);
+        const folder = volumeFolder(this.#dataDir, id);
+        // A volume with a disk of its own takes nothing beyond that.
+        if (hasDisk(folder)) return [];
+        // A task keeps its template when its volume grows.
+        const sizeBytes = Math.max(volume.sizeBytes, this.#figures.orderOf(id)?.sizeBytes ?? 0);
+        const hasSize = sizeBytes > 0;
+        return { id, hasSize, bytes: hasSize ? sizeBytes : (this.#heldWithRoom.get(id) ?? 0), folders: [folder] };
+      });
   }
 }
 
@@ -175,6 +193,9 @@ const hasNeighbour = ({ workload, slot }: Assignment, running: readonly Task[]):
 
 const describe = (subject: string, bytes: number): string =>
   `the node's disk is nearly full, and ${subject} ${Math.ceil(bytes / 2 ** 20)} MiB more than`;
+
+const describeVolume = ({ id, hasSize, excessBytes }: VolumeAllowance & Excess): string =>
+  `${describe(`volume ${id} has`, excessBytes)} ${hasSize ? "its size" : "when there was room"}`;
 
 /** One walk for all. Nothing is walked on a disk that has room. */
 async function measureExcesses<A extends Allowance>(allowances: readonly A[]): Promise<readonly (A & Excess)[]> {

@@ -20,6 +20,8 @@ import { removeTree } from "../runtime/remove-tree.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { TaskRecord } from "../tasks/ports.ts";
 import { TaskStore } from "./task-store.ts";
+import { volumesFolder } from "../../storage/drivers/folder.ts";
+import { unmountVolumes } from "../../storage/drivers/limited-folder.ts";
 
 const graceMsMax = { halt: 60_000, remove: 10_000, kill: 0 };
 
@@ -60,6 +62,8 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
       folder,
       records.flatMap(({ task }) => task ?? []),
     );
+  // The data folder may be deleted next. An agent that starts in it mounts them again.
+  if (how !== "halt") await unmountVolumes(volumesFolder(folder.path));
   const kept = [
     store.path,
     join(folder.path, removedFolderName),

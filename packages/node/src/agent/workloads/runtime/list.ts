@@ -1,7 +1,6 @@
 /** The runtimes, disk drivers and helpers of this release. Each is loaded when it is first needed. */
 import { existsSync } from "node:fs";
-import type { Storage } from "@aether/core/internal/workloads/spec/storage";
-import { loadDriver } from "../../storage/drivers/list.ts";
+import { loadDriver, type DriverChoice } from "../../storage/drivers/list.ts";
 import { chooseEngine, engineFile } from "./container/engine-choice.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
@@ -83,7 +82,7 @@ export class Runtimes {
   containerEngine = (): string | undefined => chooseEngine(this.#dataDir)?.name;
   cdiDevices = (): Promise<CdiDevices> => this.#get(devices, "cdi");
   /** `storage` is a volume's order, or its entry in a template. */
-  driver = (storage: Storage): Promise<DiskDriver> =>
+  driver = (storage: DriverChoice): Promise<DiskDriver> =>
     isMirrored(storage.driver) ? this.drbd() : loadDriver(this.#dataDir, storage);
   probe = async (name: string): Promise<string | null> => (await this.#get({ ...runtimes, ...helpers }, name)).probe();
 

@@ -243,6 +243,8 @@ export interface DiskDriver extends VolumeContent {
   has(id: string): Promise<boolean>;
   /** Makes the volume if it is not there. A machine prefers a device; in a folder it keeps an image file. */
   attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk>;
+  /** Gives a volume that is there this size while it is in use, and keeps its room reserved. */
+  maintain?(id: string, sizeBytes: number): Promise<void>;
   /** A volume that is there, beside its writer. It changes nothing. */
   attachReader(id: string): Promise<Disk>;
   delete(id: string): Promise<void>;

@@ -96,7 +96,7 @@ export function convertProject(
     // A job is never restarted for ever, so this says nothing new of one.
     if (textAt(service, "restart") === "no") take("restart");
     const shown = storage.convert(take, service, nameOf(key));
-    if (!dependencies.jobs.includes(key)) addImageVolumes(c, service, shown, destination);
+    if (!dependencies.jobs.includes(key)) addImageVolumes(c, service, nameOf(key), shown, destination);
     const image = convertImage(c, take, service);
     tables.set(key, {
       name: nameOf(key),

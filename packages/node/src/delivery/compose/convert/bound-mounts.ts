@@ -3,7 +3,7 @@ import { basename, relative, sep } from "node:path";
 import type { Bind, BoundVolume } from "./bound-paths.ts";
 import { literal, type Conversion, type Table } from "./conversion.ts";
 import { serviceName } from "./names.ts";
-import { assumedSize, type Destination } from "./stored-volumes.ts";
+import { defaultSize, findPresentSize, type Destination } from "./stored-volumes.ts";
 
 /** `own` are one service's binds of the volume. Returns its entry in `volumes`, and those in `volume_mounts`. */
 export function mountBoundVolume(conversion: Conversion, destination: Destination, volume: BoundVolume, own: readonly Bind[]) {
@@ -24,7 +24,8 @@ export function mountBoundVolume(conversion: Conversion, destination: Destinatio
         read_only: isReadOnly || undefined,
       };
     });
-  const size = chooseSize(destination, volume);
+  const presentSize = findPresentSize(destination, own[0]?.service ?? "", name, true);
+  const size = presentSize ?? (destination.isTenant === true ? chooseTenantSize(volume) : undefined);
   explain(conversion, volume, size);
   if (volume.withheld !== undefined && !isInCluster(conversion, destination, volume))
     conversion.emptied.set(root, { folder: conversion.pathOf(root), why: volume.withheld });
@@ -41,22 +42,15 @@ function isInCluster({ project }: Conversion, { volumes }: Destination, { name, 
   return usable.some((stored) => stored.name === name);
 }
 
-/** What has come from this computer is small, and a project may have dozens of such binds. A volume cannot shrink. */
-function chooseSize({ volumes }: Destination, { name, binds, isFile, isSeeded }: BoundVolume): string {
-  const isSmall = isFile || isSeeded;
-  const wantedMebibytes = isFile && isSeeded ? 64 : 1_024;
-  const stored = volumes.find(
-    (each) => each.name === name && (each.own === undefined || binds.some(({ service }) => service === each.own?.service)),
-  );
-  const storedMebibytes = Math.ceil((stored?.sizeBytes ?? 0) / 2 ** 20);
-  if (!isSmall) return assumedSize;
-  const mebibytes = Math.max(wantedMebibytes, storedMebibytes);
-  return mebibytes % 1_024 === 0 ? `${mebibytes / 1_024}GiB` : `${mebibytes}MiB`;
+/** What has come from this computer is small, and a project may have dozens of such binds. */
+function chooseTenantSize({ isFile, isSeeded }: BoundVolume): string {
+  if (isFile && isSeeded) return "64MiB";
+  return isFile || isSeeded ? "1GiB" : defaultSize;
 }
 
-function explain(conversion: Conversion, { root, name, binds, isSeeded, withheld }: BoundVolume, size: string): void {
+function explain(conversion: Conversion, { root, name, binds, isSeeded, withheld }: BoundVolume, size: string | undefined): void {
   const { place } = binds.find(({ isReadOnly }) => !isReadOnly)?.entry ?? conversion.project.root;
-  const becomes = `${conversion.pathOf(root)} becomes the volume ${name} of ${size}`;
+  const becomes = `${conversion.pathOf(root)} becomes the volume ${name}${size === undefined ? "" : ` of ${size}`}`;
   if (isSeeded)
     conversion.note(
       "changed",

@@ -11,7 +11,7 @@ import { overridesOf, type Conversion, type Table } from "./conversion.ts";
 import type { Shown } from "./files.ts";
 import { imageOf } from "./image-settings.ts";
 import { recogniseImage } from "./known-images.ts";
-import { assumedSize, type Destination } from "./stored-volumes.ts";
+import { defaultSize, findPresentSize, type Destination } from "./stored-volumes.ts";
 
 const normalise = (path: unknown): string => posix.resolve("/", String(path));
 
@@ -19,7 +19,8 @@ const normalise = (path: unknown): string => posix.resolve("/", String(path));
 export const imageVolumeName = (path: string): string => toName(`image ${path}`, "volume");
 
 /** `shown` has all that the file mounts, and gets the further entries. */
-export function addImageVolumes(c: Conversion, service: Node, shown: Shown, { isTenant }: Destination): void {
+export function addImageVolumes(c: Conversion, service: Node, serviceName: string, shown: Shown, destination: Destination): void {
+  const { isTenant } = destination;
   const { settings, mounted = [] } = imageOf(c, service) ?? {};
   if (overridesOf(service)["require_volumes"] === false) return;
   const declared = movesKnownData(service, shown) ? [] : (settings?.volumes ?? []).map(normalise).filter((path) => path !== "/");
@@ -44,12 +45,13 @@ export function addImageVolumes(c: Conversion, service: Node, shown: Shown, { is
       continue;
     }
     const name = present?.name ?? imageVolumeName(path);
-    shown.volumes.push({ name, path, size: assumedSize, fill: "image" });
+    const size = findPresentSize(destination, serviceName, name) ?? (isTenant === true ? defaultSize : undefined);
+    shown.volumes.push({ name, path, size, fill: "image" });
     const why = declared.includes(path) ? "its image has" : "an earlier image had";
     c.note(
       "assumed",
       service.place,
-      `${why} VOLUME ${path}, so the volume ${name} keeps it, and reserves ${assumedSize}`,
+      `${why} VOLUME ${path}, so the volume ${name} keeps it${size === undefined ? "" : `, and has ${size}`}`,
       "if an update may empty it, set x-aether: {require_volumes: false}",
     );
   }

@@ -27,9 +27,10 @@ import {
 import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./conversion.ts";
 import { convertGrants, showFile, showFolder, showNothing, type Shown } from "./files.ts";
 import { recogniseImage } from "./known-images.ts";
-import { assumedSize, findOrigin, type Destination, type Origin } from "./stored-volumes.ts";
+import { defaultSize, findOrigin, findPresentSize, type Destination, type Origin } from "./stored-volumes.ts";
 import { imageVolumeName } from "./image-volumes.ts";
 import { bindNodePath } from "./node-paths.ts";
+import { isPooled } from "@aether/core/internal/workloads/spec/drivers";
 
 /** One entry of a service's `volumes`. */
 interface Mount {
@@ -345,13 +346,17 @@ export class Storage {
   #addVolume(mount: Mount, { key, title, isAnonymous, declaration, overrides = {}, copiesImage }: Volume): void {
     const name = toName(title, "volume");
     const wantsFiles = copiesImage && !mount.isReadOnly && !("seed" in overrides) && !("volume" in overrides);
-    const table = { name, path: mount.path, size: assumedSize, ...(wantsFiles && { fill: "image" }), ...overrides };
+    const storedName = typeof overrides["name"] === "string" ? overrides["name"] : name;
+    const presentSize = findPresentSize(this.#destination, mount.service, storedName, isAnonymous !== true);
+    const needsSize = this.#destination.isTenant === true || isPooled(String(overrides["driver"]));
+    const getsDefault = needsSize && presentSize === undefined && !("size" in overrides);
+    const size = getsDefault ? defaultSize : presentSize;
+    const table = { name, path: mount.path, size, ...(wantsFiles && { fill: "image" }), ...overrides };
     this.#addUse(key, { ...mount, table, isAnonymous: isAnonymous === true, fillsVolume: false });
-    if (!("size" in overrides)) {
-      const { place } = declaration ?? mount.entry;
-      const remedy = "a named one takes x-aether: {size: 20GiB}";
-      this.#conversion.note("assumed", place, `the volume ${name} reserves ${assumedSize}`, remedy);
-    }
+    if (!getsDefault) return;
+    const { place } = declaration ?? mount.entry;
+    const remedy = "a named one takes x-aether: {size: 20GiB}";
+    this.#conversion.note("assumed", place, `the volume ${name} is limited to ${defaultSize}`, remedy);
   }
 
   #addUse(key: string, use: VolumeUse): void {

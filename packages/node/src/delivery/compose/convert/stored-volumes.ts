@@ -4,9 +4,10 @@
  */
 import type { Renames } from "@aether/core/internal/delivery/rename/commands";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import { exactSizeText } from "@aether/core/internal/kernel/text/parse-amount";
 
-/** Compose gives volumes no size, and a blueprint needs one. */
-export const assumedSize = "5GiB";
+/** For a volume that needs a size although its file states none: a tenant's, or one of a pool. */
+export const defaultSize = "5GiB";
 
 /** What is known of the cluster that is deployed to. An import knows none. */
 export interface Destination {
@@ -65,6 +66,18 @@ export function listStoredVolumes(
     const own = { service, ...(slot === "0" && { from: id.slice(0, id.lastIndexOf(".")) }) };
     return [{ name, ...facts, writerNames: [service], own }];
   });
+}
+
+/**
+ * The size that the service's volume has in the cluster, if it has one. The blueprint repeats it, because another template would restart the
+ * service. `isShared`: the volume may be the application's.
+ */
+export function findPresentSize(destination: Destination, service: string, name: string, isShared = false): string | undefined {
+  const entry = destination.running?.get(service)?.volumes.find((each) => each.name === name);
+  const isSame = (each: StoredVolume): boolean =>
+    each.name === name && (each.own === undefined ? isShared : each.own.service === service);
+  const sizeBytes = entry?.sizeBytes ?? destination.volumes.find(isSame)?.sizeBytes ?? 0;
+  return sizeBytes === 0 ? undefined : exactSizeText(sizeBytes);
 }
 
 /** Undefined if the writer's own volume is the right one. `namesakes` are the services that have another volume of this name. */
