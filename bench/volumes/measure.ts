@@ -1,6 +1,6 @@
 /**
  * The part `volumes`: the whole commands `aether volume backup create` and `restore`, in turn with the same work by hand. Each backup is
- * the first of an empty repository. A restore by hand also verifies, syncs, swaps and deletes the old data.
+ * the first of an empty repository. A restore by hand also syncs, swaps and deletes the old data.
  */
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -48,7 +48,7 @@ export async function measureVolumes(stage: Stage): Promise<VolumesData> {
       restore: {
         ours: () => site.aether("volume", "restore", volume, "--yes"),
         byHand: () =>
-          site.shell("restic restore latest --verify --target new && sync -f new && mv copy old && mv new copy && rm -rf old"),
+          site.shell("restic restore latest --target new && sync -f new && mv copy old && mv new copy && rm -rf old"),
       },
     };
     for (const step of ["backup", "restore"] as const)

@@ -147,7 +147,9 @@ describe.skipIf(!canRun)("docs/start/run-a-database.md", { timeout: 400_000 }, (
       for repository in ~/.aether/clusters/local/nodes/*/data/backup.git; do
         git -C $repository cat-file --batch-all-objects --batch
       done >unpacked/git
-      restic -r $TUTORIAL/backups -p $TUTORIAL/backup.password --no-cache --no-lock dump latest / >unpacked/volume
+      for snapshot in $(ls $TUTORIAL/backups/snapshots); do
+        restic -r $TUTORIAL/backups -p $TUTORIAL/backup.password --no-cache --no-lock dump $snapshot /
+      done >unpacked/volume
       grep -q SecretSet unpacked/events; grep -q sealed unpacked/git; grep -q 'COPY public.beats' unpacked/volume`);
     writeFileSync(join(shell.folder, "unpacked/outputs"), printedSoFar.join("\n"));
     expect(await filesWithSecrets()).toEqual([]);

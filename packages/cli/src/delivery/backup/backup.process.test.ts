@@ -100,7 +100,7 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     writeFileSync(at("refuse-1"), "");
     expect(await aether("app backup create ring", exit.failed)).toMatch(/count\.1\.left has failed: the before hook exited/);
     rmSync(at("refuse-1"));
-    expect(readdirSync(at("repository/snapshots"))).toEqual([]);
+    expect((await operator.json<SetsShown>("app", "backup", "list", "ring", "--refresh")).backups).toEqual([]);
     await expect.poll(turn, patiently).toBeGreaterThan(turn() + 10);
   });
 

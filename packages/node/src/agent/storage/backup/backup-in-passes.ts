@@ -31,7 +31,7 @@ export async function backUpInPasses(job: Job, restic: Restic): Promise<void> {
       withScratch(place, (scratch) => storeParts(job, restic, scratch, rereadsAll)),
     );
   } catch (error) {
-    if (!job.signal.aborted)
+    if (!job.signal.aborted && job.outcome.backup === undefined)
       await succeeds(job.restic(AbortSignal.timeout(forgetMs)).then((brief) => forgetAttempts(job, brief)));
     throw error;
   }

@@ -57,21 +57,25 @@ export async function endCapture(
   capture: FolderCapture,
   firstPass: FirstPass,
 ): Promise<Captured & { readonly consistency: Consistency }> {
+  const { maxPauseMs, before } = job.order.policy;
   let forecastAt = 0;
   let difference: Difference | undefined;
   async function catchUp(): Promise<number> {
     job.reportProgress({ step: "copying what has changed meanwhile" });
-    const { pauseMs, busyFile } = await capture.catchUp(firstPass);
-    if (busyFile !== undefined && pauseMs > Math.min(longPauseMs, job.order.policy.maxPauseMs)) reportBusyFile(job, busyFile);
+    let forecast = await capture.catchUp(firstPass);
+    // The first pass may have pushed the inodes out of memory. The search in the pause finds them there again.
+    if (forecast.pauseMs > maxPauseMs && forecast.busyFile === undefined) forecast = await capture.catchUp(firstPass);
+    const { pauseMs, busyFile } = forecast;
+    if (busyFile !== undefined && pauseMs > Math.min(longPauseMs, maxPauseMs)) reportBusyFile(job, busyFile);
     // Without a writer only the set's other volumes are paused, and their own limit counts.
-    if (pauseMs > job.order.policy.maxPauseMs && job.writer() !== undefined) throw pauseTooLong(job, pauseMs, busyFile);
+    if (pauseMs > maxPauseMs && job.writer() !== undefined) throw pauseTooLong(job, pauseMs, busyFile);
     forecastAt = performance.now();
     return pauseMs;
   }
   const pauseMs = await catchUp();
   const consistency = await captureMoment(job, {
     async prepare() {
-      const hasHook = job.order.policy.before !== undefined;
+      const hasHook = before !== undefined;
       if (hasHook || performance.now() - forecastAt > Math.max(freshMs, pauseMs)) await catchUp();
     },
     take: async (pauseEnded) => void (difference = await capture.takeLastChanges(pauseEnded)),

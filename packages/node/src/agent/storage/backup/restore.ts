@@ -16,6 +16,7 @@ import { claimBackups } from "./ownership.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Restic } from "./restic.ts";
 import { findFiles, restoreFiles, type Source } from "./stored-files.ts";
+import { partsOf } from "./two-parts.ts";
 import { noteOriginal } from "../volumes/originals.ts";
 import { isId } from "../../workloads/tasks/view.ts";
 
@@ -95,7 +96,7 @@ export async function findBackup(job: Job, from: string, backup: string): Promis
   job.reportProgress({ step: "reading the repository" });
   const { all, found } = await job.repositories.list();
   if (found.length === 0) throw new Error(`there is no repository at ${job.repositories.location}; is its storage mounted?`);
-  const [stored, other] = claimBackups(job.order, all, from).filter(({ id }) => id.startsWith(backup));
+  const [stored, other] = claimBackups(job.order, all, from).filter((each) => partsOf(each).some((id) => id.startsWith(backup)));
   if (stored !== undefined && other === undefined) {
     job.repositories.select(stored);
     return stored;

@@ -161,9 +161,9 @@ async function excludeReplaced(second: string, signal: AbortSignal): Promise<rea
     .map(({ path }) => `--exclude=${literalPattern(path.slice(changesName.length))}`);
 }
 
-/** `--sparse` came with restic 0.15. */
+/** restic checks the hash of all that it downloads. `--verify` would only read the same bytes back from memory. `--sparse` came with 0.15. */
 async function restoreSnapshot(restic: Restic, id: string, path: string, call: Call, signal: AbortSignal): Promise<void> {
-  const words = ["restore", id, "--target", path, "--verify"];
+  const words = ["restore", id, "--target", path];
   if ((await restic.run(["help", "restore"])).includes("--sparse")) return void (await restic.read([...words, "--sparse"], call));
   await restic.read(words, call).catch((error: Error) => {
     if (!error.message.includes("a disk is full")) throw error;
