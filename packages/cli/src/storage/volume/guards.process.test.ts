@@ -59,7 +59,7 @@ describe.skipIf(!canMount)("a volume on a host", { timeout: 180_000 }, () => {
     writeFileSync(join(folder, "tmp/large"), Buffer.alloc(2 ** 20));
     expect(await aether("workload browse web:site/uploads")).toMatch(/1 MiB +tmp\n.* photo\n/);
     await aether("workload browse web:site/uploads/tmp --delete", exit.rejected);
-    expect(await aether("workload browse web:site/uploads/. --delete --yes", exit.rejected)).toContain("the whole volume");
+    expect(await aether("workload browse web:site/uploads/. --delete --yes", exit.usage)).toContain("the whole volume");
     await aether("workload browse web:site/uploads/tmp --delete --yes");
     expect(readdirSync(folder)).toEqual(["photo"]);
     await aether("workload start web");
