@@ -12,10 +12,12 @@ import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { SecretRemoved } from "@aether/core/internal/workloads/secret/events";
 import { GiB, MiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { WorkloadDeclared, WorkloadRestarted, WorkloadReworded } from "@aether/core/internal/workloads/workload/events";
+import { formatStoreStep } from "@aether/core/internal/storage/job/waits";
 import { describe, expect, it } from "vitest";
 import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { memory } from "../../workloads/scheduler/testing/market.ts";
 import { exited, unready, WhySite } from "./testing/why-site.ts";
+import { ask, policy, report } from "../../storage/jobs/testing/job-market.ts";
 
 const onA1 = { constraints: { ...specOf().constraints, nodes: ["a1"] } };
 const withPassword = { environment: { PASSWORD: "${secrets:db/password}" } };
@@ -180,6 +182,13 @@ undo: aether backup restore --at-index N --only workload/web`);
     await site.pass(61_000);
     expect(await site.ask("web")).toMatchObject({ cause: "none", coincidences: [{ text: "web.0 failed, by ops" }, {}] });
   });
+});
+
+it("a volume whose backup waits for its store names that store", async () => {
+  const site = await running({ backup: policy }, { volumes });
+  const job = await ask(site, { kind: "backup" }, "web.0.data");
+  await report(site, job, { progress: { step: formatStoreStep("connection refused") } });
+  expect(await site.chain("web.0.data")).toContain("in /backups is waiting for the store: connection refused");
 });
 
 describe("a secret", () => {
