@@ -6,6 +6,7 @@ import { staleRouterTo } from "../../cluster/agent/port-reuse-horizon.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { planWorkload, type Plan } from "../../scheduling/plan/plan.ts";
 import { findSuccessor, isPrimaryOff, promotion } from "../../storage/drbd/review.ts";
+import { findDiskWithoutRoom } from "../../storage/failover/disk-set.ts";
 import { userOfVolume } from "../../storage/failover/volume-failover.ts";
 import { VolumePromoted, VolumePromotionOrdered } from "../../storage/volume/events.ts";
 import { reviewReplica } from "../../storage/volume/replicas.ts";
@@ -104,7 +105,8 @@ export class SchedulerPlay {
 
   #promoteReplica(volume: Volume): readonly DomainEvent[] {
     const { world, now } = this.stage;
-    const order = reviewReplica(world, volume, now);
+    if (findDiskWithoutRoom(world, volume) !== undefined) return [];
+    const [order] = reviewReplica(world, volume, now);
     return order?.type === VolumePromotionOrdered.type ? [order, VolumePromoted.of(volume.id, {})] : [];
   }
 

@@ -226,7 +226,7 @@ const readers: Readonly<Record<string, Reader>> = {
   WorkloadDeclared: declaration,
   PlacementMade: jobRun,
   VolumeJobRequested: dataReplacement,
-  VolumePromotionOrdered: plain(weights.data, ({ id }, inquiry) => `volume ${volumeName(inquiry, id)} went on from its copy`),
+  VolumePromoted: plain(weights.data, ({ id }, inquiry) => `volume ${volumeName(inquiry, id)} went on from its copy`),
   VolumeDeletionOrdered: plain(weights.data, ({ id }, inquiry) => `volume ${volumeName(inquiry, id)} was deleted`),
   SecretSet: secretChange("was set"),
   SecretRemoved: secretChange("was removed"),

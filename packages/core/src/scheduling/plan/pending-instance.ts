@@ -18,6 +18,7 @@ import type { Constraints, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibility, placementPresence } from "../../workloads/placement/eligibility.ts";
 import { findHomeNode, findTrialNode, isProvenFor } from "./home.ts";
 import { isExclusive, type Instance, type Workload } from "../../workloads/placement/instances.ts";
+import { findFailedDisk } from "../../storage/failover/disk-set.ts";
 import { isResponding, replicaAdvice } from "../../storage/failover/volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "../../storage/failover/volume-rival.ts";
 import { claimObstacle } from "../../storage/claim/volume-claims.ts";
@@ -274,6 +275,13 @@ function volumeObstacle(
   if (isShared(driver) || node === unbound) return null;
   const rival = findRival(world, volume);
   if (rival !== undefined) return `${rivalText(volume, rival)}; to go on there: ${choiceCommand(id, rival)}`;
+  // A set that is whole on a node that answers starts there, whatever an earlier promotion has met.
+  const isAway = promotion !== null || !isResponding(world, node) || node !== pinned;
+  const failed = isAway && replica !== null ? findFailedDisk(world, volume) : undefined;
+  if (failed !== undefined) {
+    const cause = `${replica?.node} could not take ${failed.id} over from ${node}: ${failed.row.replica?.unpackFault}`;
+    return `${cause}; bring ${node} back, or try again: aether volume promote ${failed.id}`;
+  }
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
   const candidate = findCandidate(world, node);
   const own = copyOn(volume.row, node);

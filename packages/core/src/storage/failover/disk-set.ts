@@ -1,7 +1,7 @@
 /**
  * The volumes that are copied at one moment and promoted together (docs/internals/storage/volumes.md#several-disks): the replicated disks of
  * one machine and, with `failover`, the folders of one instance or of one group.
- * Invariant: a promotion that has begun for one of them goes on for all, since the machine can run only where all its disks are.
+ * Invariant: all of them are promoted in one entry, or none is, since the instance can run only where all its volumes are.
  */
 import type { World } from "../../kernel/world.ts";
 import { volumes, type Volume } from "../volume/state.ts";
@@ -34,9 +34,26 @@ function listEntriesOfSet(world: World, id: string): readonly (readonly [id: str
 export const disksToPromote = (world: World, volume: Volume): readonly Volume[] =>
   diskSetOf(world, volume).filter(({ row }) => row.node === volume.row.node);
 
-/** Whether another disk of its machine has been promoted from its node to the node of its replica. */
-export const isLeftBehind = (world: World, volume: Volume): boolean =>
-  diskSetOf(world, volume).some(({ row }) => row.promoted?.from === volume.row.node && row.node === volume.row.replica?.node);
+/** Whether its replica's node has unpacked it for the promotion that is under way. */
+export const isPrepared = ({ row: { promotion, replica } }: Volume): boolean =>
+  promotion !== null && replica?.preparedFor === promotion.epoch.index;
+
+/** A volume that would have to move with this one, or this one itself, whose last promotion has failed and has not been ordered again. */
+export const findFailedDisk = (world: World, volume: Volume): Volume | undefined =>
+  disksToPromote(world, volume).find(({ row }) => row.promotion === null && row.replica?.unpackFault != null);
+
+/** The same for one that its replica's node has no room to unpack. */
+export const findDiskWithoutRoom = (world: World, volume: Volume): Volume | undefined =>
+  disksToPromote(world, volume).find(({ row }) => row.replica?.lacksRoom === true);
+
+/**
+ * The volumes of its set that have been promoted without it, from its node to that of its replica. Only a cluster without
+ * the feature `wholePromotions` does that.
+ */
+export const listGoneAhead = (world: World, volume: Volume): readonly Volume[] =>
+  diskSetOf(world, volume).filter(({ row }) => row.promoted?.from === volume.row.node && row.node === volume.row.replica?.node);
+
+export const isLeftBehind = (world: World, volume: Volume): boolean => listGoneAhead(world, volume).length > 0;
 
 /** A disk of its machine that the node of its replica has neither a copy nor the data of. */
 export function findUncopiedDisk(world: World, volume: Volume): Volume | undefined {

@@ -1,8 +1,12 @@
 /** What can be wrong with volumes. */
 import type { Condition } from "../../kernel/condition.ts";
-import { promotionRefusal } from "../failover/volume-failover.ts";
+import type { Remedy } from "../../kernel/remedy.ts";
+import type { World } from "../../kernel/world.ts";
+import { findFailedDisk, listGoneAhead } from "../failover/disk-set.ts";
+import { asideTimeOf } from "../job/limits.ts";
+import { isResponding, promotionRefusal } from "../failover/volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "../failover/volume-rival.ts";
-import { volumes } from "./state.ts";
+import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { writesSince } from "../../cluster/member/recovery-remedy.ts";
 
@@ -23,14 +27,33 @@ export const volumeWaits: Condition<VolumeRow> = {
       };
     if (volume === undefined || row.replica === null || row.promotion !== null || promotionRefusal(world, volume) !== null)
       return null;
+    const { node: target, copy, unpackFault } = row.replica;
+    const promote = { command: `aether volume promote ${id}`, ...(copy && { cost: writesSince(copy.asOf) }) };
+    if (unpackFault !== null)
+      return {
+        summary: `volume ${id} cannot fail over from ${row.node} to ${target}: ${unpackFault}`,
+        next: findWayBack(world, volume),
+        alternatives: [{ when: `once that is fixed on ${target}`, ...promote }],
+        needsPerson: true,
+      };
+    // The volume whose promotion has failed has the finding.
+    if (findFailedDisk(world, volume) !== undefined) return null;
     return {
-      summary: `volume ${id} waits for ${row.node}; its replica on ${row.replica.node} lacks the newest writes`,
-      next: {
-        when: "to go on without them",
-        command: `aether volume promote ${id}`,
-        ...(row.replica.copy && { cost: writesSince(row.replica.copy.asOf) }),
-      },
+      summary: `volume ${id} waits for ${row.node}; its replica on ${target} lacks the newest writes`,
+      next: { when: "to go on without them", ...promote },
       needsPerson: true,
     };
   },
 };
+
+/** How the instance gets all its data back on the volume's node. */
+function findWayBack(world: World, volume: Volume): Remedy {
+  const { node } = volume.row;
+  for (const { id, row } of isResponding(world, node) ? listGoneAhead(world, volume) : []) {
+    const folders = row.leftovers.find((each) => each.node === node)?.folders ?? [];
+    const time = folders.flatMap((folder) => asideTimeOf(folder) ?? []).at(-1);
+    if (time !== undefined)
+      return { when: `${id} has gone without it; to bring that back`, command: `aether volume restore ${id} --aside ${node}/${time}` };
+  }
+  return { when: `to lose nothing, start ${node} again; see`, command: `aether node show ${node}` };
+}

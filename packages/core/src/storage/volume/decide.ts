@@ -13,7 +13,7 @@
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { computeScore } from "../../workloads/bid/score.ts";
-import { isInherited } from "../../cluster/cluster/state.ts";
+import { isInherited, supports } from "../../cluster/cluster/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, nothing, type Decision } from "../../kernel/command.ts";
@@ -24,21 +24,20 @@ import type { World } from "../../kernel/world.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
 import { placements, type PlacementRow, instanceOf } from "../../workloads/placement/state.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
-import { rewindSecrets } from "../../workloads/secret/with-data.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { unbound, viewersOf, volumes, type Volume } from "./state.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/placement/eligibility.ts";
-import { diskSetOf, replicaNodeOf } from "../failover/disk-set.ts";
+import { diskSetOf, disksToPromote, findFailedDisk, isPrepared, replicaNodeOf } from "../failover/disk-set.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { findHeldSize } from "../../workloads/capacity/volume-growth.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
 import { estimateLossMs, isResponding, promotionRefusal, userOfVolume, usersOfVolume } from "../failover/volume-failover.ts";
 import { findRival } from "../failover/volume-rival.ts";
 import { readerRefusal } from "../claim/volume-claims.ts";
-import { promotionOrder, replicationOf, reviewReplica, specOfVolume, replicaRoom } from "./replicas.ts";
+import { completePromotion, promotionOrder, replicationOf, reviewReplica, specOfVolume, replicaRoom } from "./replicas.ts";
 import { allCopyHolders } from "../../migration/volume/state.ts";
 import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { chooseCopy, recordDrbdReport } from "../drbd/decide.ts";
@@ -49,7 +48,6 @@ import { groupOfVolume } from "../claim/application-volumes.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
-import { volumeFailsOver } from "../failover/automatic.ts";
 import { roomBytesOf } from "./usage.ts";
 
 export const volumeRules = [
@@ -79,8 +77,7 @@ export const volumeRules = [
   }),
   commands.ReviewReplica.decidedBy((world, { id }, { at }) => {
     const volume = world.get(volumes, id);
-    const event = volume === undefined || !isSettled(world) ? null : reviewReplica(world, volume, at);
-    return event === null ? nothing : { events: [event] };
+    return volume === undefined || !isSettled(world) ? nothing : { events: reviewReplica(world, volume, at) };
   }),
   commands.AssignReplica.decidedBy((world, { id, bids }) => {
     const volume = world.get(volumes, id);
@@ -137,7 +134,7 @@ function recordDeletion(world: World, { id, row }: Volume, reporter: string): De
 }
 
 function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, now: number): Decision {
-  if (volume.row.promotion !== null) return nothing;
+  if (volume.row.promotion !== null && findFailedDisk(world, volume) === undefined) return nothing;
   // An agent that has not reported yet may have newer data than the recovered rows know of.
   if (!isSettled(world)) return unsettledRefusal();
   const refusal = promotionRefusal(world, volume);
@@ -152,23 +149,28 @@ function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, no
   );
 }
 
-/** Records the directories that the node has set aside and, if it is the replica under promotion, whether it has unpacked its copy. */
-function recordHolderReport(
-  world: World,
-  volume: Volume,
-  node: string,
-  { leftovers, unpacked }: commands.HolderReport,
-): readonly DomainEvent[] {
+/** Records the directories that the node has set aside and, if it is the replica, whether it has room and has unpacked its copy. */
+function recordHolderReport(world: World, volume: Volume, node: string, report: commands.HolderReport): readonly DomainEvent[] {
   const { id, row } = volume;
+  const { leftovers, unpacked, lacksRoom } = report;
   const known = row.leftovers.find((each) => each.node === node) ?? { folders: [] };
-  const changes = isSameJson(known.folders, leftovers)
-    ? []
-    : [events.VolumeLeftoversReported.of(id, { node, folders: leftovers })];
-  if (row.promotion === null || row.replica?.node !== node || unpacked === undefined) return changes;
+  const changes: DomainEvent[] = [];
+  if (!isSameJson(known.folders, leftovers)) changes.push(events.VolumeLeftoversReported.of(id, { node, folders: leftovers }));
+  if (row.replica?.node !== node) return changes;
+  const hasRoomChanged = lacksRoom !== undefined && lacksRoom !== (row.replica.lacksRoom ?? false);
+  if (hasRoomChanged && supports(world, "wholePromotions")) changes.push(events.VolumeReplicaRoomReported.of(id, { lacksRoom }));
+  if (row.promotion === null || unpacked === undefined) return changes;
+  // The other volumes of the set stay prepared, so that the next attempt unpacks only this one.
   if (unpacked !== true) return [...changes, events.VolumePromotionAbandoned.of(id, unpacked)];
-  const promoted = events.VolumePromoted.of(id, volumeFailsOver(world, id) ? { isFailover: true } : {});
-  const together = diskSetOf(world, volume).map((disk) => disk.id);
-  return [...changes, promoted, ...rewindSecrets(world, id, together, row.replica.copy?.asOf ?? Infinity)];
+  return [...changes, ...recordUnpacked(world, volume)];
+}
+
+/** The last volume of a set promotes them all. Until then the old primary keeps all of them if it returns. */
+function recordUnpacked(world: World, volume: Volume): readonly DomainEvent[] {
+  if (!supports(world, "wholePromotions")) return completePromotion(world, [volume]);
+  const disks = disksToPromote(world, volume);
+  if (disks.every((disk) => disk.id === volume.id || isPrepared(disk))) return completePromotion(world, disks);
+  return isPrepared(volume) ? [] : [events.VolumePromotionPrepared.of(volume.id, {})];
 }
 
 /**

@@ -50,6 +50,18 @@ export const VolumePromotionOrdered = defineEvent({
   type: "VolumePromotionOrdered",
   fields: { lossMs: Index, generation: Index },
 });
+/** The replica's node is ready to take it over, and it waits for the other volumes of its set. */
+export const VolumePromotionPrepared = defineEvent({
+  type: "VolumePromotionPrepared",
+  level: levelFor("wholePromotions"),
+  fields: {},
+});
+/** Whether the replica's node lacks the room to unpack the copies that it has of the primary's volumes. */
+export const VolumeReplicaRoomReported = defineEvent({
+  type: "VolumeReplicaRoomReported",
+  level: levelFor("wholePromotions"),
+  fields: { lacksRoom: Schema.Boolean },
+});
 /** `isFailover`: the volume has `failover`. */
 export const VolumePromoted = defineEvent({
   type: "VolumePromoted",
@@ -211,6 +223,8 @@ export const volumeEvents = [
   VolumeMountsChanged,
   VolumeLeftByDrain,
   VolumeLimited,
+  VolumePromotionPrepared,
+  VolumeReplicaRoomReported,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

@@ -4,6 +4,7 @@ import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { failoverMarginMs } from "../../workloads/spec/failover.ts";
 import { placementFailsOver, volumeFailsOver } from "../failover/automatic.ts";
+import { diskSetOf } from "../failover/disk-set.ts";
 import { estimateLossMs, isResponding, usersOfVolume } from "../failover/volume-failover.ts";
 import { asideTimeOf } from "../job/limits.ts";
 import { replicationOf } from "./replicas.ts";
@@ -25,10 +26,10 @@ export const failoverUnready: Condition<VolumeRow> = {
     if (replicationOf(world, id) === undefined || !isResponding(world, row.node)) return null;
     const why = findLack(world, volume, now);
     if (why === null) return null;
-    return {
-      summary: `volume ${id} would not fail over: ${why}`,
-      next: { when: "for the cause", command: `aether volume show ${id}` },
-    };
+    const summary = `volume ${id} would not fail over: ${why}`;
+    if (row.replica?.lacksRoom === true)
+      return { summary, next: { when: "to see what to free", command: `aether node disk ${row.replica.node}` } };
+    return { summary, next: { when: "for the cause", command: `aether volume show ${id}` } };
   },
 };
 
@@ -53,7 +54,10 @@ function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row"
   }
   const folders = row.leftovers.find((each) => each.node === node)?.folders;
   const folder = folders?.findLast((each) => asideTimeOf(each) !== undefined);
-  if (folder === undefined) return null;
+  // While a volume of the set is still on that node, this data is the way back, and `volume-waits` says so.
+  const volume = world.get(volumes, id);
+  const isSplit = volume !== undefined && diskSetOf(world, volume).some((disk) => disk.row.node === node);
+  if (folder === undefined || isSplit) return null;
   return {
     summary: `volume ${id} has failed over; ${node} keeps its data, with the last writes before that, in ${folder}`,
     next: { when: "take what you need and delete it there; or, to go back to it, see", command: `aether volume show ${id}` },
@@ -64,6 +68,7 @@ const copyAgeMaxMs = (world: World, id: string): number => (replicationOf(world,
 
 function findLack(world: World, volume: Volume, now: number): string | null {
   const { node, replica } = volume.row;
+  if (replica?.lacksRoom === true) return `${replica.node} has no room to unpack its replica, which needs the data's size once more`;
   if (world.get(fencings, node)?.row.lock != null) return `the fence of ${node} is locked`;
   if (usersOfVolume(world, volume.id).some(({ row }) => !placementFailsOver(world, row)))
     return "its instance has not restarted since it got the setting, or has an attached disk";

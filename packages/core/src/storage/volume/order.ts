@@ -48,6 +48,8 @@ export interface Holders {
   readonly promoted: Epoch | null;
   /** The members accept the receipt `{promoted}`, by which a node reports a promotion that a recovery has lost. */
   readonly reclaims?: true;
+  /** The replica is to report `lacksRoom`: whether it could not unpack its copy now. Level 9. */
+  readonly asksForRoom?: true;
 }
 
 /** The first frame of a stream between a primary and its replica. `index` is that of the volume's order. */

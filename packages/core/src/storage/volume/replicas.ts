@@ -8,11 +8,13 @@ import { entryFor, slotOf, roomFor } from "../../workloads/spec/storage.ts";
 import type { Replication, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, mismatch } from "../../workloads/placement/eligibility.ts";
-import { diskSetOf, disksToPromote, isLeftBehind, replicaNodeOf } from "../failover/disk-set.ts";
+import { diskSetOf, disksToPromote, findFailedDisk, isLeftBehind, isPrepared, replicaNodeOf } from "../failover/disk-set.ts";
 import { asRunning, isReady } from "../../workloads/placement/instances.ts";
 import { estimateLossMs, isResponding, mayLeavePrimary, placementsOf, promotionRefusal } from "../failover/volume-failover.ts";
 import { workloadOfVolume, workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
-import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
+import { rewindSecrets } from "../../workloads/secret/with-data.ts";
+import { volumeFailsOver } from "../failover/automatic.ts";
+import { VolumePromoted, VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
 import { type Volume } from "./state.ts";
 import { findMismatch, hasReleaseOnTrial } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
@@ -46,12 +48,32 @@ export function replicaRoom({ row }: Volume, bytes: number): Reservation {
 export const promotionOrder = (world: World, { id }: Volume, lossMs: number): DomainEvent =>
   VolumePromotionOrdered.of(id, { lossMs, generation: currentGeneration(world)?.generation ?? 1 });
 
+/** Makes the replicas of these volumes their primaries. The secrets that they hold go back to the time of the copies, each once. */
+export function completePromotion(world: World, disks: readonly Volume[]): readonly DomainEvent[] {
+  const promoted = disks.map(({ id }) => VolumePromoted.of(id, volumeFailsOver(world, id) ? { isFailover: true } : {}));
+  const bySecret = new Map<string, readonly DomainEvent[]>();
+  for (const disk of disks) {
+    const together = diskSetOf(world, disk).map(({ id }) => id);
+    const rewound = rewindSecrets(world, disk.id, together, disk.row.replica?.copy?.asOf ?? Infinity);
+    for (const [path, events] of Map.groupBy(rewound, ({ id }) => id)) bySecret.set(path, events);
+  }
+  return [...promoted, ...[...bySecret.values()].flat()];
+}
+
+/** The events that follow from the rows alone. */
+export function reviewReplica(world: World, volume: Volume, now: number): readonly DomainEvent[] {
+  const step = findStep(world, volume, now);
+  if (step !== null) return [step];
+  // The last receipt completes a promotion. This is for a set that has since lost the volume for which it waited.
+  const disks = isPrepared(volume) ? disksToPromote(world, volume) : [];
+  return disks.every(isPrepared) ? completePromotion(world, disks) : [];
+}
+
 /**
- * The step that follows from the rows alone, or null.
  * Invariant: a replica is dropped only while the primary serves, since it may otherwise be the last copy. It is promoted only when the
  * primary is fenced, or lost under `failover`, and the loss is within the spec's `maxLossMs`.
  */
-export function reviewReplica(world: World, volume: Volume, now: number): DomainEvent | null {
+function findStep(world: World, volume: Volume, now: number): DomainEvent | null {
   const { id } = volume;
   const { node, replica, promotion, wanted } = volume.row;
   const workload = world.get(workloads, workloadOfVolume(world, id))?.row;
@@ -89,7 +111,7 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
   const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name)?.row ?? []);
   if (hasLeft || !users.some(wantsInstances) || lossMs > (replication?.maxLossMs ?? -1)) return null;
   // After a failed promotion a person decides.
-  if (replica.unpackFault !== null || ineligibility(holder, constraints) !== null) return null;
+  if (findFailedDisk(world, volume) !== undefined || ineligibility(holder, constraints) !== null) return null;
   return mayLeavePrimary(world, volume) && promotionRefusal(world, volume) === null
     ? promotionOrder(world, volume, lossMs)
     : null;

@@ -50,6 +50,10 @@ export interface VolumeRow
     readonly incarnation: number;
     readonly copy: Copy | null;
     readonly unpackFault: string | null;
+    /** Its node could not unpack it now. */
+    readonly lacksRoom?: boolean;
+    /** The epoch's index of the promotion for which its node has unpacked it. */
+    readonly preparedFor?: number;
   } | null;
   /** Its synchronous copies, if it has more than one. */
   readonly drbd?: DrbdSet;

@@ -2,6 +2,7 @@ import type { World } from "../../kernel/world.ts";
 import { unbound, type Volume } from "./state.ts";
 import { estimateLossMs, isResponding, promotionRefusal, usersOfVolume } from "../failover/volume-failover.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { findFailedDisk } from "../failover/disk-set.ts";
 import { findRival } from "../failover/volume-rival.ts";
 import { readersOf } from "../claim/volume-claims.ts";
 import { answerTo } from "../../workloads/placement/disks.ts";
@@ -31,6 +32,8 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   const rival = findRival(world, volume);
   const usedBytes = usedBytesOf(world, volume);
   const declared = replicationOf(world, id);
+  const failed = replica === null ? undefined : findFailedDisk(world, volume);
+  const lackOfRoom = replica?.lacksRoom === true ? `${replica.node} has no room to unpack the replica` : null;
   const replication = {
     everyMs: declared?.everyMs ?? null,
     maxLossMs: declared?.maxLossMs ?? null,
@@ -39,9 +42,9 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     asOf: replica?.copy?.asOf ?? null,
     bytes: replica?.copy?.bytes ?? null,
     lossMs: estimateLossMs(world, volume, now),
-    fault: replica?.unpackFault ?? row.fault,
+    fault: failed?.row.replica?.unpackFault ?? row.fault ?? lackOfRoom,
     promotable: promotionRefusal(world, volume) === null,
-    promoting: row.promotion !== null,
+    promoting: row.promotion !== null && failed === undefined,
   };
   return {
     id,

@@ -299,6 +299,10 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
         index,
         promotion: { epoch: { generation: event.generation, index }, from: row.node, at, lossMs: event.lossMs },
       };
+    case "VolumeReplicaRoomReported":
+      return { ...row, replica: replica && { ...replica, lacksRoom: event.lacksRoom } };
+    case "VolumePromotionPrepared":
+      return { ...row, replica: replica && { ...replica, preparedFor: row.promotion?.epoch.index ?? 0 } };
     case "VolumePromoted":
       return {
         ...row,

@@ -1,3 +1,4 @@
+import { supports } from "../../cluster/cluster/state.ts";
 import { levelSupports } from "../../kernel/features.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { ReportVolume } from "./commands.ts";
@@ -9,9 +10,10 @@ import { volumesInView } from "./view-key.ts";
 export const volumeView: NounView<VolumeRow, VolumeOrder> = {
   key: volumesInView,
   to: { index: "view" },
-  render: (row, level): VolumeOrder => {
+  render: (row, level, world): VolumeOrder => {
     const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd } = row;
     const hasHolders = replica !== null || promoted !== null || leftovers.length > 0 || drbd !== undefined;
+    const asksForRoom = replica !== null && supports(world, "wholePromotions");
     return {
       wanted,
       index,
@@ -28,7 +30,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),
-      ...(hasHolders && { holders: { ...holdersOf(row), reclaims: true } }),
+      ...(hasHolders && { holders: { ...holdersOf(row), reclaims: true, ...(asksForRoom && { asksForRoom }) } }),
     };
   },
   receipt: ReportVolume.type,

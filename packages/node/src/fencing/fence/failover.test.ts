@@ -2,6 +2,8 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { showFence } from "@aether/core/internal/fencing/fence/show";
 import type { Condition } from "@aether/core/internal/kernel/condition";
+import { volumeWaits } from "@aether/core/internal/storage/volume/conditions";
+import { VolumePromoted } from "@aether/core/internal/storage/volume/events";
 import { failedOver, failoverUnready } from "@aether/core/internal/storage/volume/failover-conditions";
 import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
 import { volumes } from "@aether/core/internal/storage/volume/state";
@@ -52,8 +54,8 @@ class Servers extends Site {
     return this.events("VolumePromotionOrdered").map((event) => event.id);
   }
 
-  finding({ check }: Condition<VolumeRow>) {
-    return check(this.world.get(volumes, id)!.row, id, this.world, this.clock.now());
+  finding({ check }: Condition<VolumeRow>, volume = id) {
+    return check(this.world.get(volumes, volume)!.row, volume, this.world, this.clock.now());
   }
 
   async rehearse() {
@@ -167,17 +169,64 @@ describe("a lost node", () => {
     await servers.lose();
     expect([servers.promotions, servers.why("db")?.join()]).toEqual([[], expect.stringContaining("aether volume promote")]);
   });
+});
 
-  it("loses all volumes of a group together, even if it returns in between", async () => {
-    const own = '{ name = "data", path = "data", size = "1GiB" }';
-    const users = service("db", `volumes = [${own}, ${mount}]`) + service("worker", `volumes = [${mount}]`);
-    const servers = await Servers.running(failover + uploads + users);
+describe("the volumes of a group", () => {
+  const other = "shop._app.uploads";
+  const own = '{ name = "data", path = "data", size = "1GiB" }';
+  const group = failover + uploads + service("db", `volumes = [${own}, ${mount}]`) + service("worker", `volumes = [${mount}]`);
+  const nodesOf = (servers: Servers) => [id, other].map((each) => servers.world.get(volumes, each)?.row.node);
+
+  /** The node is lost, `other` is unpacked, and the database's own volume finds no room. */
+  async function halfUnpacked(): Promise<Servers> {
+    const servers = await Servers.running(group);
     await servers.lose();
-    await servers.reportVolume("a2", { unpacked: true });
+    await servers.reportVolume("a2", { unpacked: true }, other);
+    await servers.reportVolume("a2", { unpacked: { fault: "there is no room" } });
+    return servers;
+  }
+
+  it("stay together if one cannot be unpacked, and run on their node when it returns", async () => {
+    const servers = await halfUnpacked();
+    expect([nodesOf(servers), servers.promotions.length]).toEqual([["a1", "a1"], 2]);
+    expect(servers.why("worker")?.join()).toContain("there is no room");
+    expect(servers.finding(volumeWaits)).toMatchObject({
+      summary: "volume db.0.data cannot fail over from a1 to a2: there is no room",
+      next: { when: expect.stringContaining("start a1 again") },
+      alternatives: [{ command: "aether volume promote db.0.data" }],
+    });
     await servers.contact("a1", "reachable");
     await servers.pass(5_000);
-    await servers.reportVolume("a2", { unpacked: true }, "shop._app.uploads");
+    expect([servers.where("db"), servers.where("worker")]).toEqual([["a1 running"], ["a1 running"]]);
+    expect(servers.events("VolumePromoted")).toEqual([]);
+  });
+
+  it.each([id, other])("are promoted in one entry when a person tries %s again", async (volume) => {
+    const servers = await halfUnpacked();
+    await servers.order("PromoteVolume", volume, { maxLossMs: 600_000 });
+    await servers.reportVolume("a2", { unpacked: true });
+    expect(servers.entries.filter((entry) => entry.some(({ type }) => type === "VolumePromoted"))).toHaveLength(1);
     expect([servers.where("db"), servers.where("worker")]).toEqual([["a2 running"], ["a2 running"]]);
+  });
+
+  it("that an earlier release has split are brought back to the node that has all their data", async () => {
+    const servers = await halfUnpacked();
+    servers.apply([VolumePromoted.of(other, { isFailover: true })]);
+    await servers.contact("a1", "reachable");
+    await servers.reportVolume("a1", { leftovers: [`/volumes/${other}@aside-20270101T000000.000Z`] }, other);
+    expect(servers.finding(volumeWaits)).toMatchObject({
+      next: { command: `aether volume restore ${other} --aside a1/20270101T000000.000Z` },
+    });
+    expect(servers.finding(failedOver, other)).toBeNull();
+  });
+
+  it("are not promised to fail over while the replicas' node lacks the room to unpack one", async () => {
+    const servers = await Servers.running(group);
+    await servers.reportVolume("a2", { lacksRoom: true });
+    expect(servers.finding(failoverUnready)).toMatchObject({ summary: expect.stringContaining("a2 has no room to unpack") });
+    expect(await servers.rehearse()).toMatchObject({ availability: "waits", improvement: expect.stringContaining("node disk a2") });
+    await servers.reportVolume("a2", { lacksRoom: false });
+    expect([servers.finding(failoverUnready), await servers.rehearse()]).toMatchObject([null, { availability: "returns" }]);
   });
 });
 

@@ -83,7 +83,7 @@ class Replicas implements Reconciler {
       const volume = world.get(volumes, id);
       const replication = replicationOf(world, id);
       if (volume === undefined || !this.#hasOrWantsReplica(id)) this.#watched.delete(id);
-      else if (reviewReplica(world, volume, now) !== null) commands.push(ReviewReplica.of(id, {}));
+      else if (reviewReplica(world, volume, now).length > 0) commands.push(ReviewReplica.of(id, {}));
       else if (replication !== undefined && !this.#steps.has(id)) {
         // A changed node may now take the replica, so the pause after earlier failures is dropped.
         if (haveNodesChanged && volume.row.replica === null) this.#watched.set(id, null);

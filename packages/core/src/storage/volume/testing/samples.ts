@@ -23,6 +23,8 @@ export const samples = [
   events.VolumeCopyFailed.of(id, { fault: "a2 does not answer" }),
   events.VolumeCopied.of(id, { asOf: 1_800_000_000_000, bytes: 4_096, source: 5 }),
   events.VolumePromotionOrdered.of(id, { lossMs: 42_000, generation: 1 }),
+  events.VolumeReplicaRoomReported.of(id, { lacksRoom: true }),
+  events.VolumePromotionPrepared.of(id, {}),
   events.VolumePromoted.of(id, {}),
   events.VolumePromotionAbandoned.of(id, { fault: null }),
   events.VolumeLeftoversReported.of(id, { node: "a3", folders: ["/var/lib/aether-agent/volumes/db.0.data@replica"] }),

@@ -4,6 +4,7 @@
  */
 import { addEntry, segmented, type Entry } from "./listing.ts";
 import type { ReceivedSet } from "./mirror.ts";
+import { noteUnpackedBytes } from "./promotion-room.ts";
 import type { Records } from "./records.ts";
 import { SegmentReceiver } from "./segment-store.ts";
 import { drawSample, ReplicaStore } from "./store.ts";
@@ -22,6 +23,7 @@ export async function receiveFiles(records: Records, place: string, set?: Receiv
   segments.check(listing);
   await (set === undefined ? store.commit(listing) : store.commitTogether(listing, set.marker, set.together));
   await segments.tidy(listing);
+  await noteUnpackedBytes(place, listing);
   await records.write("done");
   await records.end();
 }

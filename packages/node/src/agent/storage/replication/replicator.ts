@@ -32,13 +32,14 @@ import { fileMirror, qcow2Mirror } from "./file-mirror.ts";
 import { lvmLeftovers, lvmMirror } from "./lvm-mirror.ts";
 import type { Mirror } from "./mirror.ts";
 import { thaw } from "./pause.ts";
+import { listWithoutRoom } from "./promotion-room.ts";
 import { Records } from "./records.ts";
 import { ZfsMirror } from "./zfs-mirror.ts";
 import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/view-key";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import type { VolumeFaults } from "../volumes/faults.ts";
 import { FolderDriver, volumeFolder } from "../drivers/folder.ts";
-import { isImage, isMirrored } from "@aether/core/internal/workloads/spec/drivers";
+import { isImage, isMirrored, isInNodeFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
@@ -59,12 +60,15 @@ interface Part {
   readonly over: AbortController;
   holders: Holders;
   report?: HolderReport;
+  /** Of a replica in a folder, once that has been checked. */
+  lacksRoom?: boolean;
   fault?: string;
   /** Aborts the copy that is under way. */
   copy?: AbortController;
 }
 
 const pollMs = 2_000;
+const roomPollMs = 10_000;
 const leftoversMax = 8;
 
 export class Replicator {
@@ -73,6 +77,7 @@ export class Replicator {
   readonly #steps = new Map<string, Promise<unknown>>();
   readonly #sets = new CopySets();
   readonly #timer = setInterval(() => this.#recheckLeftovers(), pollMs).unref();
+  readonly #roomTimer = setInterval(() => void this.#checkRoom(), roomPollMs).unref();
 
   constructor(options: ReplicatorOptions) {
     this.#options = options;
@@ -97,7 +102,10 @@ export class Replicator {
 
   /** Receipts by thing. */
   get states(): Readonly<Record<string, HolderReport>> {
-    return Object.fromEntries([...this.#parts].flatMap(([id, { report }]) => (report ? [[volumesInView.key(id), report]] : [])));
+    const states: Record<string, HolderReport> = {};
+    for (const [id, { report, lacksRoom }] of this.#parts)
+      if (report !== undefined) states[volumesInView.key(id)] = { ...report, ...(lacksRoom !== undefined && { lacksRoom }) };
+    return states;
   }
 
   /** Resolves after the volume's steps under way. */
@@ -105,6 +113,7 @@ export class Replicator {
 
   async close(): Promise<void> {
     clearInterval(this.#timer);
+    clearInterval(this.#roomTimer);
     this.obey(new Map());
     await Promise.allSettled(this.#steps.values());
   }
@@ -153,6 +162,26 @@ export class Replicator {
   /** A task may have ended, or an operator may have deleted a leftover. */
   #recheckLeftovers(): void {
     for (const [id, part] of this.#parts) if (part.report?.leftovers.length !== 0 && !this.#steps.has(id)) this.#settle(id, part);
+  }
+
+  /** Other data can fill the disk at any time. A check that fails leaves the last answer standing. */
+  async #checkRoom(): Promise<void> {
+    const asked = [...this.#parts].filter(([, { holders, storage }]) => {
+      const isIdleReplica = holders.replica === this.#options.node && !holders.promoting;
+      return isIdleReplica && holders.asksForRoom === true && isInNodeFolder(storage.driver);
+    });
+    try {
+      const replicas = asked.map(async ([id, { holders, storage }]) => {
+        const { place } = await this.#mirrorOf(id, storage);
+        return { id, place, primary: holders.primary, driver: storage.driver };
+      });
+      const withoutRoom = await listWithoutRoom(await Promise.all(replicas));
+      const changed = asked.filter(([id, part]) => part.lacksRoom !== withoutRoom.has(id));
+      for (const [id, part] of changed) part.lacksRoom = withoutRoom.has(id);
+      if (changed.length > 0) this.#options.onChange();
+    } catch (error) {
+      this.#options.log.warn("replica-room-unknown", { why: reasonOf(error) });
+    }
   }
 
   /** Queues `#arrange`, and reports its result if that is new. */

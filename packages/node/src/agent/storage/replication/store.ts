@@ -4,6 +4,7 @@
  * - `listing.staged`: the listing of a copy that is committed together with those of a machine's other disks: see `commitTogether`.
  * - `chunks/`: the synced chunks that the listing needs.
  * - `new/`: the chunks of a copy that is under way. They are not synced, and no listing counts on them.
+ * - `unpacked-bytes`: the room that a promotion needs (promotion-room.ts).
  * - `segments/`: the chunks of large files (segment-store.ts).
  */
 import { createHash, hash, randomBytes } from "node:crypto";
