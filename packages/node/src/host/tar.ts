@@ -6,6 +6,8 @@ export interface TarEntry {
   readonly size: number;
   readonly mtimeS: number;
   readonly link: string;
+  /** Those of its pax header, by their keys. */
+  readonly records?: Readonly<Record<string, string>>;
 }
 
 export const tarTypes = { file: "0", hardLink: "1", symlink: "2", folder: "5" } as const;
@@ -121,14 +123,16 @@ function parseExtension(type: string, body: Buffer): Partial<TarEntry> {
   if (type === "L") return { name: decodeField(body) };
   if (type === "K") return { link: decodeField(body) };
   const found: { name?: string; link?: string; size?: number } = {};
+  const byKey: Record<string, string> = {};
   for (let records = body.toString("latin1"); records !== "";) {
     const length = Number.parseInt(records, 10);
     const [, key, value] = /^\d+ ([^=]+)=(.*)\n$/s.exec(records.slice(0, length)) ?? [];
-    if (value === undefined) throw new BadArchive("a pax record is invalid");
+    if (key === undefined || value === undefined) throw new BadArchive("a pax record is invalid");
+    byKey[key] = value;
     if (key === "path") found.name = value;
     if (key === "linkpath") found.link = value;
     if (key === "size") found.size = Number(value);
     records = records.slice(length);
   }
-  return found;
+  return { ...found, records: byKey };
 }

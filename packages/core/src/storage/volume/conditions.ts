@@ -2,6 +2,8 @@
 import type { Condition } from "../../kernel/condition.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
 import type { World } from "../../kernel/world.ts";
+import { volumeFailsOver } from "../failover/automatic.ts";
+import { replicationOf } from "./replicas.ts";
 import { findFailedDisk, listGoneAhead } from "../failover/disk-set.ts";
 import { asideTimeOf } from "../job/limits.ts";
 import { isResponding, promotionRefusal } from "../failover/volume-failover.ts";
@@ -43,6 +45,20 @@ export const volumeWaits: Condition<VolumeRow> = {
       next: { when: "to go on without them", ...promote },
       needsPerson: true,
     };
+  },
+};
+
+export const replicaFailing: Condition<VolumeRow> = {
+  name: "replica-failing",
+  about: "a volume with `replicate_every` gets no replica, or its copies fail",
+  severity: "warning",
+  forMs: 300_000,
+  effect: "redundancy",
+  check({ wanted, fault, node }, id, world) {
+    if (wanted !== "kept" || fault === null || replicationOf(world, id) === undefined || !isResponding(world, node)) return null;
+    // `failover-unready` names the same fault.
+    if (volumeFailsOver(world, id)) return null;
+    return { summary: `volume ${id} is not copied: ${fault}`, next: { when: "to see what it may lose", command: `aether volume show ${id}` } };
   },
 };
 

@@ -72,9 +72,10 @@ function findLack(world: World, volume: Volume, now: number): string | null {
   if (world.get(fencings, node)?.row.lock != null) return `the fence of ${node} is locked`;
   if (usersOfVolume(world, volume.id).some(({ row }) => !placementFailsOver(world, row)))
     return "its instance has not restarted since it got the setting, or has an attached disk";
-  if (replica === null) return "it has no replica";
+  const cause = volume.row.fault === null ? "" : `: ${volume.row.fault}`;
+  if (replica === null) return `it has no replica${cause}`;
   if (!isResponding(world, replica.node, replica.incarnation)) return `its replica is on ${replica.node}, which does not answer`;
   const lossMs = estimateLossMs(world, volume, now);
-  if (lossMs === null) return `its replica on ${replica.node} has no copy yet`;
-  return lossMs < copyAgeMaxMs(world, volume.id) ? null : `its replica on ${replica.node} is too far behind`;
+  if (lossMs === null) return `its replica on ${replica.node} has no copy yet${cause}`;
+  return lossMs < copyAgeMaxMs(world, volume.id) ? null : `its replica on ${replica.node} is too far behind${cause}`;
 }

@@ -4,7 +4,7 @@ import { volumeEvents } from "./events.ts";
 import { volumeBackup } from "./restore.ts";
 import { evolveVolume, volumes } from "./state.ts";
 import { volumeView } from "./view.ts";
-import { volumeWaits } from "./conditions.ts";
+import { replicaFailing, volumeWaits } from "./conditions.ts";
 import { volumeFull } from "./usage.ts";
 import { volumeRules } from "./decide.ts";
 import { attachmentRules } from "./attach.ts";
@@ -26,6 +26,6 @@ export const volume = defineNoun({
   routes: [volumeRoutes],
   view: volumeView,
   backup: volumeBackup,
-  conditions: [volumeWaits, volumeFull, volumeStuck, volumeDegraded, failoverUnready, failedOver],
+  conditions: [volumeWaits, volumeFull, volumeStuck, volumeDegraded, replicaFailing, failoverUnready, failedOver],
   controller: drbdController,
 });

@@ -2,7 +2,7 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { showFence } from "@aether/core/internal/fencing/fence/show";
 import type { Condition } from "@aether/core/internal/kernel/condition";
-import { volumeWaits } from "@aether/core/internal/storage/volume/conditions";
+import { replicaFailing, volumeWaits } from "@aether/core/internal/storage/volume/conditions";
 import { VolumePromoted } from "@aether/core/internal/storage/volume/events";
 import { failedOver, failoverUnready } from "@aether/core/internal/storage/volume/failover-conditions";
 import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
@@ -164,7 +164,7 @@ describe("a lost node", () => {
     expect(servers.finding(failoverUnready)).toBeNull();
     servers.copy = () => Promise.reject(new Error("no room"));
     await servers.pass(110_000);
-    expect(servers.finding(failoverUnready)).toMatchObject({ summary: expect.stringContaining("too far behind") });
+    expect(servers.finding(failoverUnready)).toMatchObject({ summary: expect.stringContaining("too far behind: no room") });
     expect(await servers.rehearse()).toMatchObject({ availability: "waits" });
     await servers.lose();
     expect([servers.promotions, servers.why("db")?.join()]).toEqual([[], expect.stringContaining("aether volume promote")]);
@@ -228,6 +228,14 @@ describe("the volumes of a group", () => {
     await servers.reportVolume("a2", { lacksRoom: false });
     expect([servers.finding(failoverUnready), await servers.rehearse()]).toMatchObject([null, { availability: "returns" }]);
   });
+});
+
+it("without failover, an alert names why the copies of a replica fail", async () => {
+  const servers = await Servers.running(service("db", withData(', replicate_every = "10s"')));
+  expect(servers.finding(replicaFailing)).toBeNull();
+  servers.copy = () => Promise.reject(new Error("it has too many files"));
+  await servers.pass(20_000);
+  expect(servers.finding(replicaFailing)).toMatchObject({ summary: "volume db.0.data is not copied: it has too many files" });
 });
 
 it("an alert names a forgotten lock", async () => {

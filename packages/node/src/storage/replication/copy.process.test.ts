@@ -1,8 +1,8 @@
 /** Copies between two agents' replicators, over real sockets and disks. */
 import { randomUUID } from "node:crypto";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -11,7 +11,8 @@ import { whilePaused } from "../../agent/storage/replication/pause.ts";
 import { ReplicaStore } from "../../agent/storage/replication/store.ts";
 import { attachVolumes } from "../../agent/storage/volumes/volumes.ts";
 import { claimEpoch } from "../../agent/storage/drivers/epoch-mark.ts";
-import { folderDriver } from "../../agent/storage/drivers/folder.ts";
+import { listWithoutRoom } from "../../agent/storage/replication/promotion-room.ts";
+import { folderDriver, replicaFolder } from "../../agent/storage/drivers/folder.ts";
 import { lostPromotions } from "../../agent/storage/drivers/promotion-note.ts";
 import { LocatedDriver } from "../../agent/storage/drivers/shared-folder.ts";
 import { Launcher } from "../../agent/workloads/runtime/launcher.ts";
@@ -108,6 +109,52 @@ it.for([false, true])(
     expect(sh("b", tree)).toBe(sh("a", tree));
   },
 );
+
+/** The ACL lets user 1234 read. The capability is CAP_NET_BIND_SERVICE, which only root may give. */
+const setAttributes = String.raw`import os, struct
+acl = struct.pack("<I" + "HHi" * 5, 2, 1, 6, -1, 2, 4, 1234, 4, 0, -1, 16, 4, -1, 32, 0, -1)
+for name in (b"d/caf\xe9\nx", b"large", b"."): os.setxattr(name, "user.a=b%", b"\0\xff\n" + name)
+os.setxattr("large", "system.posix_acl_access", acl)
+os.setxattr("d", "system.posix_acl_default", acl)
+if os.getuid() == 0: os.setxattr("program", "security.capability", struct.pack("<5I", 0x02000001, 1 << 10, 0, 0, 0))`;
+const printAttributes = `import os
+for folder, _, names in sorted(os.walk(b".")):
+  for path in [folder] + [folder + b"/" + name for name in sorted(names)]:
+    print(path, os.stat(path).st_mode, [(name, os.getxattr(path, name)) for name in sorted(os.listxattr(path))])`;
+
+it("a promoted replica has the ACLs and extended attributes of the last copy", async ({ skip }) => {
+  const { order, copy, sh, placeOn } = await setUp();
+  const python = (node: string, program: string) => spawnSync("python3", ["-c", program], { cwd: placeOn(node), encoding: "utf8" });
+  sh(
+    "a",
+    String.raw`mkdir d; echo 1 >d/plain; echo 2 >"$(printf 'd/caf\351\nx')"
+    head -c 3000000 /dev/urandom >large; ln large other; echo 3 >program; chown 12:34 program 2>/dev/null || :`,
+  );
+  // The files count as settled, so the second copy finds the attributes by their stamps alone.
+  vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + 600_000 });
+  await copy();
+  skip(python("a", setAttributes).status !== 0, "needs python3, user attributes and ACLs");
+  await copy();
+  await copy();
+  expect((await order({ promoting: true })).b?.unpacked).toBe(true);
+  expect(python("a", printAttributes).stdout).toContain("posix_acl_default");
+  expect(python("b", printAttributes).stdout).toBe(python("a", printAttributes).stdout);
+  expect(sh("b", "cat program; cksum other")).toBe(sh("a", "cat program; cksum other"));
+});
+
+it("a replica knows whether its disk has the room to unpack it, and holes need none", async () => {
+  const { copy, sh, placeOn } = await setUp();
+  sh("a", "head -c 3000000 /dev/urandom >data; truncate -s 100M sparse");
+  await copy();
+  const replica = { id, primary: "a", place: placeOn("b"), driver: "folder" };
+  const note = join(replicaFolder(replica.place), "unpacked-bytes");
+  expect([Math.round(Number(readFileSync(note)) / 1e6), await listWithoutRoom([replica])]).toEqual([3, new Set()]);
+  // The replicas of one primary count together.
+  const { bavail, bsize } = statfsSync(note);
+  writeFileSync(note, String(Math.floor(0.4 * bavail * bsize)));
+  const ids = ["one", "two", "three"];
+  expect(await listWithoutRoom(ids.map((each) => ({ ...replica, id: each })))).toEqual(new Set(ids));
+});
 
 it("a copy that breaks off, or finds no data, leaves the one before", async () => {
   const { order, copy, sh, wire } = await setUp();

@@ -19,7 +19,7 @@ export const fileMirror = (place: string, replace: Replace = (fill) => replaceFo
   place,
   hasData: () => Promise.resolve(existsSync(place)),
   send: (records, source, signal) => sendFolder(records, place, source, signal),
-  receive: (records, _signal, set) => receiveFiles(records, place, set),
+  receive: (records, signal, set) => receiveFiles(records, place, signal, set),
   promote: (index, signal) => unpack(place, index, signal, replace),
   setAside: () => setVolumeAside(place, timeText()),
   dropCopy: () => removeTree(replicaFolder(place)),

@@ -1,6 +1,7 @@
 /** What a copy of a volume consists of. Names are bytes, held as Latin-1 text. */
 import { hash } from "node:crypto";
 import { posix } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 
 export const chunkBytes = 2 ** 20;
 /** Both ends hold a listing in memory. */
@@ -21,6 +22,9 @@ const zeros = Buffer.alloc(chunkBytes);
 export const digestOfChunk = (bytes: Buffer): string =>
   bytes.equals(zeros.subarray(0, bytes.length)) ? hole : hash("sha256", bytes);
 
+/** Extended attributes by name, with their values in base64. */
+export type Attributes = Readonly<Record<string, string>>;
+
 interface Inode {
   /** "/" is the volume. */
   readonly path: string;
@@ -30,6 +34,10 @@ interface Inode {
   readonly mtimeMs: number;
   /** Inode number, size and times at the primary. */
   readonly stamp: string;
+  /** Of a file or folder that has any. */
+  readonly attributes?: Attributes;
+  /** Its attributes were read, and any later change of them changes the stamp. */
+  readonly hasSettledAttributes?: true;
 }
 
 /** `settled`: any later change of the content changes the stamp. */
@@ -49,6 +57,8 @@ export type Entry =
 export type Listing = ReadonlyMap<string, Entry>;
 
 export const bytesOf = (name: string): Buffer => Buffer.from(name, "latin1");
+
+export const changedAtOf = ({ stamp }: Entry): number => Number(stamp.split(" ").at(-1));
 
 export const filesOf = (listing: Listing) => [...listing.values()].filter((entry) => entry.type === "file");
 export const chunksOf = (listing: Listing): Set<string> =>
@@ -71,9 +81,12 @@ function contentOf(entry: Entry): string {
   return "target" in entry ? entry.target : "";
 }
 
+const isSameEntry = (one: Entry, other: Entry): boolean =>
+  one.stamp === other.stamp && contentOf(one) === contentOf(other) && isDeepStrictEqual(one.attributes, other.attributes);
+
 export const isSameListing = (a: Listing, b: Listing): boolean =>
   a.size === b.size &&
   [...a.values()].every((entry) => {
     const other = b.get(entry.path);
-    return other === entry || (other?.stamp === entry.stamp && contentOf(other) === contentOf(entry));
+    return other === entry || (other !== undefined && isSameEntry(entry, other));
   });

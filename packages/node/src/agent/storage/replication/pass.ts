@@ -4,11 +4,13 @@
  * `path` is an entry's path within the volume, and `place` the path by which this process opens it. A stamp is a file's inode number, size
  * and times.
  */
+import { randomUUID } from "node:crypto";
 import { constants, type Stats } from "node:fs";
 import { lstat, open, readdir, readlink } from "node:fs/promises";
 import { mayBeInMemory } from "../drivers/in-memory.ts";
+import { readAttributes } from "./attributes.ts";
 import type { Chunks } from "./disk-chunks.ts";
-import { bytesOf, chunkBytes, digestOfChunk, entriesMax, hole, pathBytesMax, segmented } from "./listing.ts";
+import { bytesOf, changedAtOf, chunkBytes, digestOfChunk, entriesMax, hole, pathBytesMax, segmented } from "./listing.ts";
 import type { Entry, FileEntry, Listing } from "./listing.ts";
 import type { SegmentSender } from "./segments.ts";
 
@@ -22,6 +24,8 @@ export interface PassOptions {
   /** The task is paused, so the pass syncs no file: that would lengthen the pause. */
   readonly isPaused: boolean;
   readonly signal: AbortSignal;
+  /** The entries get their extended attributes. */
+  readonly withAttributes?: boolean;
   /** A path that is left out. */
   readonly except?: string;
 }
@@ -33,6 +37,9 @@ const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
  */
 const settledMs = 2_000;
 const statsAtOnce = 64;
+const tooManyEntries =
+  `it has more than ${entriesMax} files and folders, the most that a folder's replica holds; ` +
+  "delete some, spread them over several volumes, or use the driver zfs or drbd";
 
 export async function pass(folder: string, options: PassOptions): Promise<Listing> {
   // Where times tell nothing, every file is read again. The walk itself reports a folder that cannot be read.
@@ -40,7 +47,33 @@ export async function pass(folder: string, options: PassOptions): Promise<Listin
   const walk = new Walk(trustsTimes ? options : { ...options, before: new Map() });
   // The slash follows a link that an operator has put in the volume's place.
   await walk.folder(Buffer.from(`${folder}/`), "/");
+  if (options.withAttributes === true) await addAttributes(folder, walk.listing, options);
   return walk.listing;
+}
+
+/** A change of an attribute changes the stamp, so only the entries with a new or recent stamp are read. */
+async function addAttributes(folder: string, listing: Map<string, Entry>, { before, signal }: PassOptions): Promise<void> {
+  const settledBefore = Date.now() - settledMs;
+  const unread: Entry[] = [];
+  for (const entry of listing.values()) {
+    if (entry.hasSettledAttributes === true || (entry.type !== "file" && entry.type !== "folder")) continue;
+    const { stamp, attributes, hasSettledAttributes } = before.get(entry.path) ?? {};
+    if (hasSettledAttributes !== true || stamp !== entry.stamp) unread.push(entry);
+    else listing.set(entry.path, { ...entry, hasSettledAttributes, ...(attributes && { attributes }) });
+  }
+  const found = await readAttributes(folder, unread, signal);
+  for (const entry of unread) {
+    const attributes = found.get(entry.path);
+    const { attributes: _earlier, ...bare } = entry;
+    // It has changed meanwhile. With a stamp of its own this pass agrees with no other, and the next reads the entry again.
+    if (attributes === undefined) listing.set(entry.path, { ...bare, stamp: `unread ${randomUUID()}` });
+    else
+      listing.set(entry.path, {
+        ...bare,
+        ...(Object.keys(attributes).length > 0 && { attributes }),
+        ...(changedAtOf(entry) < settledBefore && { hasSettledAttributes: true }),
+      });
+  }
 }
 
 class Walk {
@@ -136,7 +169,7 @@ class Walk {
 
   #add(entry: Entry): void {
     this.#options.signal.throwIfAborted();
-    if (this.listing.size >= entriesMax) throw new Error(`a replicated volume has at most ${entriesMax} files and folders`);
+    if (this.listing.size >= entriesMax) throw new Error(tooManyEntries);
     if (entry.path.length > pathBytesMax) throw new Error(`a path has more than ${pathBytesMax} bytes: ${shown(entry.path)}`);
     this.listing.set(entry.path, entry);
   }

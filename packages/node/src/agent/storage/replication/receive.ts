@@ -2,6 +2,7 @@
  * The replica's end of a copy of files (send.ts is the other). It tells the primary what it has, and then receives two listings, each after its
  * new chunks: a "draft" from the first pass, and the final one, which it commits.
  */
+import { expectAttributesToFit } from "./attributes.ts";
 import { addEntry, segmented, type Entry } from "./listing.ts";
 import type { ReceivedSet } from "./mirror.ts";
 import { noteUnpackedBytes } from "./promotion-room.ts";
@@ -9,7 +10,7 @@ import type { Records } from "./records.ts";
 import { SegmentReceiver } from "./segment-store.ts";
 import { drawSample, ReplicaStore } from "./store.ts";
 
-export async function receiveFiles(records: Records, place: string, set?: ReceivedSet): Promise<void> {
+export async function receiveFiles(records: Records, place: string, signal: AbortSignal, set?: ReceivedSet): Promise<void> {
   const store = new ReplicaStore(place);
   const sample = drawSample();
   // A listing that is missing or damaged only makes the primary read everything.
@@ -21,6 +22,7 @@ export async function receiveFiles(records: Records, place: string, set?: Receiv
   await Promise.all([store.dropNewBesides(draft), segments.dropBesides(draft)]);
   const listing = await receivePass(records, store, segments, "done");
   segments.check(listing);
+  await expectAttributesToFit(listing, store.path, signal);
   await (set === undefined ? store.commit(listing) : store.commitTogether(listing, set.marker, set.together));
   await segments.tidy(listing);
   await noteUnpackedBytes(place, listing);

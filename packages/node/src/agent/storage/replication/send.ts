@@ -40,6 +40,7 @@ export async function sendFiles(records: Records, folder: string, source: Source
       before,
       onChunk,
       segments,
+      withAttributes: true,
       isPaused: pause !== undefined,
       signal: AbortSignal.any([signal, pause ?? signal]),
     });

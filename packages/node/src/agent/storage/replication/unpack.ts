@@ -4,6 +4,7 @@ import { chmod, lchown, link, lutimes, mkdir, open, symlink, writeFile } from "n
 import { join } from "node:path";
 import { syncPath } from "../drivers/epoch-mark.ts";
 import { setVolumeAside, type Fill } from "../drivers/limited-folder.ts";
+import { applyAttributes } from "./attributes.ts";
 import { bytesOf, chunkBytes, type Entry, type FileEntry } from "./listing.ts";
 import { readContent } from "./segment-store.ts";
 import { ReplicaStore } from "./store.ts";
@@ -34,7 +35,11 @@ export async function unpack(place: string, index: number, signal: AbortSignal, 
       else if (entry.type === "hardlink") await link(inTree(entry.target), path);
       else await symlink(bytesOf(entry.target), path);
     }
-    for (const entry of entries.toReversed()) if (entry.type !== "hardlink") await finish(entry, inTree(entry.path));
+    const inodes = entries.filter(({ type }) => type !== "hardlink");
+    // A new owner takes a file's capabilities and set-id bits away, so the owners come first.
+    if (process.getuid?.() === 0) for (const { path, uid, gid } of inodes) await lchown(inTree(path), uid, gid);
+    await applyAttributes(tree, inodes, store.path, signal);
+    for (const entry of inodes.toReversed()) await finish(entry, inTree(entry.path));
     await setVolumeAside(place, timeText());
   });
   await writeFile(done, "");
@@ -55,8 +60,7 @@ async function writeContent(store: ReplicaStore, entry: FileEntry, path: Buffer,
   }
 }
 
-async function finish({ type, uid, gid, mode, mtimeMs }: Entry, path: Buffer): Promise<void> {
-  if (process.getuid?.() === 0) await lchown(path, uid, gid);
+async function finish({ type, mode, mtimeMs }: Entry, path: Buffer): Promise<void> {
   await lutimes(path, new Date(mtimeMs), new Date(mtimeMs));
   if (type === "symlink") return;
   await chmod(path, mode);
