@@ -8,6 +8,11 @@ export const chunkBytes = 2 ** 20;
 export const entriesMax = 200_000;
 /** It leaves room for the data folder within PATH_MAX. */
 export const pathBytesMax = 3_000;
+/**
+ * A file that has not changed for this long is settled: a later pass may trust its times instead of reading it. Newer times prove nothing,
+ * because they are coarse, and a write sets them before it copies its bytes.
+ */
+export const settledMs = 2_000;
 /** Stands for a chunk of zeros, which is neither sent nor written. */
 export const hole = "";
 /**

@@ -9,8 +9,9 @@ import { constants, type Stats } from "node:fs";
 import { lstat, open, readdir, readlink } from "node:fs/promises";
 import { mayBeInMemory } from "../drivers/in-memory.ts";
 import { readAttributes } from "./attributes.ts";
+import { listChangedPaths, type Moment } from "./changed-paths.ts";
 import type { Chunks } from "./disk-chunks.ts";
-import { bytesOf, changedAtOf, chunkBytes, digestOfChunk, entriesMax, hole, pathBytesMax, segmented } from "./listing.ts";
+import { bytesOf, changedAtOf, chunkBytes, digestOfChunk, entriesMax, hole, pathBytesMax, segmented, settledMs } from "./listing.ts";
 import type { Entry, FileEntry, Listing } from "./listing.ts";
 import type { SegmentSender } from "./segments.ts";
 
@@ -24,6 +25,8 @@ export interface PassOptions {
   /** The task is paused, so the pass syncs no file: that would lengthen the pause. */
   readonly isPaused: boolean;
   readonly signal: AbortSignal;
+  /** When a pass began that has looked at every entry, and that `before` comes from. This pass then looks only at what has changed since. */
+  readonly changedSince?: Moment | undefined;
   /** The entries get their extended attributes. */
   readonly withAttributes?: boolean;
   /** A path that is left out. */
@@ -31,11 +34,8 @@ export interface PassOptions {
 }
 
 const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-/**
- * A file that has not changed for this long is settled: a later pass may trust its times instead of reading it. Newer times prove nothing,
- * because they are coarse, and a write sets them before it copies its bytes.
- */
-const settledMs = 2_000;
+/** The stamp of an entry whose attributes could not be read begins so. */
+export const unreadStamp = "unread";
 const statsAtOnce = 64;
 const tooManyEntries =
   `it has more than ${entriesMax} files and folders, the most that a folder's replica holds; ` +
@@ -44,9 +44,11 @@ const tooManyEntries =
 export async function pass(folder: string, options: PassOptions): Promise<Listing> {
   // Where times tell nothing, every file is read again. The walk itself reports a folder that cannot be read.
   const trustsTimes = options.before.size > 0 && !(await mayBeInMemory(folder).catch(() => true));
+  const { changedSince, signal } = options;
+  const changed = trustsTimes && changedSince !== undefined ? await listChangedPaths(folder, changedSince, signal) : undefined;
   const walk = new Walk(trustsTimes ? options : { ...options, before: new Map() });
   // The slash follows a link that an operator has put in the volume's place.
-  await walk.folder(Buffer.from(`${folder}/`), "/");
+  await walk.folder(Buffer.from(`${folder}/`), "/", changed);
   if (options.withAttributes === true) await addAttributes(folder, walk.listing, options);
   return walk.listing;
 }
@@ -66,7 +68,7 @@ async function addAttributes(folder: string, listing: Map<string, Entry>, { befo
     const attributes = found.get(entry.path);
     const { attributes: _earlier, ...bare } = entry;
     // It has changed meanwhile. With a stamp of its own this pass agrees with no other, and the next reads the entry again.
-    if (attributes === undefined) listing.set(entry.path, { ...bare, stamp: `unread ${randomUUID()}` });
+    if (attributes === undefined) listing.set(entry.path, { ...bare, stamp: `${unreadStamp} ${randomUUID()}` });
     else
       listing.set(entry.path, {
         ...bare,
@@ -82,32 +84,53 @@ class Walk {
   /** By inode, the first path of a file that has several. */
   readonly #linked = new Map<string, string>();
   readonly #buffer = Buffer.allocUnsafe(chunkBytes);
+  /** By their folder's path. Made on first use. */
+  #earlierChildren: ReadonlyMap<string, readonly Entry[]> | undefined;
 
   constructor(options: PassOptions) {
     this.#options = options;
   }
 
-  async folder(place: Buffer, path: string): Promise<void> {
+  /** A path below this folder that is not among the `changed` ones is taken over from the earlier listing, with all below it. */
+  async folder(place: Buffer, path: string, changed?: ReadonlySet<string>): Promise<void> {
     const handle = await open(place, flags | constants.O_DIRECTORY);
     try {
-      this.#add({ type: "folder", ...inodeOf(path, await handle.stat()) });
+      const stats = await handle.stat();
+      this.#add({ type: "folder", ...inodeOf(path, stats) });
+      // A folder that was moved here brings files with old times, which the earlier listing knows by other paths.
+      const isSameFolder = this.#options.before.get(path)?.stamp.startsWith(`${stats.ino} `) === true;
+      const changedBelow = isSameFolder ? changed : undefined;
       const placeOf = (name: string): Buffer => bytesOf(`/proc/self/fd/${handle.fd}/${name}`);
-      const names = (await readdir(placeOf(""), "latin1")).toSorted();
-      const statChild = async (name: string) => {
+      const children = (await readdir(placeOf(""), "latin1")).toSorted().map((name) => {
         const child = `${path === "/" ? "" : path}/${name}`;
-        return { name, child, stats: await lstat(placeOf(name)).catch(unlessReplaced(child)) };
-      };
-      for (let at = 0; at < names.length; at += statsAtOnce)
-        for (const { name, child, stats } of await Promise.all(names.slice(at, at + statsAtOnce).map(statChild)))
-          if (stats !== null && child !== this.#options.except)
-            await this.#child(placeOf(name), child, stats).catch(unlessReplaced(child));
+        return { name, child, known: changedBelow?.has(child) === false ? this.#options.before.get(child) : undefined };
+      });
+      for (let at = 0; at < children.length; at += statsAtOnce) {
+        const batch = children.slice(at, at + statsAtOnce);
+        const all = await Promise.all(
+          batch.map(async ({ name, child, known }) => (known ? null : lstat(placeOf(name)).catch(unlessReplaced(child)))),
+        );
+        for (const [index, { name, child, known }] of batch.entries()) {
+          const ofChild = all[index];
+          if (known !== undefined) this.#takeOver(known);
+          else if (ofChild != null && child !== this.#options.except)
+            await this.#child(placeOf(name), child, ofChild, changedBelow).catch(unlessReplaced(child));
+        }
+      }
     } finally {
       await handle.close();
     }
   }
 
-  async #child(place: Buffer, path: string, stats: Stats): Promise<void> {
-    if (stats.isDirectory()) return this.folder(place, path);
+  #takeOver(entry: Entry): void {
+    this.#add(entry);
+    if (entry.type !== "folder") return;
+    this.#earlierChildren ??= Map.groupBy(this.#options.before.values(), ({ path }) => path.slice(0, path.lastIndexOf("/")));
+    for (const child of this.#earlierChildren.get(entry.path) ?? []) this.#takeOver(child);
+  }
+
+  async #child(place: Buffer, path: string, stats: Stats, changed?: ReadonlySet<string>): Promise<void> {
+    if (stats.isDirectory()) return this.folder(place, path, changed);
     const inode = inodeOf(path, stats);
     if (stats.isSymbolicLink()) return this.#add({ type: "symlink", ...inode, target: await readlink(place, "latin1") });
     if (!stats.isFile()) return;

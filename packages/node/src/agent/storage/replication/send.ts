@@ -2,9 +2,10 @@
  * The primary's end of a copy of files. It reads the volume in passes, and sends the chunks that the replica lacks. If two successive passes
  * find the same content, that content is a consistent snapshot. If the first two differ, its writers are paused for a third.
  */
-import { addEntry, chunksOf, filesOf, hole, isSameListing, type Entry, type Listing } from "./listing.ts";
+import { addEntry, bytesOf, chunksOf, filesOf, hole, isSameListing, type Entry, type Listing } from "./listing.ts";
 import type { Source } from "./mirror.ts";
-import { pass } from "./pass.ts";
+import { readMoment, type Moment } from "./changed-paths.ts";
+import { pass, unreadStamp } from "./pass.ts";
 import { hasNewWriter, whileAllPaused, type Writer } from "./pause.ts";
 import type { Records } from "./records.ts";
 import { SegmentSender } from "./segments.ts";
@@ -26,6 +27,7 @@ export async function sendFiles(records: Records, folder: string, source: Source
   let afterMs = 0;
   let spool: Spool | undefined;
   let isSecondPass = false;
+  let lastFullPass: Moment | undefined;
   const onChunk = async (digest: string, bytes: Buffer, settled: boolean): Promise<void> => {
     // The second pass sends nothing of a file that is still changing: if the chunk is new, the paused pass reads it again.
     if (isSecondPass && !settled) return;
@@ -36,12 +38,14 @@ export async function sendFiles(records: Records, folder: string, source: Source
   const makePass = async (pause?: AbortSignal): Promise<boolean> => {
     const before = listing;
     afterMs = Math.floor(performance.now() - began);
+    if (pause === undefined) lastFullPass = readMoment();
     listing = await pass(folder, {
       before,
       onChunk,
       segments,
       withAttributes: true,
       isPaused: pause !== undefined,
+      changedSince: pause && lastFullPass,
       signal: AbortSignal.any([signal, pause ?? signal]),
     });
     return isSameListing(before, listing);
@@ -62,6 +66,8 @@ export async function sendFiles(records: Records, folder: string, source: Source
   } finally {
     await spool?.close();
   }
+  const unread = [...listing.values()].find(({ stamp }) => stamp.startsWith(unreadStamp));
+  if (unread !== undefined) throw new Error(`tar cannot read the attributes of ${JSON.stringify(bytesOf(unread.path).toString())}`);
   await records.writeListing(listing);
   await records.write("done");
   await records.read("done");
