@@ -244,6 +244,8 @@ const entries = [
   ["VolumeMountsChanged", { noun: "volume", times: [] }],
   ["VolumeLeftByDrain", { noun: "volume", times: [] }],
   ["VolumeLimited", { noun: "volume", times: [] }],
+  ["VolumePromotionPrepared", { noun: "volume", times: [] }],
+  ["VolumeReplicaRoomReported", { noun: "volume", times: [] }],
   ["DrbdConfigured", { noun: "volume", times: [] }],
   ["DrbdCopyAdded", { noun: "volume", times: [] }],
   ["DrbdCopyMarked", { noun: "volume", times: [] }],

@@ -38,7 +38,10 @@ export const featureTable = {
   cloudMetadata: { level: 9, agents: true, title: "workloads with `cloud_metadata`" },
   adminSources: { level: 9, agents: true, title: "limits of ssh and the API to some addresses" },
   projectValues: { level: 9, title: "values of a project that are secrets, and change with its releases" },
-  wholePromotions: { level: 9, title: "failovers of all volumes of an instance or none, and warnings of too little room for them" },
+  wholePromotions: {
+    level: 9,
+    title: "failovers of all volumes of an instance or none, and warnings of too little room for them",
+  },
   drainedVolumes: { level: 9, title: "drains that move volumes" },
   applicationCopies: { level: 9, title: "copies of an application with its data" },
   secretReads: { level: 9, title: "readings of a secret's value" },

@@ -123,7 +123,9 @@ function explainWait(subject: Subject, { nodes, silent }: Aftermath, { stage: { 
     return waits(`${name} needs its data on ${where}`, adviseFailover(subject.application));
   const unproven = lost.find(({ id }) => world.get(placements, id)?.row.ended === null);
   if (unproven !== undefined) return explainFence(world, subject, unproven.row.node);
-  const replicas = volumesOfWorkload(world, workload.id).flatMap(({ row }) => (nodes.includes(row.node) ? (row.replica ?? []) : []));
+  const replicas = volumesOfWorkload(world, workload.id).flatMap(({ row }) =>
+    nodes.includes(row.node) ? (row.replica ?? []) : [],
+  );
   const full = replicas.find(({ lacksRoom }) => lacksRoom === true)?.node;
   if (full !== undefined)
     return waits(`${full} has no room to unpack the replicas of ${name}`, `free space there: aether node disk ${full}`);

@@ -9,7 +9,7 @@ import { findSuccessor, isPrimaryOff, promotion } from "../../storage/drbd/revie
 import { findDiskWithoutRoom } from "../../storage/failover/disk-set.ts";
 import { userOfVolume } from "../../storage/failover/volume-failover.ts";
 import { VolumePromoted, VolumePromotionOrdered } from "../../storage/volume/events.ts";
-import { reviewReplica } from "../../storage/volume/replicas.ts";
+import { reviewReplica } from "../../storage/volume/replica-review.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { DecideAuctions, type Outcome } from "../../workloads/auction/commands.ts";
 import { AuctionWon } from "../../workloads/auction/events.ts";

@@ -58,7 +58,10 @@ export const replicaFailing: Condition<VolumeRow> = {
     if (wanted !== "kept" || fault === null || replicationOf(world, id) === undefined || !isResponding(world, node)) return null;
     // `failover-unready` names the same fault.
     if (volumeFailsOver(world, id)) return null;
-    return { summary: `volume ${id} is not copied: ${fault}`, next: { when: "to see what it may lose", command: `aether volume show ${id}` } };
+    return {
+      summary: `volume ${id} is not copied: ${fault}`,
+      next: { when: "to see what it may lose", command: `aether volume show ${id}` },
+    };
   },
 };
 
@@ -69,7 +72,10 @@ function findWayBack(world: World, volume: Volume): Remedy {
     const folders = row.leftovers.find((each) => each.node === node)?.folders ?? [];
     const time = folders.flatMap((folder) => asideTimeOf(folder) ?? []).at(-1);
     if (time !== undefined)
-      return { when: `${id} has gone without it; to bring that back`, command: `aether volume restore ${id} --aside ${node}/${time}` };
+      return {
+        when: `${id} has gone without it; to bring that back`,
+        command: `aether volume restore ${id} --aside ${node}/${time}`,
+      };
   }
   return { when: `to lose nothing, start ${node} again; see`, command: `aether node show ${node}` };
 }

@@ -68,7 +68,8 @@ const copyAgeMaxMs = (world: World, id: string): number => (replicationOf(world,
 
 function findLack(world: World, volume: Volume, now: number): string | null {
   const { node, replica } = volume.row;
-  if (replica?.lacksRoom === true) return `${replica.node} has no room to unpack its replica, which needs the data's size once more`;
+  if (replica?.lacksRoom === true)
+    return `${replica.node} has no room to unpack its replica, which needs the data's size once more`;
   if (world.get(fencings, node)?.row.lock != null) return `the fence of ${node} is locked`;
   if (usersOfVolume(world, volume.id).some(({ row }) => !placementFailsOver(world, row)))
     return "its instance has not restarted since it got the setting, or has an attached disk";

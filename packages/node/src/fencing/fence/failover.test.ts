@@ -224,7 +224,10 @@ describe("the volumes of a group", () => {
     const servers = await Servers.running(group);
     await servers.reportVolume("a2", { lacksRoom: true });
     expect(servers.finding(failoverUnready)).toMatchObject({ summary: expect.stringContaining("a2 has no room to unpack") });
-    expect(await servers.rehearse()).toMatchObject({ availability: "waits", improvement: expect.stringContaining("node disk a2") });
+    expect(await servers.rehearse()).toMatchObject({
+      availability: "waits",
+      improvement: expect.stringContaining("node disk a2"),
+    });
     await servers.reportVolume("a2", { lacksRoom: false });
     expect([servers.finding(failoverUnready), await servers.rehearse()]).toMatchObject([null, { availability: "returns" }]);
   });

@@ -18,7 +18,8 @@ import { AssignReplica, RecordVolumeCopy, ReviewReplica } from "@aether/core/int
 import { volumes, type Volume } from "@aether/core/internal/storage/volume/state";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Replication } from "@aether/core/internal/workloads/spec/spec";
-import { replicationOf, reviewReplica, specOfVolume } from "@aether/core/internal/storage/volume/replicas";
+import { replicationOf, specOfVolume } from "@aether/core/internal/storage/volume/replicas";
+import { reviewReplica } from "@aether/core/internal/storage/volume/replica-review";
 import { listBackupNeeds } from "@aether/core/internal/workloads/placement/backup-needs";
 import { reasonOf } from "../../agent/workloads/tasks/record.ts";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";

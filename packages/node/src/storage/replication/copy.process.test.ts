@@ -124,7 +124,8 @@ for folder, _, names in sorted(os.walk(b".")):
 
 it("a promoted replica has the ACLs and extended attributes of the last copy", async ({ skip }) => {
   const { order, copy, sh, placeOn } = await setUp();
-  const python = (node: string, program: string) => spawnSync("python3", ["-c", program], { cwd: placeOn(node), encoding: "utf8" });
+  const python = (node: string, program: string) =>
+    spawnSync("python3", ["-c", program], { cwd: placeOn(node), encoding: "utf8" });
   sh(
     "a",
     String.raw`mkdir d; echo 1 >d/plain; echo 2 >"$(printf 'd/caf\351\nx')"

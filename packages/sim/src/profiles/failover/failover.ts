@@ -4,6 +4,7 @@
  */
 import { leaseWaitMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { SetFenceLevels } from "@aether/core/internal/fencing/levels/commands";
+import { VolumePromoted } from "@aether/core/internal/storage/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
@@ -21,7 +22,11 @@ const fates = ["powerLoss", "unplugged", "pausedMachine", "hungAgent", "stuckDea
 type Fate = (typeof fates)[number];
 
 const spec = toSpec(
-  { command: ["store"], failover: timesMs.acceptedLoss, volumes: [{ name: "data", path: "data", size: 2 ** 30 }] },
+  {
+    command: ["store"],
+    failover: timesMs.acceptedLoss,
+    volumes: ["data", "log"].map((name) => ({ name, path: name, size: 2 ** 30 })),
+  },
   {},
 );
 
@@ -40,6 +45,14 @@ export class Failover {
     const { cluster } = this.#scene;
     const { machines } = this.#workloads;
     const draw = cluster.stream("failover");
+    const { onEntry } = cluster.history;
+    cluster.history.onEntry = (events, index) => {
+      onEntry(events, index);
+      const promoted = events.filter(({ type }) => type === VolumePromoted.type).map(({ id }) => id);
+      cluster.observe(() =>
+        hold(promoted.length !== 1, "the volumes of an instance are promoted together", () => promoted.join()),
+      );
+    };
     await pass(timesMs.join);
     for (const { simHost } of machines) cluster.order(SetFenceLevels.of(simHost.name, { levels: [] }));
     insist(cluster, DeclareWorkload.of("store", { spec }));

@@ -1,4 +1,4 @@
-/** The data of one replicated volume on all hosts. The leader's controller is the product's; copying and renaming are modelled. */
+/** The data of a replicated volume on all hosts, and a second volume that stays empty. The leader's controller is the product's; copying and renaming are modelled. */
 import type { HolderReport } from "@aether/core/internal/storage/volume/commands";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
@@ -58,51 +58,55 @@ export class Replicas {
     world.after(writeMs, null, "write", () => this.start());
   }
 
-  diskOf(node: string): Disk {
-    const disk = this.#disks.get(node) ?? {};
-    this.#disks.set(node, disk);
+  diskOf(node: string, id = volumeId): Disk {
+    const disk = this.#disks.get(`${node}/${id}`) ?? {};
+    this.#disks.set(`${node}/${id}`, disk);
     return disk;
   }
 
   readonly workOf = (simHost: SimHost, host: WorkHost): HostWork => {
     const { work, ...rest } = this.#workloads.workOf(simHost, host);
-    let order: VolumeOrder | undefined;
+    let volumeOrders = new Map<string, VolumeOrder>();
     return {
       ...rest,
       work: {
         obey: (orders) => {
-          order = new Map(volumesInView.entries(orders.view)).get(volumeId);
+          volumeOrders = new Map(volumesInView.entries(orders.view));
           work.obey(orders);
           host.onChange();
         },
         observe: () => {
           const seen = work.observe();
-          const report = order && this.#arrange(this.#workloads.machineOf(simHost), order);
-          return report ? { ...seen, states: { ...seen.states, [volumesInView.key(volumeId)]: report } } : seen;
+          const states = { ...seen.states };
+          for (const [id, order] of volumeOrders) {
+            const report = this.#arrange(this.#workloads.machineOf(simHost), id, order);
+            if (report !== undefined) states[volumesInView.key(id)] = report;
+          }
+          return { ...seen, states };
         },
       },
     };
   };
 
-  #arrange(machine: Machine, { index, holders }: VolumeOrder): HolderReport | undefined {
+  #arrange(machine: Machine, id: string, { index, holders }: VolumeOrder): HolderReport | undefined {
     const { name } = machine.simHost;
-    const disk = this.diskOf(name);
+    const disk = this.diskOf(name, id);
     if (holders === undefined || holders.primary === name || runsStore(machine)) return undefined;
     if (holders.replica === name && holders.promoting) {
       disk.live = [...(disk.copy ?? [])];
-      machine.volumes.add(volumeId);
+      machine.volumes.add(id);
       return { index, leftovers: [], unpacked: true };
     }
     if (disk.live !== undefined) disk.aside = disk.live;
     disk.live = undefined;
-    machine.volumes.delete(volumeId);
-    return { index, leftovers: disk.aside === undefined ? [] : [`${volumeId}@aside`] };
+    machine.volumes.delete(id);
+    return { index, leftovers: disk.aside === undefined ? [] : [`${id}@aside`] };
   }
 
-  #copy({ from, to }: CopyRequest): Copied {
+  #copy({ volume, from, to }: CopyRequest): Copied {
     const ends = this.#workloads.machines.filter(({ simHost }) => [from, to].includes(simHost.name));
     if (ends.some(({ simHost }) => simHost.process?.paused !== false || simHost.isUnplugged)) throw new Error("no answer");
-    this.diskOf(to).copy = [...(this.diskOf(from).live ?? [])];
+    this.diskOf(to, volume).copy = [...(this.diskOf(from, volume).live ?? [])];
     return { afterMs: 0, bytes: 1 };
   }
 }

@@ -20,7 +20,11 @@ const smallBytesMax = 2 ** 19;
  * By path. An entry is missing if it has changed since it was listed: tar opens it by its path, which may by then lead to another file,
  * even outside the volume.
  */
-export async function readAttributes(folder: string, entries: readonly Entry[], signal: AbortSignal): Promise<Map<string, Attributes>> {
+export async function readAttributes(
+  folder: string,
+  entries: readonly Entry[],
+  signal: AbortSignal,
+): Promise<Map<string, Attributes>> {
   const found = new Map<string, Attributes>();
   let batch: Entry[] = [];
   for (const [index, entry] of entries.entries()) {
@@ -52,7 +56,15 @@ export function expectAttributesToFit(listing: Listing, scratch: string, signal:
 async function* readBatch(folder: string, batch: readonly Entry[], signal: AbortSignal): AsyncGenerator<[string, Attributes]> {
   const byPath = new Map(batch.map((entry) => [entry.path, entry]));
   const ending = new AbortController();
-  const words = ["--create", "--file=-", "--format=posix", "--numeric-owner", "--hard-dereference", "--ignore-failed-read", ...selection];
+  const words = [
+    "--create",
+    "--file=-",
+    "--format=posix",
+    "--numeric-owner",
+    "--hard-dereference",
+    "--ignore-failed-read",
+    ...selection,
+  ];
   const names = ["--directory", `${folder}/`, "--no-recursion", "--null", "--files-from=-"];
   const tar = startProgram("tar", ["tar", ...words, ...names], AbortSignal.any([signal, ending.signal]));
   tar.stdin.end(batch.map(({ path }) => `.${path}\0`).join(""), "latin1");
@@ -95,7 +107,8 @@ async function withEmptyCopies(
     const script = 'exec tar --extract --file=- --same-permissions --no-same-owner --delay-directory-restore "$@" 2>&1';
     const input = Buffer.concat([...members, tarEnd]);
     const warnings = await runTool("sh", ["-c", script, "sh", ...selection], { cwd: copies, input, signal, timeout: 0 });
-    if (warnings !== "") throw new Error(`this disk cannot hold the volume's ACLs or extended attributes: ${warnings.split("\n")[0]}`);
+    if (warnings !== "")
+      throw new Error(`this disk cannot hold the volume's ACLs or extended attributes: ${warnings.split("\n")[0]}`);
     await use(copies);
   } finally {
     await removeTree(copies);
@@ -107,7 +120,11 @@ function emptyMemberOf({ path, type, mode, attributes = {} }: Entry): readonly B
   const records = Object.entries(attributes).map(([name, value]) => paxRecord(keyPrefix + name, Buffer.from(value, "base64")));
   const body = Buffer.concat([paxRecord("path", bytesOf(`.${path}`)), ...records]);
   const isFolder = type === "folder";
-  const member = { name: "entry", type: isFolder ? tarTypes.folder : tarTypes.file, mode: (mode & 0o777) | (isFolder ? 0o700 : 0o600) };
+  const member = {
+    name: "entry",
+    type: isFolder ? tarTypes.folder : tarTypes.file,
+    mode: (mode & 0o777) | (isFolder ? 0o700 : 0o600),
+  };
   return [tarHeader({ name: "pax", type: "x", size: body.length }), body, padding(body.length), tarHeader(member)];
 }
 

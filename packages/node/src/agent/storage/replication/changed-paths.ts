@@ -17,7 +17,11 @@ export const readMoment = (): Moment => ({ clockMs: Date.now(), steadyMs: perfor
  * The paths that may have changed since a pass that began at `since`, with the folders above them. Files with several names count too,
  * since a pass must meet all names to tell which is the first. Undefined if times cannot tell.
  */
-export async function listChangedPaths(folder: string, since: Moment, signal: AbortSignal): Promise<ReadonlySet<string> | undefined> {
+export async function listChangedPaths(
+  folder: string,
+  since: Moment,
+  signal: AbortSignal,
+): Promise<ReadonlySet<string> | undefined> {
   const tree = { path: folder, enter: inFolder, exclude: [], signal, isLive: false };
   const seconds = ((since.clockMs - settledMs) / 1_000).toFixed(3);
   const tests = ["(", "-newerct", `@${seconds}`, "-o", "-type", "f", "-links", "+1", ")"];

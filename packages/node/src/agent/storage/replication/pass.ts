@@ -11,7 +11,17 @@ import { mayBeInMemory } from "../drivers/in-memory.ts";
 import { readAttributes } from "./attributes.ts";
 import { listChangedPaths, type Moment } from "./changed-paths.ts";
 import type { Chunks } from "./disk-chunks.ts";
-import { bytesOf, changedAtOf, chunkBytes, digestOfChunk, entriesMax, hole, pathBytesMax, segmented, settledMs } from "./listing.ts";
+import {
+  bytesOf,
+  changedAtOf,
+  chunkBytes,
+  digestOfChunk,
+  entriesMax,
+  hole,
+  pathBytesMax,
+  segmented,
+  settledMs,
+} from "./listing.ts";
 import type { Entry, FileEntry, Listing } from "./listing.ts";
 import type { SegmentSender } from "./segments.ts";
 

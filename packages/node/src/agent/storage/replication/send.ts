@@ -67,7 +67,8 @@ export async function sendFiles(records: Records, folder: string, source: Source
     await spool?.close();
   }
   const unread = [...listing.values()].find(({ stamp }) => stamp.startsWith(unreadStamp));
-  if (unread !== undefined) throw new Error(`tar cannot read the attributes of ${JSON.stringify(bytesOf(unread.path).toString())}`);
+  if (unread !== undefined)
+    throw new Error(`tar cannot read the attributes of ${JSON.stringify(bytesOf(unread.path).toString())}`);
   await records.writeListing(listing);
   await records.write("done");
   await records.read("done");

@@ -2,7 +2,13 @@
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { CreateAgentToken } from "@aether/core/internal/cluster/agent-token/commands";
-import { DrainAgent, RevokeAgent, ShutDownAgent, UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import {
+  DrainAgent,
+  DrainWithVolumes,
+  RevokeAgent,
+  ShutDownAgent,
+  UndrainAgent,
+} from "@aether/core/internal/cluster/agent/commands";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { secretHash } from "@aether/node/internal/agent/link/keys";
 import { jobs, PlaceJob } from "@aether/node/internal/cluster/agent-sessions/testing/job-noun";
@@ -71,7 +77,9 @@ export class Operator {
   #drain(): void {
     const { cluster } = this.#scene;
     const { name } = this.#draw.pick(this.#hosts);
-    cluster.order(DrainAgent.of(name, {}));
+    // Only this profile models the copying of volumes.
+    const movesVolumes = cluster.plan.profile === "migrations" && cluster.stream("drained volumes").chance(0.5);
+    cluster.order((movesVolumes ? DrainWithVolumes : DrainAgent).of(name, {}));
     const undrain = (): unknown => this.#scene.hasFaults && cluster.order(UndrainAgent.of(name, {}));
     cluster.world.after(this.#draw.around(this.#draw.pick([500, 15_000])), null, "undrain", undrain);
   }
