@@ -47,6 +47,7 @@ import { isDataGone } from "./gone-data.ts";
 import { recordOutcome } from "./job-outcome.ts";
 import { requestRefusal } from "./request-refusals.ts";
 import { cancellation, endJob, failure, jobId, reviewVolume } from "./review.ts";
+import { rankOf } from "./sets/advance.ts";
 import { maySeeVolume } from "./target.ts";
 import { request } from "./request.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -148,12 +149,8 @@ function decideReceipt(world: World, command: typeof ReportVolumeJob.Type, conte
   if ("reached" in receipt) {
     const { set } = job.row;
     const step = receipt.reached;
-    const isDue = {
-      read: set?.reached === undefined,
-      prepared: set?.passed !== "prepared",
-      captured: set?.passed === "prepared",
-    };
-    const isNew = set?.inStep === true && set.passed !== "captured" && set.reached !== step && isDue[step];
+    const isDue = step !== "captured" || set?.passed === "prepared";
+    const isNew = set?.inStep === true && isDue && rankOf(step) > rankOf(set.reached);
     return isNew ? { events: [VolumeJobReached.of(id, { step })] } : nothing;
   }
   if ("staged" in receipt) {

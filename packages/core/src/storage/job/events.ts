@@ -68,7 +68,7 @@ export const Terms = Schema.Struct({
    * derive the repository's key once more.
    */
   root: Schema.optionalKey(Root),
-  /** A folder's backup may have two parts, and a set has the step `read`. Feature level 9. */
+  /** A folder's backup may have two parts, and a set has the steps `read` and `hooked`. Feature level 9. */
   inPasses: Schema.optionalKey(Schema.Literal(true)),
   /** Snapshots to delete once the new one is taken. */
   expired: listOf(SnapshotName, snapshotsMax),

@@ -150,8 +150,8 @@ export type SetLabel = typeof SetLabel.Type;
 export const SetTask = Schema.Struct({ ...SetLabel.fields, workload: optional(text(128)) });
 export type SetTask = typeof SetTask.Type;
 
-/** The steps of a backup that its node reports, and all steps. backup/sets/advance.ts explains them. `read` needs feature level 9. */
-export const CaptureStep = Schema.Literals(["read", "prepared", "captured"]);
+/** The steps of a backup that its node reports, and all steps. backup/sets/advance.ts explains them. `read` and `hooked` need feature level 9. */
+export const CaptureStep = Schema.Literals(["read", "hooked", "prepared", "captured"]);
 export type CaptureStep = typeof CaptureStep.Type;
 export const SetStep = Schema.Literals([...CaptureStep.literals, "staged", "stopped", "ended"]);
 export type SetStep = typeof SetStep.Type;

@@ -53,6 +53,8 @@ describe("the backup of an application", () => {
     expect(passed(site.open("backup"))).toEqual([undefined]);
     await report(site, nextOrdered().id, { reached: "read" });
     expect(passed(site.open("backup"))).toEqual(["read"]);
+    await site.reportAll(site.open("backup"), { reached: "hooked" });
+    expect(passed(site.open("backup"))).toEqual(["hooked"]);
     await site.reportAll(site.open("backup"), { reached: "prepared" });
     expect(passed(site.open("backup"))).toEqual(["prepared"]);
   });

@@ -4,7 +4,8 @@
  * | set     | step       | passed when                          | then                                                 |
  * |---------|------------|--------------------------------------|------------------------------------------------------|
  * | backup  | `read`     | all have made their first passes     | the `before` hooks run                               |
- * |         | `prepared` | all have run their `before` hooks    | each node pauses its writers, and takes the snapshot |
+ * |         | `hooked`   | all have run their `before` hooks    | each copies what has changed meanwhile               |
+ * |         | `prepared` | all are ready for the pause          | each node pauses its writers, and takes the snapshot |
  * |         | `captured` | all have their snapshots             | the writers go on, and the snapshots are uploaded    |
  * | restore | `staged`   | all have their data beside a volume  | all instances are drained and stopped                |
  * |         | `stopped`  | no instance has one of the volumes   | all swap. This is the commit point                   |
@@ -22,7 +23,7 @@ import { isResponding, usersOfVolume } from "../../failover/volume-failover.ts";
 import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobEnded, VolumeJobPassed, VolumeJobRequested } from "../../job/events.ts";
 import { faultCharsMax, followedFault } from "../../job/limits.ts";
-import type { SetStep } from "../../job/shapes.ts";
+import { CaptureStep, type SetStep } from "../../job/shapes.ts";
 import { isHolding, isOpen, jobsOfSet, replacesData, volumeJobs, type VolumeJob } from "../../job/state.ts";
 import { volumes } from "../../volume/state.ts";
 import { listInStep } from "./jobs.ts";
@@ -51,12 +52,14 @@ function advanceBackup(world: World, jobs: readonly VolumeJob[], newId: string):
   const why = ended === undefined ? silent : describeEnd(ended);
   if (why !== undefined) return [...failAll(jobs, why), ...requestStandIns(jobs, newId)];
 
-  const passed = jobs[0]?.row.set?.passed;
-  const step = passed === "prepared" ? "captured" : "prepared";
-  if (jobs.every(({ row }) => row.set?.reached === step)) return pass(jobs, step);
-  // A job without `inPasses` skips the step `read`.
-  return passed === undefined && jobs.every(({ row }) => row.set?.reached !== undefined) ? pass(jobs, "read") : [];
+  // A job without `inPasses` skips the first two steps.
+  const leastRank = Math.min(...jobs.map(({ row }) => rankOf(row.set?.reached)));
+  const step = CaptureStep.literals[leastRank];
+  return step !== undefined && leastRank > rankOf(jobs[0]?.row.set?.passed) ? pass(jobs, step) : [];
 }
+
+/** The place of a backup's step in their order, or -1 before the first. */
+export const rankOf = (step: SetStep | undefined): number => CaptureStep.literals.findIndex((each) => each === step);
 
 function explainSilence(world: World, { row }: VolumeJob): string | null {
   const node = row.node ?? world.get(volumes, row.volume)?.row.node ?? "";

@@ -12,8 +12,7 @@ import { packSecrets } from "./data-secrets.ts";
 import { hostOf, type Job } from "./job.ts";
 import { whileTimesAreWatched } from "./mapped-files.ts";
 import { refuseSecondMoment } from "./moment.ts";
-import { beginCapture, endCapture, entranceOf } from "./passes.ts";
-import type { Restic } from "./restic.ts";
+import { endCapture, entranceOf, withCapture } from "./passes.ts";
 import { captureTag, secondHostOf, unchangedTag } from "./two-parts.ts";
 import { describeSource, forgetAttempts, readRoot, runBackup, tagsOf, type Uploaded } from "./upload.ts";
 
@@ -22,13 +21,15 @@ const forgetMs = 10_000;
 /** restic gets all paths of a listing in one argument, which the kernel limits. With more, it lists the whole backup. */
 const listedBytesMax = 20_000;
 
-export async function backUpInPasses(job: Job, restic: Restic): Promise<void> {
+export async function backUpInPasses(job: Job): Promise<void> {
   refuseSecondMoment(job);
-  const { volume, sizeBytes } = job.order;
+  const { volume, sizeBytes, exclude = [] } = job.order;
   const { path: place } = await (await job.driver()).attach(volume, sizeBytes, "folder");
   try {
     await whileTimesAreWatched(job, (rereadsAll) =>
-      withScratch(place, (scratch) => storeParts(job, restic, scratch, rereadsAll)),
+      withScratch(place, (scratch) =>
+        withCapture(job, scratch, exclude, (guarded, begin) => storeParts(guarded, begin, rereadsAll)),
+      ),
     );
   } catch (error) {
     if (!job.signal.aborted && job.outcome.backup === undefined)
@@ -37,7 +38,8 @@ export async function backUpInPasses(job: Job, restic: Restic): Promise<void> {
   }
 }
 
-async function storeParts(job: Job, restic: Restic, scratch: string, rereadsAll: boolean): Promise<void> {
+async function storeParts(job: Job, begin: () => Promise<FolderCapture>, rereadsAll: boolean): Promise<void> {
+  const restic = await job.restic(job.signal);
   const { volume, tenant, at, cluster, exclude = [] } = job.order;
   const host = hostOf(volume, tenant);
   const pairTag = `${captureTag}=${randomUUID().slice(0, 8)}`;
@@ -46,7 +48,7 @@ async function storeParts(job: Job, restic: Restic, scratch: string, rereadsAll:
   let isEmpty = false;
   // The capture begins in the slot, so that no changes pile up while the job waits for it.
   await job.inSlot(async () => {
-    capture = await beginCapture(job, scratch, exclude);
+    capture = await begin();
     const source = await describeSource({ type: "folder", path: await job.place() }, entranceOf(job), exclude);
     isEmpty = source.isEmpty;
     first = await runBackup(job, restic, { ...source, host, at, tags: [...tagsOf(job, "none"), pairTag], rereadsAll });

@@ -85,7 +85,7 @@ async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promi
   const mayReadLive = job.order.policy.method !== "snapshot" && writer?.template.kind !== "vm";
   const isInStep = job.order.set?.inStep === true;
   if (isFolderDriver && !isInStep && (writer === undefined || mayReadLive)) return storeInPlace(job, driver, restic);
-  if (isFolderDriver && job.order.inPasses === true && (await canReadInPasses(job))) return backUpInPasses(job, restic);
+  if (isFolderDriver && job.order.inPasses === true && (await canReadInPasses(job))) return backUpInPasses(job);
   return storeSnapshot(job, driver, restic);
 }
 

@@ -26,18 +26,21 @@ const pauses = new Map<string, Promise<AbortSignal>>();
 
 const isInStep = ({ order }: Job): boolean => order.set?.inStep === true;
 
-/** Call it before the first pass. The set's other volumes may be about to pause, and must not wait for that pass. */
+/** Call it before the first pass. The set's other volumes may be about to run their hooks or to pause, and must not wait for that pass. */
 export function refuseSecondMoment({ order: { set } }: Job): void {
-  if (set?.inStep === true && (set.passed !== undefined || set.reached === "prepared"))
+  if (set?.inStep === true && (set.passed ?? set.reached) !== undefined)
     throw new Error("it was interrupted, and a second snapshot would be of another moment than the other volumes; try again");
 }
 
 export async function captureMoment(job: Job, { prepare, take, isAtomic }: Capture): Promise<Consistency> {
+  const hasAllSteps = isInStep(job) && job.order.inPasses === true;
   // A hook may hold a lock or make a dump, so none runs while another volume's first pass may still take hours.
-  if (isInStep(job) && job.order.inPasses === true) await job.awaitStep("read", job.signal);
+  if (hasAllSteps) await job.awaitStep("read", job.signal);
   const pausesWriters = isInStep(job) || isAtomic !== true;
   let consistency: Consistency = "stopped";
   await betweenHooks(job, async () => {
+    // The hook of another job may write its dump into this volume.
+    if (hasAllSteps) await job.awaitStep("hooked", job.signal);
     await prepare?.();
     if (isInStep(job)) await job.awaitStep("prepared", job.signal);
     job.reportProgress({ step: "taking a snapshot" });

@@ -238,6 +238,30 @@ describe.skipIf(!canRun)("a folder that is read in passes", { timeout: 120_000 }
     expect([fs.existsSync(join(node.folder, "hooked")), node.countSnapshots()]).toEqual([false, 2]);
   });
 
+  it.skipIf(!canLoop || pathOf("mkfs.xfs") === undefined)(
+    "with a size has its large busy file cloned, and fits its size again",
+    async () => {
+      const node = setUp();
+      const sizeBytes = 300 * 2 ** 20;
+      fs.rmdirSync(node.data);
+      node.driver = folderDriver(node.folder, { isLimited: true, ownsHost: true });
+      await node.driver.attach(volume, sizeBytes, "folder");
+      onTestFinished(() => node.driver.delete(volume));
+      sh("yes | head -c 170M >large", node.data);
+      const writer = node.startWriter("sh", "-c", "while :; do echo >>large; sleep 0.05; done");
+      const clones = `${node.data}@disk/mount/clones`;
+      // A copy would not fit beside the original.
+      const order = { sizeBytes, policy: { ...policy, before: ["sh", "-ec", `test -s '${clones}'/*/changes/large`] } };
+      const backup = idOf(await node.run({ kind: "backup" }, order));
+      expect((await node.run({ kind: "snapshot", name: "one" }, order)).fault).toBeUndefined();
+      expect(fs.existsSync(clones)).toBe(false);
+      writer.kill("SIGKILL");
+      const restore = { kind: "restore", from: volume, backup } as const;
+      expect(await startJob({ ...node, instance: () => undefined }, restore, { sizeBytes }).outcome).toEqual({});
+      sh(`cmp -n 170M large '${node.data}@snapshots/one/data/large'`, node.data);
+    },
+  );
+
   it("is not paused at all if the pause would be too long", async () => {
     const node = setUp();
     sh("head -c 200M /dev/zero >large", node.data);

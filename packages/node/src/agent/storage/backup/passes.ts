@@ -1,4 +1,5 @@
 /** Captures a job's folder in passes (../capture/folder-capture.ts), and refuses before any hook or pause what cannot succeed. */
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
@@ -6,13 +7,16 @@ import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { formatBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { busyFileRemedy } from "@aether/core/internal/storage/job/limits";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
+import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import type { Difference } from "../capture/changes.ts";
 import type { FirstPass } from "../capture/first-pass.ts";
-import { FolderCapture, type Captured } from "../capture/folder-capture.ts";
+import { FolderCapture, type Captured, type CaptureSetting } from "../capture/folder-capture.ts";
 import { inFolder, inFolderWithoutLinks, type Inode } from "../capture/tree.ts";
 import { mayBeInMemory } from "../drivers/in-memory.ts";
-import { reserveOf, roomIn } from "./disk-space-guard.ts";
+import { diskOf, hasDisk } from "../drivers/limited-folder.ts";
+import { clonesOf } from "../drivers/xfs-file.ts";
+import { reserveOf, roomIn, whileRoomLasts } from "./disk-space-guard.ts";
 import type { Job } from "./job.ts";
 import { captureMoment } from "./moment.ts";
 
@@ -21,6 +25,9 @@ const freshMs = 1_000;
 
 /** From this length on, the cluster warns of the file that causes a pause. */
 const longPauseMs = 3_000;
+
+/** Smaller changes are copied in well under a second. */
+const clonedBytesMin = 64 * 2 ** 20;
 
 /** How a program enters the live folder. A tenant's links must not lead it to the node's files. */
 export const entranceOf = ({ order }: Job): string => (order.tenant === null ? inFolder : inFolderWithoutLinks);
@@ -32,24 +39,56 @@ export async function canReadInPasses(job: Job): Promise<boolean> {
   return job.order.tenant === null || succeeds(runTool("sh", ["-c", inFolderWithoutLinks, folder, "true"]));
 }
 
-/** Call it just before the first pass. `scratch` is an empty folder beside the volume. */
-export async function beginCapture(job: Job, scratch: string, exclude: readonly string[]): Promise<FolderCapture> {
-  return FolderCapture.begin({
-    source: { path: await job.place(), enter: entranceOf(job), exclude, signal: job.signal },
-    scratch,
-    async withRoom(bytes, largest, copy) {
-      const { freeBytes, totalBytes } = await roomIn(scratch);
-      const spareBytes = Math.max(0, freeBytes - reserveOf(totalBytes));
-      if (bytes > spareBytes && !(await hasReflinks(scratch))) {
-        reportBusyFile(job, largest);
-        const room = `need ${bytesText(bytes)}, and its disk can spare ${bytesText(spareBytes)}`;
-        throw new Error(
-          `the changes of ${job.order.volume} ${room}; the largest is ${describe(largest)}; make room, or ${busyFileRemedy}`,
-        );
-      }
-      await job.withRoom(copy);
-    },
-  });
+/**
+ * `work` calls `begin` just before the first pass. `scratch` is an empty folder beside the volume.
+ *
+ * A volume with a file system of its own has reflinks only inside that. There the copies take of its limit as the workload overwrites the
+ * originals. So only large changes go there, and the signal of the job that `work` gets aborts before the volume is full.
+ */
+export async function withCapture(
+  job: Job,
+  scratch: string,
+  exclude: readonly string[],
+  work: (job: Job, begin: () => Promise<FolderCapture>) => Promise<void>,
+): Promise<void> {
+  const place = await job.place();
+  const ownDisk = hasDisk(place) ? diskOf(place) : undefined;
+  let inside: string | undefined;
+  async function chooseFolder(bytes: number): Promise<string> {
+    if (ownDisk === undefined || bytes < clonedBytesMin) return join(scratch, "second");
+    const { freeBytes, totalBytes } = await roomIn(place);
+    if (freeBytes < 2 * reserveOf(totalBytes)) return join(scratch, "second");
+    inside = clonesOf(ownDisk);
+    return join(inside, randomUUID());
+  }
+  const withRoom: CaptureSetting["withRoom"] = async (bytes, largest, copy) => {
+    if (inside !== undefined) return copy(job.signal);
+    await refuseWithoutRoom(job, scratch, bytes, largest);
+    await job.withRoom(copy);
+  };
+  const guarded = async (full: AbortSignal): Promise<void> => {
+    const signal = AbortSignal.any([job.signal, full]);
+    const source = { path: place, enter: entranceOf(job), exclude, signal };
+    try {
+      await work({ ...job, signal }, () => FolderCapture.begin({ source, scratch, chooseFolder, withRoom }));
+    } finally {
+      if (inside !== undefined) await removeFolder(inside);
+      inside = undefined;
+    }
+  };
+  const measure = async () => (inside === undefined ? null : roomIn(place));
+  await whileRoomLasts(measure, guarded, `${job.order.volume}, where the copies of changed files lie; raise its size`);
+}
+
+async function refuseWithoutRoom(job: Job, scratch: string, bytes: number, largest: Inode): Promise<void> {
+  const { freeBytes, totalBytes } = await roomIn(scratch);
+  const spareBytes = Math.max(0, freeBytes - reserveOf(totalBytes));
+  if (bytes <= spareBytes || (!hasDisk(await job.place()) && (await hasReflinks(scratch)))) return;
+  reportBusyFile(job, largest);
+  const room = `need ${bytesText(bytes)}, and its disk can spare ${bytesText(spareBytes)}`;
+  throw new Error(
+    `the changes of ${job.order.volume} ${room}; the largest is ${describe(largest)}; make room, or ${busyFileRemedy}`,
+  );
 }
 
 export async function endCapture(

@@ -88,6 +88,8 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
     node.pass();
     await node.reach("read");
     node.pass("read");
+    await node.reach("hooked");
+    node.pass("hooked");
     await node.reach("prepared");
     expect(node.isPaused()).toBe(false);
     node.pass("prepared");
@@ -116,6 +118,8 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
     node.pass();
     await node.reach("read");
     node.pass("read");
+    await node.reach("hooked");
+    node.pass("hooked");
     await node.reach("prepared");
     node.pass("prepared");
     await node.reach("captured");
@@ -129,6 +133,8 @@ describe.skipIf(pathOf("restic") === undefined)("the backups of a set", { timeou
     node.pass();
     await node.reach("read");
     node.pass("read");
+    await node.reach("hooked");
+    node.pass("hooked");
     await node.reach("prepared");
     node.pass("prepared");
     expect(await node.end()).toEqual(names.map(() => ({ fault: expect.stringContaining("raise max_pause") })));

@@ -1,7 +1,8 @@
 /** Jobs on the snapshots that a volume's driver keeps. */
 import { join } from "node:path";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
-import { joinParts } from "../capture/parts.ts";
+import type { FolderCapture } from "../capture/folder-capture.ts";
+import { dropRemoved, joinParts } from "../capture/parts.ts";
 import { inFolder, listInodes, runIn } from "../capture/tree.ts";
 import { noSnapshot } from "../drivers/content.ts";
 import { copyTree, FolderContent } from "../drivers/folder-content.ts";
@@ -9,7 +10,7 @@ import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { isPooled, type Job } from "./job.ts";
 import { flushVolume, sharesFileTimes } from "./mapped-files.ts";
 import { captureMoment, refuseSecondMoment } from "./moment.ts";
-import { beginCapture, canReadInPasses, endCapture, entranceOf } from "./passes.ts";
+import { canReadInPasses, endCapture, entranceOf, withCapture } from "./passes.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 
 export async function snapshot(job: Job, name = snapshotName(job)): Promise<void> {
@@ -49,27 +50,34 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
   let consistency: Consistency = "stopped";
   await driver.fillSnapshot(volume, name, async (data, scratch) => {
     const isInPasses = job.writer() !== undefined && (await canReadInPasses(job));
-    consistency = await (isInPasses ? copyInPasses(job, data, scratch) : copyAtOnce(job, data));
+    if (!isInPasses) consistency = await copyAtOnce(job, data);
+    else
+      await withCapture(job, scratch, [], async (guarded, begin) => {
+        consistency = await copyInPasses(guarded, await begin(), data, scratch);
+      });
   });
   return consistency;
 }
 
-async function copyInPasses(job: Job, data: string, scratch: string): Promise<Consistency> {
+async function copyInPasses(job: Job, capture: FolderCapture, data: string, scratch: string): Promise<Consistency> {
   const first = join(scratch, "first");
-  const capture = await beginCapture(job, scratch, []);
   const live = { path: await job.place(), enter: entranceOf(job), exclude: [], isLive: true };
   job.reportProgress({ step: "copying the files" });
   await job.withRoom((signal) => runIn({ ...live, signal }, ["cp", "-a", "--reflink=auto", "-T", "--", ".", first]));
   // The copy may lack a folder that is asked for, as a live tree may.
   const copy = { ...live, path: first, enter: inFolder, signal: job.signal };
-  const { folder, consistency } = await endCapture(job, capture, {
+  const { folder, removed, consistency } = await endCapture(job, capture, {
     hasGaps: false,
     async *list(from, isRecursive) {
       // A copy's ctime is not the original's.
       for await (const { changedAt: _own, ...item } of listInodes(copy, { from, isFlat: !isRecursive })) yield item;
     },
   });
-  await joinParts(first, folder, data, job.signal);
+  await dropRemoved(first, removed, job.signal);
+  const second = join(scratch, "second");
+  // The changes may lie in the volume's own file system, and a rename cannot leave that.
+  if (folder !== second) await job.withRoom((signal) => copyTree(folder, second, AbortSignal.any([job.signal, signal])));
+  await joinParts(first, second, data, job.signal);
   return consistency;
 }
 

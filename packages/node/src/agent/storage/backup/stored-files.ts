@@ -7,8 +7,9 @@ import { finished } from "node:stream/promises";
 import { isBelow } from "@aether/core/internal/storage/job/backup-path";
 import { readTar, type TarEntry } from "../../../host/tar.ts";
 import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
-import { changesName, joinParts, removedName } from "../capture/parts.ts";
-import { collect, inFolder, lineageOf, listInodes, literalPattern } from "../capture/tree.ts";
+import { changesName, dropRemoved, joinParts, parseRemoved, removedName } from "../capture/parts.ts";
+import { collect, lineageOf, literalPattern } from "../capture/tree.ts";
+import { makeFolder } from "../drivers/folder-content.ts";
 import { listEntries, withLastArguments, type Entry } from "./backup-files.ts";
 import { digHoles } from "./holes.ts";
 import type { Stored } from "./restic-output.ts";
@@ -24,8 +25,8 @@ export interface StoredFile extends Entry {
 
 type Packed = TarEntry & { readonly body: AsyncIterable<Buffer> };
 
-/** A restore does not download the first part's version of so many large files that the second part has too. */
-const skipped = { countMax: 20, bytesMin: 2 ** 20, pathBytesMax: 1_000 };
+/** restic gets all patterns in one argument, which the kernel limits. */
+const patternBytesMax = 24_000;
 
 /** The entry at each path itself, unless that is the top, and then what a folder holds. */
 export async function* listFiles(
@@ -112,10 +113,15 @@ export async function restoreFiles(
   const parts = join(target, `.aether-parts-${randomUUID()}`);
   const first = join(parts, "first");
   const second = join(parts, "second");
-  await restore(source.id, second, including(only && [removedName, ...only.map(inChanges)]));
-  // restic takes either kind of pattern, but not both.
-  if (whole !== undefined)
-    await restore(whole, first, only === undefined ? await excludeReplaced(second, signal) : including(only));
+  await makeFolder(first, second);
+  // The removed files go before the changes come, because a volume with a limit has no room for both.
+  if (whole !== undefined) {
+    const removed = await downloadRemoved(restic, source);
+    // restic takes either kind of pattern, but not both.
+    await restore(whole, first, only === undefined ? excluding(parseRemoved(removed)) : including(only));
+    await dropRemoved(first, removed, signal);
+  }
+  await restore(source.id, second, including(only?.map(inChanges)));
   await joinParts(first, second, target, signal);
   await removeFolder(parts);
 }
@@ -141,24 +147,22 @@ async function listChanges(restic: Restic, { id, firstPart }: Source, paths: rea
     }));
 }
 
+const downloadRemoved = (restic: Restic, { id }: Source): Promise<Buffer> =>
+  buffer(readFile(restic, { snapshot: id, storedPath: removedName }));
+
 /** Tells whether a path of the first part does not count. */
-async function readRemoved(restic: Restic, { id, firstPart }: Source): Promise<(path: string) => boolean> {
-  if (firstPart === undefined) return () => false;
-  const list = await buffer(readFile(restic, { snapshot: id, storedPath: removedName }));
-  const removed = new Set(list.toString("latin1").split("\0").slice(0, -1));
+async function readRemoved(restic: Restic, source: Source): Promise<(path: string) => boolean> {
+  if (source.firstPart === undefined) return () => false;
+  const removed = new Set(parseRemoved(await downloadRemoved(restic, source)));
   return (path) => lineageOf(path).some((each) => removed.has(each));
 }
 
-/** Without these options a busy database would be downloaded twice, and need its room twice. */
-async function excludeReplaced(second: string, signal: AbortSignal): Promise<readonly string[]> {
-  const tree = { path: second, enter: inFolder, exclude: [], signal, isLive: false };
-  const tests = ["-type", "f", "-size", `+${skipped.bytesMin}c`];
-  const large = await collect(listInodes(tree, { from: [changesName], tests }));
-  return large
-    .filter(({ path }) => path.length <= skipped.pathBytesMax)
-    .toSorted((a, b) => b.bytes - a.bytes)
-    .slice(0, skipped.countMax)
-    .map(({ path }) => `--exclude=${literalPattern(path.slice(changesName.length))}`);
+/** As many options as fit. Without them a busy database would be downloaded twice. */
+function excluding(paths: readonly string[]): readonly string[] {
+  let bytes = 0;
+  return paths
+    .map((path) => `--exclude=/${literalPattern(path)}`)
+    .filter(({ length }) => (bytes += length + 1) <= patternBytesMax);
 }
 
 /** restic checks the hash of all that it downloads. `--verify` would only read the same bytes back from memory. `--sparse` came with 0.15. */

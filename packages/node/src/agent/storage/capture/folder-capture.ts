@@ -14,13 +14,15 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
 import { Changes, type Difference } from "./changes.ts";
 import { findReadFolders, type FirstPass, type Folders } from "./first-pass.ts";
-import { changesName, removedName } from "./parts.ts";
+import { changesName, formatRemoved, removedName } from "./parts.ts";
 import { collect, listFoldersAbove, listInodes, listWrittenPaths, parentOf, writePaths, type Inode, type Tree } from "./tree.ts";
 
 export interface CaptureSetting {
   readonly source: Omit<Tree, "isLive">;
-  /** An empty folder on the source's file system. */
+  /** An empty folder beside the source, whose files get their times from the same clock. */
   readonly scratch: string;
+  /** Gives the path of a new folder for the changes. It is called once, with the bytes that have changed during the first pass. */
+  readonly chooseFolder: (bytes: number) => Promise<string>;
   /** Runs a copy that may take so many more bytes, or rejects. `largest` is the largest of its files. */
   readonly withRoom: (bytes: number, largest: Inode, copy: (signal: AbortSignal) => Promise<void>) => Promise<void>;
 }
@@ -34,6 +36,8 @@ export interface Forecast {
 export interface Captured {
   /** It holds `changes` and `removed`. */
   readonly folder: string;
+  /** The content of `removed`. */
+  readonly removed: Buffer;
   /** The first pass alone is the folder as it was in the pause. */
   readonly isUnchanged: boolean;
   /** How much larger the files are than in the first pass. It counts only the folders in which names have changed. */
@@ -50,7 +54,9 @@ const fileCostBytes = 32 * 2 ** 10;
 export class FolderCapture {
   readonly #setting: CaptureSetting;
   readonly #live: Tree;
-  readonly #changes: Changes;
+  /** These two are set by the first search after the first pass. */
+  #folder = "";
+  #changes!: Changes;
   /** When the capture began: by the file system's clock, which may be a file server's, by this host's, and by a clock that never steps. */
   readonly #began: { readonly fileTime: number; readonly hostTime: number; readonly steadyTime: number };
   #foldersBefore: Folders = new Map();
@@ -59,19 +65,17 @@ export class FolderCapture {
   #msPerByte = 0;
 
   static async begin(setting: CaptureSetting): Promise<FolderCapture> {
-    const changes = join(setting.scratch, "second", changesName);
-    await runTool("mkdir", ["-p", "--", changes]);
-    const fileTime = 1_000 * Number(await runTool("find", [changes, "-maxdepth", "0", "-printf", "%C@"]));
-    const capture = new FolderCapture(setting, changes, fileTime);
+    const fileTime =
+      1_000 * Number(await runTool("sh", ["-c", ': >"$0" && find "$0" -printf %C@', join(setting.scratch, "time")]));
+    const capture = new FolderCapture(setting, fileTime);
     const [folders] = await Promise.all([collect(listInodes(capture.#live, { tests: ["-type", "d"] })), capture.#flush()]);
     capture.#foldersBefore = new Map(folders.map(({ path, inode }) => [path, inode]));
     return capture;
   }
 
-  private constructor(setting: CaptureSetting, changes: string, fileTime: number) {
+  private constructor(setting: CaptureSetting, fileTime: number) {
     this.#setting = setting;
     this.#live = { ...setting.source, isLive: true };
-    this.#changes = new Changes(changes, setting.source.signal);
     this.#began = { fileTime, hostTime: Date.now(), steadyTime: performance.now() };
   }
 
@@ -83,6 +87,7 @@ export class FolderCapture {
       const searchMs = performance.now() - searchedAt;
       this.#readFolders ??= await findReadFolders(this.#live, firstPass, this.#foldersBefore, found.folders, this.#since);
       const difference = await this.#findDifference(this.#live, found);
+      if (this.#folder === "") await this.#makeFolder(difference);
       const pending = this.#changes.listPending(difference);
       const cost = costOf(pending);
       if (cost <= quickBytes || cost > costBefore / 2) {
@@ -121,17 +126,16 @@ export class FolderCapture {
       if (!present.has(path) || (type !== "folder" && folders.has(path))) removed.add(path);
       if (type === "file" && removed.has(path)) grownBytes -= bytes;
     }
-    const folder = join(this.#setting.scratch, "second");
-    // In this order a link is removed before any path that would lead through it.
-    const input = Buffer.from(
-      [...removed]
-        .toSorted()
-        .map((path) => `${path}\0`)
-        .join(""),
-      "latin1",
-    );
-    await runTool("sh", ["-c", 'cat >"$0"', join(folder, removedName)], { input });
-    return { folder, isUnchanged: files.size + listed.size === 0, grownBytes };
+    const list = formatRemoved(removed);
+    await runTool("sh", ["-c", 'cat >"$0"', join(this.#folder, removedName)], { input: list });
+    return { folder: this.#folder, removed: list, isUnchanged: files.size + listed.size === 0, grownBytes };
+  }
+
+  async #makeFolder({ files }: Difference): Promise<void> {
+    this.#folder = await this.#setting.chooseFolder([...files.values()].reduce((sum, { usedBytes }) => sum + usedBytes, 0));
+    const path = join(this.#folder, changesName);
+    await runTool("mkdir", ["-p", "--", path]);
+    this.#changes = new Changes(path, this.#live.signal);
   }
 
   /** All that has changed at or after this time counts as a change. */

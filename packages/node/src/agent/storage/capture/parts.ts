@@ -1,6 +1,7 @@
 /** The two parts of a capture: its first pass, and a folder with the changes since. */
 import { join } from "node:path";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
+import { removeFolder } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
 
@@ -8,10 +9,27 @@ import { slow } from "../drivers/content.ts";
 export const changesName = "changes";
 export const removedName = "removed";
 
-const program = embed(import.meta.url, "./join-parts.program.ts");
+const program = embed(import.meta.url, "./parts.program.ts");
 
-/** Makes the whole tree at `target` by renames, and leaves the rest of both parts for the caller to delete. An existing `target` keeps its attributes. */
+export function formatRemoved(paths: Iterable<string>): Buffer {
+  // In this order rm(1) removes a link before any path that would lead through it.
+  const sorted = [...paths].toSorted();
+  return Buffer.from(sorted.map((path) => `${path}\0`).join(""), "latin1");
+}
+
+export const parseRemoved = (list: Buffer): readonly string[] => list.toString("latin1").split("\0").slice(0, -1);
+
+/** Deletes the removed paths from the first pass. That comes before `joinParts`, and frees the room for the changes. */
+export async function dropRemoved(first: string, removed: Buffer, signal: AbortSignal): Promise<void> {
+  const waste = `${first}.removed`;
+  await runTool(process.execPath, ["--eval", program, "--", "drop", first, waste], { ...slow, signal, input: removed });
+  await removeFolder(waste);
+}
+
+/** Makes the whole tree at `target` by renames, and leaves empty folders of both parts. An existing `target` keeps its attributes. */
 export async function joinParts(first: string, second: string, target: string, signal: AbortSignal): Promise<void> {
-  const paths = [first, join(second, changesName), join(second, removedName), target];
-  await runTool(process.execPath, ["--eval", program, "--", ...paths], { ...slow, signal });
+  await runTool(process.execPath, ["--eval", program, "--", "join", first, join(second, changesName), target], {
+    ...slow,
+    signal,
+  });
 }

@@ -171,7 +171,8 @@ export async function mountVolumes(volumesFolder: string): Promise<void> {
   // A job that the last agent did not finish has left its stage or snapshot mounted.
   for (const disk of await listMountedDisks(volumesFolder))
     if (dirname(disk) !== volumesFolder) await succeeds(xfs.unmountDisk(disk));
-  for (const place of listPlaces(volumesFolder)) await succeeds(openDisk(place));
+  for (const place of listPlaces(volumesFolder))
+    await succeeds(openDisk(place).then(() => removeFolder(xfs.clonesOf(diskOf(place)))));
 }
 
 /** No task may run. The data stays. */

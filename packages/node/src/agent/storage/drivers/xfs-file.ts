@@ -27,6 +27,8 @@ const capacityBytesMin = 218 * MiB;
 const imageOf = (disk: string): string => join(disk, "image");
 const mountPointOf = (disk: string): string => join(disk, "mount");
 const ballastOf = (disk: string): string => join(mountPointOf(disk), "ballast");
+/** For reflinks of the folder's files, which cannot lie in another file system. Only a running job needs them. */
+export const clonesOf = (disk: string): string => join(mountPointOf(disk), "clones");
 /** The uninstaller knows our mounts by this name. */
 export const contentOf = (disk: string): string => join(mountPointOf(disk), "aether-volume");
 
