@@ -102,12 +102,12 @@ describe("network_mode: host", () => {
 describe("a bind without :ro", () => {
   const site = { "html/index.html": "hello" };
 
-  it("stays the read-only copy that runs, until it has :rw", async () => {
-    const { web, told } = await deployWeb("volumes: [./html:/www]", { copies: ["/www"] }, site);
+  it("is refused where a read-only copy runs, until the file chooses", async () => {
+    await expect(deployWeb("volumes: [./html:/www]", { copies: ["/www"] }, site)).rejects.toThrow(
+      "/www runs as a read-only copy",
+    );
+    const { web } = await deployWeb("volumes: [./html:/www:ro]", { copies: ["/www"] }, site);
     expect(web).toMatchObject({ assets: [{ path: "/www" }] });
-    expect(web.volumes).toBeUndefined();
-    expect(told).toContain(":rw");
-    expect(told).not.toContain("becomes the volume");
     expect((await deployWeb("volumes: [./html:/www:rw]", { copies: ["/www"] }, site)).web.volumes).toHaveLength(1);
   });
 
@@ -120,7 +120,7 @@ describe("a bind without :ro", () => {
   it("is a copy where a volume would have the file refused", async () => {
     const keys =
       "volumes: [./html:/www], expose: [80], x-aether: { routes: [{ host: a.test }], deployment: { strategy: canary } }";
-    const { web, told } = await deployWeb(keys, {}, site);
+    const { web, told } = await deployWeb(keys, { copies: ["/www"] }, site);
     expect(web).toMatchObject({ assets: [{ path: "/www" }] });
     expect(told).toContain("two releases cannot run side by side");
   });

@@ -73,7 +73,11 @@ export function toBlueprint(
       return { ...converted, path, blueprint: parsed.ok, variables: project.variables, fileVariables: project.fileVariables };
     return parsed.errors.map((error) => restateFault(error, converted.originOf(error.line), project));
   };
-  return convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
+  const imported = convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
+  // These come last, because a refusal within `convert` would be answered with read-only copies.
+  const undecided = imported.notes.filter(({ kind }) => kind === "undecided");
+  if (undecided.length > 0) throw new ComposeRefusal(undecided);
+  return imported;
 }
 
 /** Among many files, a stage is for those that have stages. */

@@ -5,7 +5,7 @@
  * A path that any service binds for writing is in a volume. The outermost bound folder around it is that volume's *root*, and every bind
  * at or below the root mounts a part of it, so that all see the same files. Any other bind is a read-only copy.
  *
- * A bind that runs as such a copy stays one until it has `:rw`. A volume would tie its service to one node.
+ * A volume ties its service to one node. So a bind that runs as a copy becomes one only if the file says `:rw`, and is refused without a flag.
  */
 import { extname, relative, sep } from "node:path";
 import { volumesSection } from "@aether/core/internal/workloads/spec/keys/data";
@@ -45,11 +45,7 @@ const emptyFolderBytes = 4_096;
 
 /** By the bind's entry in the Compose file. */
 export function planBoundVolumes(conversion: Conversion, destination: Destination): ReadonlyMap<Node, BoundVolume> {
-  const candidates = listBinds(conversion).filter((bind) => mayBeInVolume(conversion, destination, bind));
-  const copies = candidates.filter((bind) => hasNoAccessMode(bind) && runsAsCopy(conversion, destination, bind));
-  for (const { entry, path } of copies)
-    conversion.note("changed", entry.place, `${path} stays the read-only copy that it is`, "to write there, add :rw; else :ro");
-  const binds = candidates.filter((bind) => !copies.includes(bind));
+  const binds = listBinds(conversion).filter((bind) => mayBeInVolume(conversion, destination, bind));
   const byRoot = Map.groupBy(binds, (bind) => findRoot(conversion, destination, bind, binds));
   const described = [...byRoot].flatMap(([root, own]) =>
     hasWriter(own) ? describeVolume(conversion, destination, root, own) : [],
@@ -60,6 +56,11 @@ export function planBoundVolumes(conversion: Conversion, destination: Destinatio
     .map((volume) => withoutEmptiedCopies(conversion, destination, volume))
     .filter((volume) => hasWriter(volume.binds));
   const volumes = withinVolumeLimit(conversion, destination, named);
+  for (const bind of volumes.flatMap((volume) => volume.binds)) {
+    if (!hasNoAccessMode(bind) || !runsAsCopy(conversion, destination, bind)) continue;
+    const message = `${bind.path} runs as a read-only copy, and would become a volume`;
+    conversion.note("undecided", bind.entry.place, message, "to keep the copy, add :ro; for a volume, add :rw");
+  }
   return new Map(volumes.flatMap((volume) => volume.binds.map(({ entry }) => [entry, volume] as const)));
 }
 

@@ -18,8 +18,9 @@ export interface Note {
    * assumed: Compose has no such setting. changed: it will run otherwise than under Compose. refused: there is no blueprint.
    * local: it works from this folder, but may not from a checkout or a git source.
    * secret: a bound file is kept out of the blueprint. The container sees no difference, so a deployment does not repeat that.
+   * undecided: the cluster runs it otherwise than the file means, so the file must say which it wants.
    */
-  readonly kind: "assumed" | "changed" | "refused" | "local" | "secret";
+  readonly kind: "assumed" | "changed" | "refused" | "local" | "secret" | "undecided";
   readonly file: string;
   readonly line: number;
   readonly message: string;
