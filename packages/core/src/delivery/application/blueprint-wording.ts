@@ -45,13 +45,17 @@ export class BlueprintWording {
 
   /** What follows the deployment's `others` in their entry. */
   events(others: readonly DomainEvent[], { plannedBytes = 0 }: DecideContext): readonly DomainEvent[] {
+    if (this.#kept.size === 0) return [];
     const { world } = this.#comparer;
     const events: DomainEvent[] = [];
     const announced = new Map<string, DomainEvent>();
+    let entryBytes = plannedBytes + jsonBytes(others);
     for (const [owner, { wanted, stored }] of this.#kept) {
       if (!adoptsWording(world, listOwnedWorkloads(world, owner), wanted, stored)) continue;
       const reworded = rewordPlaces(listSpecPlaces(world, owner), stored, wanted.template);
-      if (plannedBytes + jsonBytes([...others, ...events, ...reworded]) > entryShareBytes) continue;
+      const addedBytes = jsonBytes(reworded);
+      if (entryBytes + addedBytes > entryShareBytes) continue;
+      entryBytes += addedBytes;
       events.push(...reworded);
       for (const event of announceNewSecrets(world, wanted, stored)) announced.set(event.id, event);
     }
