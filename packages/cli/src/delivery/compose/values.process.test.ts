@@ -91,6 +91,31 @@ it("all values of a project are stored at once, change with a release, and are r
   expect((await operator.run("secret", "get", "dns/key")).stderr).toContain("members give it to nobody else");
 });
 
+it("an import sets the values that an imported blueprint names, and changes them without a release", long, async () => {
+  const image = `127.0.0.1:1/web@sha256:${"0".repeat(64)}`;
+  const compose = `name: blog\nservices:\n  web: { image: "${image}", environment: [MOTTO], command: [serve, $THEME] }`;
+  const folder = projectWith({ "compose.yaml": compose, ".env": "MOTTO=planted-first\nTHEME=planted-dark\n" });
+  const file = join(folder, "compose.yaml");
+  await aether(0, "import", "compose", file);
+  const named = readFileSync(join(folder, "blueprint.toml"), "utf8").match(/(?<=\$\{secrets:)[^}]+/g) ?? [];
+  expect(named.toSorted()).toEqual(["blog/MOTTO", "blog/THEME"]);
+  expect(await aether(0, "secret", "import", file)).toContain("blog has 2 secrets");
+  expect((await operator.run("secret", "get", "blog/THEME")).stdout).toBe("planted-dark");
+
+  writeFileSync(join(folder, ".env"), "MOTTO=planted-second\nTHEME=planted-dark\n");
+  expect(await operator.json("secret", "import", file)).toMatchObject({
+    secrets: [
+      { name: "blog/MOTTO", outcome: "changed" },
+      { name: "blog/THEME", outcome: "unchanged" },
+    ],
+  });
+  expect((await operator.run("secret", "get", "blog/MOTTO")).stdout).toBe("planted-second");
+
+  writeFileSync(join(folder, ".env"), "MOTTO=planted-third\n");
+  expect(await aether(2, "secret", "import", file)).toContain("THEME");
+  expect((await operator.run("secret", "get", "blog/MOTTO")).stdout).toBe("planted-second");
+});
+
 it("no file of the member or its agent has a value, but the one that the process wrote", () => {
   const files = execFileSync("grep", ["-rlF", "planted", operator.clusterFolder], { encoding: "utf8" }).trim().split("\n");
   expect(files.map((path) => readFileSync(path, "utf8").slice(0, 200))).toEqual(["planted-word"]);

@@ -1,6 +1,6 @@
 /** The table of acts. Coverage counts pairs of acts; each act has one or more moves. See docs/internals/testing/walk.md. */
 import { volumeOf } from "./blueprint.ts";
-import { followMovedTag, serveComposeProject } from "./compose-procedures.ts";
+import { followMovedTag, serveComposeProject, importValues } from "./compose-procedures.ts";
 import { backUpApplication, dataActs, fillStage, newestBackup, restoreApplication } from "./data-acts.ts";
 import {
   deleteFileInVolume,
@@ -314,6 +314,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     protect: { when: always, run: operator.protectAgain },
     attach: { when: always, site: "hosts", run: attachNewComputer },
     compose: { when: always, site: "hosts", run: serveComposeProject },
+    "import-values": { when: always, run: importValues },
     images: { when: always, site: "local", run: followMovedTag },
     disk: { when: isDeployed, run: operator.findDatabaseOnDisk },
     "set-address": { when: always, site: "hosts", isSlow: true, disturbsAll: true, run: changeAddress },

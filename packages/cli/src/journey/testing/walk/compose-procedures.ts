@@ -60,10 +60,22 @@ export async function followMovedTag(scene: Scene): Promise<void> {
   }
 }
 
-function applyProject(scene: Scene, service: object): Promise<void> {
-  const name = projectOf(scene);
+export async function importValues(scene: Scene): Promise<void> {
+  const { terminal } = scene.site;
+  const motto = `imported${scene.model.period}`;
+  terminal.writeFile(".env", `MOTTO=${motto}\n`);
+  await scene.aether(`secret import ${writeProject(scene, "imported", { image: "ledger", environment: ["MOTTO"] })}`);
+  const { stdout, stderr } = await terminal.read("secret get imported/MOTTO");
+  if (stdout.trim() !== motto) throw new Fault("an imported value is not read back", stdout + stderr);
+  await scene.aether("secret remove imported/MOTTO");
+}
+
+const applyProject = (scene: Scene, service: object): Promise<void> =>
+  scene.aether(`apply ${writeProject(scene, projectOf(scene), service)} --yes`);
+
+function writeProject({ site }: Scene, name: string, service: object): string {
   const text = JSON.stringify({ name, services: { web: { ...service, cpus: 0.1, mem_limit: "64m" } } });
-  return scene.aether(`apply ${scene.site.terminal.writeFile(`compose.${name}.yaml`, text)} --yes`);
+  return site.terminal.writeFile(`compose.${name}.yaml`, text);
 }
 
 async function expectImages({ site }: Scene, flags: string, expected: string): Promise<void> {
