@@ -4,7 +4,7 @@ import { cloudJourney, domains, type Suite } from "./suite.ts";
 export const rentedSuites: readonly Suite[] = [
   {
     name: "rented-network",
-    about: "rented servers of 0.6.0 are upgraded and turn the private network on, without a lost request",
+    about: "rented servers of the previous release are upgraded and turn the private network on, without a lost request",
     // Beside other clusters an agent on trial starts so late that it is rightly taken back.
     cost: "alone",
     image: "rented",

@@ -3,13 +3,14 @@
  * visitor. The steps build on each other; see docs/internals/testing.md.
  */
 import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
-import { sixthFixture } from "../testing/release-fixtures.ts";
+import { previousFixture } from "../testing/release-fixtures.ts";
 import { installRelease } from "../testing/releases.ts";
 import { captureSecrets, networkTracesScript, visitorSecrets } from "./testing/rented/network.ts";
 import { keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
@@ -51,17 +52,25 @@ function step(title: string, act: () => Promise<void>): void {
 const capture = (): Promise<readonly string[]> => captureSecrets(rented, visitor);
 
 function turningOn(): void {
-  step(`under ${sixthFixture.version} the project serves, and its cookies and SQL cross the wire in clear`, async () => {
-    rented.operator.command = installRelease(sixthFixture, join(rented.operator.folder, "previous")).command;
-    const hosts = servers.map(({ address }) => `--host admin@${address}`).join(" ");
-    await rented.aether(`cluster init ${rented.operator.file} ${hosts}`);
-    await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
-    await rented.aether("node label n1 database=yes");
-    await rented.aether(`deploy ${rented.composeFile} --wait`);
-    visitor.begin(addresses);
-    await visitor.untilServed();
-    expect(await capture()).toEqual(visitorSecrets);
-  });
+  step(
+    `under ${previousFixture.version} a file without [network] gives no protection: the project's cookies and SQL cross the wire in clear`,
+    async () => {
+      rented.operator.command = installRelease(previousFixture, join(rented.operator.folder, "previous")).command;
+      const hosts = servers.map(({ address }) => `--host admin@${address}`).join(" ");
+      await rented.aether(`cluster init ${rented.operator.file} ${hosts}`);
+      const written = readFileSync(rented.operator.file, "utf8");
+      writeFileSync(
+        rented.operator.file,
+        written.replaceAll(/^(?:mode|private_ports|protect_disk|standard_packages) = .*\n/gm, ""),
+      );
+      await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
+      await rented.aether("node label n1 database=yes");
+      await rented.aether(`deploy ${rented.composeFile} --wait`);
+      visitor.begin(addresses);
+      await visitor.untilServed();
+      expect(await capture()).toEqual(visitorSecrets);
+    },
+  );
 
   step("the upgrade loses no request, and leaves the network off", async () => {
     rented.operator.command = builtCommand;

@@ -1,30 +1,13 @@
 /** A cluster of the previous release reaches the present version while it serves a visitor and keeps a volume. The tests build on each other. */
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
-import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
-import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
-import { Load } from "../../delivery/deploy/testing/load.ts";
 import { earlierCluster } from "../../testing/earlier-cluster.ts";
 import { previousFixture as previous } from "../../testing/release-fixtures.ts";
 import { makeTestBundle } from "../../testing/releases.ts";
 import { version } from "../../version.ts";
-
-const shop = join(import.meta.dirname, "../../../../../fixtures/applications/shop/shop.mjs");
-
-const blueprintText = (release: number): string => `name = "shop"
-deployment = { strategy = "rolling", healthy_for = "0s", hold = "0s", observe = "0s", evaluate_every = "200ms", min_requests = 0 }
-[[services]]
-name = "web"
-command = ${JSON.stringify([process.execPath, shop])}
-instances = 1
-cpu = 0.5
-memory = "128MiB"
-environment = { RELEASE = "${release}" }
-health = { path = "/up", interval = "1s", timeout = "20s", failures = 30 }
-routes = [{ host = "web.test" }]
-`;
+import { visitedShop } from "./testing/visited-shop.ts";
 
 /** Each start adds its number to a file in the volume. */
 const keeperText = (start: number): string => `command = "echo ${start} >>\${volumes:data}/starts; exec sleep 600"
@@ -40,31 +23,20 @@ size = "8MiB"
 const tickerText = 'command = "for n in $(seq 900); do echo tick; sleep 1; done"\ncpu = 0.1\nmemory = "16MiB"\n';
 
 describe(`a cluster of version ${previous.version} that serves an application`, { timeout: 300_000 }, () => {
-  const { operator, before, today, written } = earlierCluster(previous);
-  const deploy = (release: number): string => `deploy ${written("shop.toml", blueprintText(release))}`;
+  const cluster = earlierCluster(previous);
+  const { operator, before, today, written } = cluster;
+  const { deploy, open, expectNoNewRelease, expectServed } = visitedShop(cluster);
   const runKeeper = (start: number): string => `run ${written("keeper.toml", keeperText(start))}`;
   let bundle = "";
-  let load: Load | undefined;
-  afterAll(() => load?.end());
 
   const keeperStarts = (): readonly string[] =>
     globSync(join(operator.clusterFolder, "agents/*/data/volumes/**/starts")).map((file) => readFileSync(file, "utf8"));
 
-  async function expectNoNewRelease(command: typeof before, release: number): Promise<void> {
-    const output = await command(`${deploy(release)} -o json`);
-    const { services } = JSON.parse(output.slice(0, output.lastIndexOf("}") + 1)) as DeployPlan;
-    expect(services.map(({ action }) => action)).toEqual(["none"]);
-  }
-
   it("obeys the present command", async () => {
-    const port = await freePort();
-    await before(`cluster bootstrap --config ${operator.file}`);
-    await before(`ingress open n1 --address 127.0.0.1 --http-port ${port} --https-port ${await freePort()} --proxy builtin`);
-    await before(deploy(1));
+    await open();
     await before(`secret set backup/password @${written("password", "tuna")}`);
     await before(runKeeper(1));
     await before(`run ${written("ticker.toml", tickerText)}`);
-    load = new Load("web", [{ node: "n1", proxy: "builtin", port }], { perSecond: 10, longMs: 1_000 });
     await expectNoNewRelease(today, 1);
     await today(runKeeper(2));
     for (const line of ["volume list", "tenant list", "ingress tls list", "node list", "cluster status"]) await today(line);
@@ -107,9 +79,7 @@ describe(`a cluster of version ${previous.version} that serves an application`, 
   });
 
   it("has served its visitor and kept the volume throughout", async () => {
-    const exchanges = (await load?.end()) ?? [];
-    expect(exchanges.filter(({ lost }) => lost !== undefined)).toEqual([]);
-    expect([...new Set(exchanges.flatMap((one) => one.version ?? []))]).toEqual([1, 2, 3]);
+    await expectServed([1, 2, 3]);
     await expect.poll(keeperStarts).toEqual(["1\n2\n3\n4\n"]);
   });
 });
