@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { emptyMembership } from "../packages/raft/src/core/confchange.ts";
 import { defaultDriverOptions } from "../packages/raft/src/driver/default-options.ts";
 import { type Driver, startDriver } from "../packages/raft/src/driver/driver.ts";
-import { makeInProcessNetwork } from "../packages/raft/src/driver/in-process.ts";
+import { makeInProcessNetwork } from "@aether/raft/internal/driver/testing/in-process";
 import { systemClock } from "../packages/raft/src/driver/system-clock.ts";
 import type { Entry, LogStorage, Role, StateMachine } from "../packages/raft/src/types.ts";
 import { formatLog, openLog } from "../packages/store/src/log/open.ts";

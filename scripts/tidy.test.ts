@@ -4,7 +4,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { isCode, listImports } from "./check/imports.ts";
+import { isCode, listImports, readImporters } from "./check/imports.ts";
 import { listFiles, root } from "./suites/tree.ts";
 
 const tracked = listFiles();
@@ -81,6 +81,15 @@ describe("source files", () => {
       }
     }
     expect(code.filter((file) => file.startsWith("packages/") && !live.has(file))).toEqual([]);
+  });
+
+  it("that only tests import are in a folder testing", () => {
+    const isOfTests = (file: string): boolean => /\.test\.|\/testing[/.]/.test(file) || /^(bench|packages\/sim)\//.test(file);
+    // Tests generate the manual's pages. The client of streams is a public module, and people run the smoke test against their accounts.
+    const isExcepted = (file: string): boolean => /\/(reference|stream-client|smoke)\.ts$/.test(file);
+    const importers = readImporters(code);
+    const sources = code.filter((file) => /^packages\/[a-z]+\/src\//.test(file) && !isOfTests(file) && !isExcepted(file));
+    expect(sources.filter((file) => importers.get(file)?.every(isOfTests) === true)).toEqual([]);
   });
 
   it("import only what exists", () => {

@@ -4,6 +4,7 @@ import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/end
 import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
 import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
 import { slotsSetting } from "@aether/core/internal/metal/machine/limits";
+import { fromFleetSpec } from "@aether/core/internal/sources/object/kinds";
 import { makeDial } from "@aether/node/internal/agent/link/dial";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
 import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/metal/installs/testing/fake-installer";
@@ -81,9 +82,9 @@ async function declareFleet(harness: ClusterHarness, ask: Ask, uses: number): Pr
     if (state === "receiving") await ask("PUT", `${path}/bytes?offset=0&bytes=${bytes}`, system);
     return state === "stored" || undefined;
   });
-  const objects = fleetIn(fleet);
-  const { revision } = await ask<{ readonly revision: string }>("POST", "/v1/declarations/plan", { objects, prune: false });
-  await ask("PUT", "/v1/declarations", { objects, prune: false, revision });
+  const objects = fromFleetSpec(fleetIn(fleet));
+  const { revision } = await ask<{ readonly revision: string }>("POST", "/v1/objects/plan", { objects, fit: false });
+  await ask("PUT", "/v1/objects", { objects, revision });
   await ask("PUT", `/v1/settings/${slotsSetting}`, { value: inFlight });
   const token = makeToken(harness.clusterId, harness.ca.certificate);
   await ask("POST", "/v1/image-tokens", { hash: token.hash, uses });

@@ -1,7 +1,7 @@
 /** A leader's rules and controllers on rows in memory, under a clock that skips all waiting and counts all computing. */
 import type { Command, Rejection } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, Identity } from "@aether/core/internal/kernel/event";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { makeLog } from "@aether/node/internal/base/process/log";
 import { fromPure } from "@aether/node/internal/cluster/runner/controller";

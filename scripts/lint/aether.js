@@ -1,6 +1,7 @@
 /** Aether's own lint rules: who may import whom (docs/internals/layers.md), the purity of the rules, and deep imports of effect. */
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { domainOrder, holdsRowsOrEvents, isDeclaration, partOf } from "./domains.js";
+import { domainOrder, holdsRowsOrEvents, isDeclaration, isRule, partOf } from "./domains.js";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
 import { noBareLevelsRule } from "./feature-levels.js";
 import { findManifest, packageNameOf } from "./manifests.js";
@@ -100,7 +101,7 @@ const importRule = (judge) => ({
   },
 });
 
-const domainOrderRule = importRule(({ from, to, node }) => {
+const domainOrderRule = importRule(({ packages, from, to, node }) => {
   if (holdsRowsOrEvents(from) && node.type.startsWith("Export"))
     return `lower domains may import this file, so it may not pass on ${to}: move what they need down`;
   const [name, , here, file] = from.split("/");
@@ -110,9 +111,17 @@ const domainOrderRule = importRule(({ from, to, node }) => {
   if (!order.includes(here))
     return `${here} is no domain of packages/${name}: put it into one, or add it to scripts/lint/domains.js`;
   const [other, , there] = to.split("/");
-  if (other !== name || holdsRowsOrEvents(to) || order.indexOf(there) <= order.indexOf(here)) return null;
-  return `${here} stands below ${there} and may not import ${to}: move what both need down, or have it passed in`;
+  if (other !== name || order.indexOf(there) <= order.indexOf(here)) return null;
+  const refused = holdsRowsOrEvents(to) ? findImportedRule(node, join(packages, to)) : to;
+  if (refused === undefined) return null;
+  return `${here} stands below ${there} and may not import ${refused}: move what both need down, or have it passed in`;
 });
+
+function findImportedRule({ specifiers = [] }, path) {
+  const source = existsSync(path) ? readFileSync(path, "utf8") : "";
+  const rule = specifiers.find(({ imported }) => imported !== undefined && isRule(source, imported.name));
+  return rule && `the rule ${rule.imported.name}`;
+}
 
 const graphs = new Map();
 

@@ -19,6 +19,12 @@ const files: readonly (readonly [string, keyof typeof kinds, string, string?])[]
   ["core/src/storage/new-noun/decide.ts", "value", "../../workloads/pool/decide.ts"],
   ["core/src/registry.ts", "value", "./storage/new-noun/decide.ts"],
   ["core/src/cluster/one/decide.ts", "value", "../../storage/new-noun/state.ts"],
+  ["core/src/sites/short/state.ts", "lookup", ""],
+  ["core/src/sites/long/state.ts", "longRule", ""],
+  ["core/src/sites/refusing/state.ts", "refusal", ""],
+  ["core/src/cluster/one/short.ts", "value", "../../sites/short/state.ts"],
+  ["core/src/cluster/one/long.ts", "value", "../../sites/long/state.ts", "may not import the rule x"],
+  ["core/src/cluster/one/refusing.ts", "value", "../../sites/refusing/state.ts", "may not import the rule x"],
   ["core/src/cluster/one/up.ts", "type", "../../storage/new-noun/decide.ts", "cluster stands below storage"],
   ["core/src/cluster/one/event.ts", "value", "../../storage/new-noun/events.ts"],
   ["core/src/cluster/one/command.ts", "value", "../../storage/new-noun/commands.ts", "cluster stands below storage"],
@@ -71,6 +77,9 @@ const files: readonly (readonly [string, keyof typeof kinds, string, string?])[]
   ["system/src/start-program.ts", "collect", "ssh"],
 ];
 const kinds = {
+  lookup: "export const x = (world) =>\n  world.get(rows);\nexport const y = (): Rejection => reject();",
+  longRule: `export function x() {\n${"  step();\n\n".repeat(4)}}`,
+  refusal: "export const x = (): Rejection => reject();",
   errorText: "export const text = (e) => (e instanceof Error ? e.message : String(e));",
   backoff: "export const waitMs = (tries) => 250 * 2 ** tries;",
   rename: "await rename(`${path}.new`, %);",

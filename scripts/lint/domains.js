@@ -26,6 +26,16 @@ export const domainOrder = {
 /** What a domain may import of a higher one. */
 export const holdsRowsOrEvents = (path) => /^core\/src\/.*\/(row|state|events)\.ts$/.test(path);
 
+/** Reading a table takes no more. A longer function is a rule. */
+const lookupLinesMax = 7;
+
+/** Whether this export of a file with rows is a rule and no lookup: it is a long function, refuses something, or words a command. */
+export function isRule(source, name) {
+  const start = `^export (?:function\\*? ${name}\\b|const ${name} = [(<])`;
+  const [declaration = ""] = new RegExp(`${start}.*(?:\\n[ )}\\]].*|\\n(?=\\n ))*`, "m").exec(source) ?? [];
+  return declaration.split("\n").length > lookupLinesMax || /\bRejection\b|aether | --/.test(declaration);
+}
+
 /** What the nouns of one domain may import of each other in any order. These files hold data and no rules. */
 export const isDeclaration = (path) => /^core\/src\/.*\/(row|state|events|commands|transitions)\.ts$/.test(path);
 

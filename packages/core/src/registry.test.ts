@@ -2,7 +2,7 @@ import { featureLevel } from "./cluster/cluster/feature-level.ts";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isRejection, reasons } from "./kernel/command.ts";
-import { makePlainWorld } from "./kernel/plain-world.ts";
+import { makePlainWorld } from "./kernel/testing/plain-world.ts";
 import { makeRegistry } from "./kernel/registry.ts";
 import { members, type NodeRow } from "./cluster/member/state.ts";
 import { dutyTransitions, isContactEvent } from "./cluster/member/transitions.ts";

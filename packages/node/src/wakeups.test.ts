@@ -10,7 +10,7 @@ import { registry } from "@aether/core/internal/registry";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { vaultSample } from "@aether/core/internal/workloads/secret-store/testing/samples";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { makeLog } from "./base/process/log.ts";
 import { fromPure, type NodeController } from "./cluster/runner/controller.ts";

@@ -1,5 +1,5 @@
 /** The event store's interface for the layers above, and the small port through which it uses consensus. */
-import type { Command, DecideContext, Reason, Rejection, Unseal } from "@aether/core/internal/kernel/command";
+import type { Command, DecideContext, Rejection, Unseal } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, Identity, RecordedEntry, RequestId } from "@aether/core/internal/kernel/event";
 import type { Stored, World } from "@aether/core/internal/kernel/world";
 import type { Index, Membership, NodeId, Outcome, Role, SnapMeta, StateMachine } from "@aether/raft/internal/types";
@@ -43,8 +43,6 @@ export type Answer =
       readonly answer?: unknown;
     }
   | { readonly ok: false; readonly rejection: Rejection; readonly leader: NodeId };
-
-export type { Reason };
 
 export interface EntriesPage {
   readonly entries: readonly RecordedEntry[];

@@ -24,7 +24,7 @@ export class Pinner {
   readonly #isCommit: boolean;
   readonly #known: Pins = new Map();
 
-  constructor(connection: Connection, shell: Shell, isCommit = false) {
+  constructor(connection: Connection, shell: Shell, isCommit: boolean) {
     this.#isCommit = isCommit;
     this.#connection = connection;
     this.#shell = shell;

@@ -180,7 +180,7 @@ async function warnOfChanges(
 const applicationsIn = (objects: readonly DeclaredObject[]): readonly DeclaredApplication[] =>
   objects.flatMap(({ kind, spec }) => (kind === "application" ? (spec as DeclaredApplication) : []));
 
-export function commitPlan({ request, plan, values }: MadePlan, { api }: Connection, consent: Consent = {}): Promise<Written> {
+export function commitPlan({ request, plan, values }: MadePlan, { api }: Connection, consent: Consent): Promise<Written> {
   const body = {
     ...withChangedSpecs(request, plan.changes),
     ...values,

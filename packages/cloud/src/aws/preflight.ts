@@ -31,7 +31,7 @@ export async function preflight(
   region: string,
   machine: PreflightMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400, range, makes }: Partial<PreflightRequest<PreflightMachine>> = {},
+  { machines = [machine], count = 1, nodePort = 7400, range, makes }: Partial<PreflightRequest<PreflightMachine>>,
 ): Promise<readonly PreflightCheck[]> {
   const { ec2, images, sts, clock, account } = parts;
   const catalogue = makeCatalogue(ec2.client);

@@ -5,7 +5,8 @@
 import { hash } from "node:crypto";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
-import { open, type Environment, type OpenAnswer } from "../http/outbound.ts";
+import { open, type OpenAnswer } from "../http/outbound.ts";
+import type { Environment } from "../http/proxy.ts";
 import { sigV4Library } from "./sigv4-library.ts";
 import { parseAnswer, type XmlNode } from "./xml.ts";
 

@@ -44,7 +44,7 @@ export function makeServices(
   env: Environment,
   credentials: AwsCredentials | null,
   seams: ServiceSeams,
-  profile: string | null = null,
+  profile: string | null,
 ): AwsServices {
   const endpoints = endpointsFrom("aws", env, (service) => vendorAddress(service, region));
   const bases = new Map(awsServices.map((service) => [service, endpoints.base(service)] as const));

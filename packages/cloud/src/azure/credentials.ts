@@ -44,6 +44,3 @@ export function azureCredentialsFrom(env: Env): AzureCredentials {
   const password = of("AZURE_CLIENT_CERTIFICATE_PASSWORD");
   return { kind: "certificate", ...principal, path: of(way), password: password === "" ? null : redact(password) };
 }
-
-/** AZURE_SUBSCRIPTION_ID, or null. */
-export const azureSubscriptionFrom = (env: Env): string | null => env["AZURE_SUBSCRIPTION_ID"] || null;

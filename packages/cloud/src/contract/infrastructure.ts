@@ -9,7 +9,7 @@
  */
 import type { Effect } from "effect/Effect";
 import type { CloudError, Labels } from "./provider.ts";
-import { anywhere, type OpenPort } from "@aether/core/internal/delivery/firewall/open-port";
+import type { OpenPort } from "@aether/core/internal/delivery/firewall/open-port";
 
 /** In the order of deletion: each kind may use those after it. */
 export const resourceKinds = ["load-balancer", "firewall", "identity", "network"] as const;
@@ -34,7 +34,7 @@ export interface ResourceRequest {
   readonly networks: readonly string[];
 }
 
-export { anywhere, type OpenPort };
+export { type OpenPort };
 
 export interface Infrastructure {
   /** Absent where the vendor gives each account a default network. */

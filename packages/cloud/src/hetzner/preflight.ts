@@ -13,8 +13,8 @@ export async function preflight(
   region: string,
   machine: PreflightMachine,
   signal: AbortSignal,
-  { machines = [machine], count = 1, nodePort = 7400, range }: Partial<PreflightRequest<PreflightMachine>> = {},
-  now: () => number = Date.now,
+  { machines = [machine], count = 1, nodePort = 7400, range }: Partial<PreflightRequest<PreflightMachine>>,
+  now: () => number,
 ): Promise<readonly PreflightCheck[]> {
   const catalogue = makeCatalogue(api.client);
   const accepted = "the token is accepted";

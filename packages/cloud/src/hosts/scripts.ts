@@ -21,8 +21,6 @@ export const agentFolder = "/var/lib/aetherd-agent";
 
 export const preamble = embed(import.meta.url, "./scripts/preamble.sh");
 
-export const leftoversFunction = embed(import.meta.url, "./scripts/leftovers.sh");
-
 export const lock = embed(import.meta.url, "./scripts/lock.sh");
 
 export const isClaimedBy = (id: string): string => `grep -qsF ${quoted(`"id":${JSON.stringify(id)}`)} ${claimFile}`;

@@ -2,7 +2,8 @@
 import { seconds } from "effect/Duration";
 import { flip, runPromise } from "effect/Effect";
 import { describe, expect, it } from "vitest";
-import { anywhere, resourceKinds } from "../contract/infrastructure.ts";
+import { anywhere } from "@aether/core/internal/delivery/firewall/open-port";
+import { resourceKinds } from "../contract/infrastructure.ts";
 import type { CloudResource, Infrastructure, OpenPort } from "../contract/infrastructure.ts";
 import { clusterLabels, labelKeys } from "../contract/labels.ts";
 import type { CloudProvider, Instance, InstanceSpec, Labels } from "../contract/provider.ts";

@@ -10,9 +10,10 @@ import * as HttpApiEndpoint from "effect/http-api/HttpApiEndpoint";
 import * as HttpApiGroup from "effect/http-api/HttpApiGroup";
 import { afterAll, describe, expect, it } from "vitest";
 import { reasons, reject, type Reason } from "../kernel/command.ts";
-import { AetherApi } from "./api.ts";
 import { openApiDocument } from "./document.ts";
+import { buildHttpApi } from "./http-api.ts";
 import { problemContentType, problemOf, Problems } from "./problem.ts";
+import { routeGroups } from "./routes.ts";
 
 const committed = join(import.meta.dirname, "../../../../fixtures/api/openapi.json");
 
@@ -70,7 +71,7 @@ describe("a refusal", () => {
   });
 
   it("can be any reason on any route", () => {
-    for (const group of Object.values(AetherApi.groups)) {
+    for (const group of Object.values(buildHttpApi(routeGroups).groups)) {
       for (const endpoint of Object.values(group.endpoints)) expect(endpoint.error.size).toBeGreaterThanOrEqual(Problems.length);
     }
   });

@@ -118,8 +118,6 @@ export const clientRoutes = {
   },
   declarations: {
     all: "GET /v1/declarations",
-    plan: "POST /v1/declarations/plan",
-    apply: "PUT /v1/declarations",
     list: "GET /v1/declarations/{kind}",
     get: "GET /v1/declarations/{kind}/{name}",
   },
@@ -223,10 +221,8 @@ export const clientRoutes = {
     switch: "GET /v1/machines/{name}/switch",
   },
   reboots: {
-    list: "GET /v1/reboots",
     get: "GET /v1/reboots/{id}",
     request: "PUT /v1/reboots/{id}",
-    cancel: "POST /v1/reboots/{id}/cancel",
   },
   disruption: {
     get: "GET /v1/disruption",

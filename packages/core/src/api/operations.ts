@@ -27,4 +27,3 @@ type OperationsOf<Lines, Declared> = {
 export type Operations = { [G in keyof ClientRoutes]: OperationsOf<ClientRoutes[G], DeclaredGroups[G]["routes"]> };
 
 export type Entry = typeof EntryAnswer.Type;
-export type { Reason } from "../kernel/command.ts";

@@ -9,19 +9,11 @@ import type { Stored } from "../kernel/world.ts";
 /** Commands and reads that a connection may have unanswered; more are refused as `too_many`. */
 export const streamInFlightMax = 4096;
 
-/** A linearizable read of one thing. */
-export interface GetRequest {
-  readonly type: "get";
-  readonly noun: string;
-  readonly id: string;
-}
-
 /**
  * Client → server. `seq` is the client's own number for the answer. A string request id is unique within the caller's identity; a
  * member that forwards gives the whole {@link RequestId} and, 4th, whom it speaks for.
  */
 export type CommandFrame = readonly [seq: number, command: Command, request: string | RequestId | null, actor?: Identity | null];
-export type GetFrame = readonly [seq: number, get: GetRequest];
 
 /** Server → client. */
 export type DoneFrame = readonly [
@@ -62,4 +54,3 @@ export function isServerFrame(frame: unknown): frame is ServerFrame {
 
 export const isDone = (frame: ServerFrame): frame is DoneFrame => frame[1] === frameKinds.done;
 export const isRefused = (frame: ServerFrame): frame is RefusedFrame => frame[1] === frameKinds.refused;
-export const isFound = (frame: ServerFrame): frame is FoundFrame => frame[1] === frameKinds.found;

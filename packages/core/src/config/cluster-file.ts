@@ -25,8 +25,6 @@ import { isTable, locateFaults, parseTomlFile, type ConfigError, type Fault, typ
 import type { PackageKeys } from "./package-settings.ts";
 import type { VolumeBackupSection } from "./volume-backup-section.ts";
 
-export type { ConfigError };
-
 export interface ClusterConfiguration {
   readonly cluster: { readonly name: string; readonly size: number };
   readonly cloud: { readonly provider: Provider; readonly region: string | null; readonly instanceType: string | null };

@@ -50,8 +50,8 @@ export const installFunction = (stateFolder = packageStateFolder): string =>
   fillScript(installSource, { state: stateFolder }).trimEnd();
 
 /** Installs what is missing. Its last command is the installation, so a caller may append `|| true`. */
-export const installPackagesScript = (wanted: WantedPackages, stateFolder?: string): string =>
-  `${findPackagesScript(wanted)}\n${installFunction(stateFolder)}\ninstall_packages $packages`;
+export const installPackagesScript = (wanted: WantedPackages): string =>
+  `${findPackagesScript(wanted)}\n${installFunction()}\ninstall_packages $packages`;
 
 export interface PackageFailure {
   readonly name: string;

@@ -9,8 +9,6 @@ export type Severity = (typeof severities)[number];
 export const effects = ["data", "visitors", "redundancy", "other"] as const;
 export type Effect = (typeof effects)[number];
 
-export type { ApiAction };
-
 /** What a condition says of one subject. The evaluator adds the subject and the onset. */
 export interface Finding {
   /** One sentence that names the thing. Leave out ages and counters: each new text is an event. */

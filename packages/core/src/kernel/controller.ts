@@ -21,8 +21,6 @@ export interface Wakeup {
 
 export interface Controller {
   readonly name: string;
-  /** Nouns that wake it even if it does not read them. Its wake-ups name only these. */
-  readonly watches?: readonly string[];
   /** The commands are submitted in order, with the role `member`. If one is refused, the wake-up is repeated later. `now` is cluster time. */
   reconcile(world: World, wakeup: Wakeup, now: number): readonly Command[];
 }

@@ -3,7 +3,7 @@ import { InvalidCommand } from "./command.ts";
 import { defineCommand, defineEvent, type EventOf } from "./define.ts";
 import { between, diagnostic, NodeName, text } from "./fields.ts";
 import { defineNoun } from "./noun.ts";
-import { makePlainWorld } from "./plain-world.ts";
+import { makePlainWorld } from "./testing/plain-world.ts";
 import { makeRegistry } from "./registry.ts";
 
 const watts = between(1, 100);

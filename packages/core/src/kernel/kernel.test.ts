@@ -4,7 +4,7 @@ import { settings } from "../cluster/setting/state.ts";
 import { address, clusterName, nodeName, settingKey } from "./grammar.ts";
 import { jsonBytes, jsonEqual, jsonFault } from "./json.ts";
 import { editDistance, nearest } from "./nearest.ts";
-import { makePlainWorld } from "./plain-world.ts";
+import { makePlainWorld } from "./testing/plain-world.ts";
 import { registry } from "../registry.ts";
 import { SettingChanged } from "../cluster/setting/events.ts";
 import { admittedJson } from "../testing/admitted-json.ts";

@@ -5,7 +5,7 @@ export type PersonRole = (typeof personRoles)[number];
 export const isPersonRole = (role: string): role is PersonRole => (personRoles as readonly string[]).includes(role);
 
 /** The command line that gives this access, for hints. */
-export const addLine = (name: string, role: PersonRole, isProgram = false, rightsFlags = ""): string =>
+export const addLine = (name: string, role: PersonRole, isProgram = false, rightsFlags: string): string =>
   `aether operator add ${name}${rightsFlags}${role === "viewer" ? " --role viewer" : ""}${isProgram ? " --program" : ""}`;
 
 /** The life of a certificate that renews, and the longest of one that does not. */

@@ -1,7 +1,7 @@
 /** A world that commands are tried on, as the store would: parsed, allowed by role, decided, applied. For the tests of the rules. */
 import type { Command, DecideContext, Rejection } from "../kernel/command.ts";
 import type { DomainEvent, Identity } from "../kernel/event.ts";
-import { makePlainWorld, type PlainWorld } from "../kernel/plain-world.ts";
+import { makePlainWorld, type PlainWorld } from "../kernel/testing/plain-world.ts";
 import { members as memberTable, type NodeRow } from "../cluster/member/state.ts";
 import { registry } from "../registry.ts";
 

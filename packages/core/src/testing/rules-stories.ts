@@ -103,7 +103,6 @@ const anyCommand = fc.oneof(
   }),
   some("RefuseInstance", nodeId, { attempt, tag: fc.constantFrom("Capacity", "Quota"), ...said }),
   some("RetryInstance", nodeId),
-  some("StopInstance", nodeId, { attempt, why: reason }),
   some("RecordStopped", nodeId, { attempt }),
   some("RemoveInstance", nodeId, { attempt, instance: machine, why: reason }),
   some("RecordGone", nodeId, { attempt, how: reason }),

@@ -4,9 +4,3 @@
  */
 export const vmProviderId = (workload: string, slot = 0): string => `aether://vm/${workload}-${slot}`;
 export const metalProviderId = (machine: string): string => `aether://metal/${machine}`;
-
-/** The instance, such as "web.0". Undefined unless it is the id of a virtual machine. */
-export function instanceOfProviderId(providerId: string): string | undefined {
-  const [, workload, slot] = /^aether:\/\/vm\/([a-z][a-z\d-]*)-(\d+)$/.exec(providerId) ?? [];
-  return workload === undefined ? undefined : `${workload}.${slot}`;
-}

@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from "vitest";
 import manifest from "../../../cli/package.json" with { type: "json" };
-import { instanceOfProviderId } from "../base/provider-id.ts";
 import { virtualDeployments } from "../kinds/resources.ts";
 import type { KubeObject } from "../kube/objects.ts";
 import { hasKubernetes, KubeCluster } from "../testing/kube-cluster.ts";
@@ -123,7 +122,7 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
     const conditions = expect.arrayContaining([expect.objectContaining({ type: "Ready", status: "True" })]);
     await untilMatches(`/api/v1/nodes/${nodeName}`, { status: { conditions } });
     const { providerID } = (await get<KubeObject<{ providerID: string }>>(`/api/v1/nodes/${nodeName}`)).spec;
-    expect([providerID, instanceOfProviderId(providerID)]).toEqual(["aether://vm/worker-0", "worker.0"]);
+    expect(providerID).toBe("aether://vm/worker-0");
     await startPod("plugin", "daemonsets/aether-csi-node");
     const drivers = [{ name: "csi.aether.infra", nodeID: "worker.0", allocatable: { count: 24 } }];
     await untilMatches(`/apis/storage.k8s.io/v1/csinodes/${nodeName}`, { spec: { drivers } });

@@ -1,7 +1,6 @@
 /** Bare-metal machines of the class `worker`, with a fake installer that speaks the whole protocol. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
 import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
 import { fleetWith } from "@aether/core/internal/metal/machine/testing/machine-bench";
 import { makeToken } from "@aether/node/internal/agent/link/keys";
@@ -19,9 +18,9 @@ export async function declareBlades(stage: Stage): Promise<void> {
   const fleet = fleetWith(`labels = { chassis = "m1" }\n${second}`, "runs_workloads = false")
     .replace("<glob> LAB-*", "LAB-1")
     .replace('artifact = "debian:12"', '$&, contents = "cloud-init"');
-  const { declarations } = stage.aether;
-  const body = { objects: fleetIn(fleet), prune: false };
-  await declarations.apply({ body: { ...body, revision: (await declarations.plan({ body })).revision } });
+  const file = join(stage.cli.folder, "blades.toml");
+  writeFileSync(file, fleet);
+  await stage.run("apply", file, "--yes");
 }
 
 /** What it runs ends with the test. */

@@ -14,7 +14,7 @@ import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { cut } from "../text/words.ts";
-import { withRights } from "@aether/core/internal/identity/scope/patterns";
+import { withRights } from "@aether/core/internal/kernel/access-rights";
 
 type People = typeof OperatorsAnswer.Type;
 type LoginList = { readonly logins: readonly LoginAnswer[] };

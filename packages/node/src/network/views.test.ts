@@ -16,7 +16,7 @@ import { clusterId, readyCluster } from "@aether/core/internal/testing/rules-ben
 import { PlacementAbandoned, PlacementMade } from "@aether/core/internal/workloads/placement/events";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { WorkloadDeclared } from "@aether/core/internal/workloads/workload/events";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { describe, expect, it } from "vitest";
 import { Broadcast } from "../cluster/agent-sessions/broadcast.ts";
 import type { Session } from "../cluster/agent-sessions/session.ts";

@@ -8,7 +8,7 @@ import { parseEnv } from "node:util";
 import { make as redact } from "effect/Redacted";
 import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
 import { bundleMark, paths } from "../cluster/enrollment/start-script.ts";
-import { readUserData } from "../cluster/enrollment/user-data.ts";
+import { readUserData } from "../cluster/enrollment/testing/read-user-data.ts";
 import { parseUnit, type UnitFile } from "./unit-file.ts";
 import { asTestUser } from "./workload-user.ts";
 

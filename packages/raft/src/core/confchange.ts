@@ -75,17 +75,6 @@ export function membershipDefect(m: Membership): string | null {
   return null;
 }
 
-/** Equal as sets, whatever the order of the lists. */
-export function sameMembership(a: Membership, b: Membership): boolean {
-  return (
-    sameIds(a.voters, b.voters) &&
-    sameIds(a.outgoing, b.outgoing) &&
-    sameIds(a.learners, b.learners) &&
-    sameIds(a.learnersNext, b.learnersNext) &&
-    a.autoLeave === b.autoLeave
-  );
-}
-
 interface MutableMembership {
   readonly voters: Set<NodeId>;
   outgoing: Set<NodeId>;
@@ -139,10 +128,6 @@ function finish(next: MutableMembership): Changed {
 function votersThatDiffer(before: readonly NodeId[], after: ReadonlySet<NodeId>): number {
   const kept = before.filter((id) => after.has(id)).length;
   return before.length - kept + (after.size - kept);
-}
-
-function sameIds(a: readonly NodeId[], b: readonly NodeId[]): boolean {
-  return a.length === b.length && a.every((id) => b.includes(id));
 }
 
 function sorted(ids: ReadonlySet<NodeId>): NodeId[] {

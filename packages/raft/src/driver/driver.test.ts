@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { Broken } from "../errors.ts";
 import type { Envelope } from "../types.ts";
-import { makeManualClock, type ManualClock } from "./manual-clock.ts";
+import { makeManualClock, type ManualClock } from "./testing/manual-clock.ts";
 import { Cluster, type ClusterOptions, taken } from "./testing/cluster.ts";
 import { addition } from "./testing/counter.ts";
 

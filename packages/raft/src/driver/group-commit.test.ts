@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { makeMemoryLog } from "../memory-log.ts";
+import { makeMemoryLog } from "../testing/memory-log.ts";
 import { type AppendBatch, type Envelope, Kind } from "../types.ts";
 import { GroupCommit } from "./group-commit.ts";
-import { makeManualClock } from "./manual-clock.ts";
+import { makeManualClock } from "./testing/manual-clock.ts";
 import { Cluster, taken } from "./testing/cluster.ts";
 import { addition } from "./testing/counter.ts";
 import { GatedLog } from "./testing/gated-log.ts";

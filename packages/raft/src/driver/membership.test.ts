@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "vitest";
 import type { Change } from "../types.ts";
-import { makeManualClock, type ManualClock } from "./manual-clock.ts";
+import { makeManualClock, type ManualClock } from "./testing/manual-clock.ts";
 import { Cluster, type ClusterOptions, type Member, taken } from "./testing/cluster.ts";
 import { addition } from "./testing/counter.ts";
 

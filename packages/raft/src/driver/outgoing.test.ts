@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "vitest";
 import { type Entry, type Envelope, Kind, type Msg } from "../types.ts";
-import { makeManualClock } from "./manual-clock.ts";
+import { makeManualClock } from "./testing/manual-clock.ts";
 import { Outgoing } from "./outgoing.ts";
 import { Cluster, taken } from "./testing/cluster.ts";
 import { addition } from "./testing/counter.ts";

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "vitest";
 import { ReadFailed } from "../errors.ts";
-import { makeManualClock, type ManualClock } from "./manual-clock.ts";
+import { makeManualClock, type ManualClock } from "./testing/manual-clock.ts";
 import { ReadBarriers } from "./read-barriers.ts";
 import { Cluster, type ClusterOptions, seeded, taken } from "./testing/cluster.ts";
 import { addition } from "./testing/counter.ts";

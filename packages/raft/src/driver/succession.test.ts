@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { makeManualClock, type ManualClock } from "./manual-clock.ts";
+import { makeManualClock, type ManualClock } from "./testing/manual-clock.ts";
 import { Cluster, type Member, taken } from "./testing/cluster.ts";
 import { addition } from "./testing/counter.ts";
 

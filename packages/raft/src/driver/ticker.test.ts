@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { makeManualClock } from "./manual-clock.ts";
+import { makeManualClock } from "./testing/manual-clock.ts";
 import { Ticker } from "./ticker.ts";
 
 /** A ticker of 50 ms that has had its first tick, and sleeps until the fourth after it. */

@@ -9,7 +9,7 @@ import type { Chosen } from "@aether/core/internal/cluster/backup-format/plan";
 import { filesOf, observedFolder, parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import type { Noun } from "@aether/core/internal/kernel/noun";
-import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";

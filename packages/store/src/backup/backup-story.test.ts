@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { decideRecover } from "@aether/core/internal/cluster/cluster/recover";
 import { type Command, isRejection } from "@aether/core/internal/kernel/command";

@@ -1,9 +1,9 @@
 /** Backups that were written long ago, by versions that knew other forms. */
 import { join } from "node:path";
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { BackupFault, type WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import type { BackupCodec, Noun } from "@aether/core/internal/kernel/noun";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { makeRegistry, type Registry } from "@aether/core/internal/kernel/registry";
 import { registry } from "@aether/core/internal/registry";
 import { describe, expect, it } from "vitest";

@@ -2,7 +2,7 @@
 import type { CommandType } from "@aether/core/internal/kernel/command";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import type { Noun } from "@aether/core/internal/kernel/noun";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import { PlannedWorld } from "@aether/core/internal/cluster/restoration/planned-world";

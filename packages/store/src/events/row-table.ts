@@ -72,7 +72,7 @@ export class RowTable {
   /** The bytes that the running flush has taken, of rows whose cells were written again before it came to them. */
   private readonly overwritten = new Map<number, Uint8Array>();
 
-  constructor(noun: string, cells: RowCells, indexed = false) {
+  constructor(noun: string, cells: RowCells, indexed: boolean) {
     this.indexed = indexed;
     this.noun = noun;
     this.cells = cells;

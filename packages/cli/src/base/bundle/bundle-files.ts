@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { agentProgramBeside, agentProgramName } from "@aether/node/internal/base/process/agent-program";
 import { identifyRelease } from "@aether/node/internal/cluster/upgrade/identify";
 import { moduleFiles, type Platform } from "@aether/node/internal/cluster/upgrade/modules";
-import type { ArchiveFile } from "./tarball.ts";
+import type { ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
 
 /** Those for which there are bundles, by Node's names. */
 export const processors = ["x64", "arm64"] as const;

@@ -39,7 +39,7 @@ export const run: Run = async (call, shell) => {
 /** Writes the bundle of this installation. `node`: the version of the Node in it. */
 export async function makeBundle(
   file: string,
-  level = compressionLevelDefault,
+  level: number,
   parts = ownBundleParts(),
 ): Promise<{ bytes: number; sha256: string; node: string }> {
   const made = await writeTarball(file, bundleFiles(parts), level).catch((error: Error) => {

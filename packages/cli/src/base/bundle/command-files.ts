@@ -3,8 +3,8 @@ import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
+import type { ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
 import type { BundleParts } from "./bundle-files.ts";
-import type { ArchiveFile } from "./tarball.ts";
 
 const startCommandSource = embed(import.meta.url, "./start-command.sh");
 

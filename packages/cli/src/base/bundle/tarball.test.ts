@@ -4,7 +4,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { writeTarball, type ArchiveFile } from "./tarball.ts";
+import type { ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
+import { writeTarball } from "./tarball.ts";
 
 describe("a tarball", () => {
   let folder = "";

@@ -8,8 +8,6 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { tarStream, type ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
 
-export type { ArchiveFile };
-
 const pieceBytes = 2 * 1024 * 1024;
 /** The size of Node's thread pool. */
 const piecesAtOnce = 4;

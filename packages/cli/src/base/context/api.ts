@@ -78,7 +78,6 @@ export type CloudInstancesAnswer = Answer<"instances", "list">;
 export type CloudInstanceAnswer = CloudInstancesAnswer["instances"][number];
 export type OperatorAnswer = OperatorsAnswer["operators"][number];
 export type OperatorsAnswer = Answer<"operators", "list">;
-export type CertificateAnswer = Answer<"operators", "add">;
 export type Written = (typeof shapes.Written)["Type"];
 export type SettingWritten = Answer<"settings", "put">;
 export type AuditAnswer = Answer<"log", "audit">;
@@ -90,8 +89,6 @@ export type BackupPlan = Answer<"backups", "diff">;
 export type RestorePlan = Answer<"backups", "plan">;
 export type RestoreAnswer = Answer<"backups", "restore">;
 export type VerifyAnswer = Answer<"backups", "verify">;
-export type PushAnswer = Answer<"backups", "push">;
-export type RestorationAnswer = Answer<"backups", "restoration">;
 
 /** Entries with their events as events: type, v, id, and the fields of the type. */
 export type EntryAnswer = HistoryAnswer["entries"][number];

@@ -1,5 +1,6 @@
 /** The types of `@aether/cli/client`: see docs/reference/client.md. */
-import type { Entry, Operations, Reason } from "@aether/core/internal/api/operations";
+import type { Entry, Operations } from "@aether/core/internal/api/operations";
+import type { Reason } from "@aether/core/internal/kernel/command";
 
 export interface RequestOptions {
   /** The write is refused as `stale` unless the thing has this version. */

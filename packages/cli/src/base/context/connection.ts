@@ -44,6 +44,12 @@ export async function withConnection<A>(call: Invocation, shell: Shell, use: (co
   }
 }
 
+/** Runs a command that needs only the cluster's API, and fails only by throwing. */
+export async function runWithApi(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
+  await withConnection(call, shell, ({ api }) => use(api));
+  return exit.done;
+}
+
 /** What {@link connect} opens for this shell is added to `kept`, and stays open until `use` has ended. */
 export async function withKeptConnections<A>(shell: Shell, use: (kept: readonly Connection[]) => Promise<A>): Promise<A> {
   const kept: Connection[] = [];

@@ -18,7 +18,7 @@ export function detectKinds(text: string): readonly FileKind[] {
   return "fault" in parsed ? [] : kindsOfTree(parsed.tree);
 }
 
-/** Earlier releases read a TOML file under any name. */
+/** A TOML file may have any name. */
 export const isYaml = (path: string, text: string): boolean => /\.ya?ml$/i.test(path) && "fault" in parseTomlText(text);
 
 /** Throws only when the text has keys of exactly one kind, and that is another: a file with a stray key gets its own faults. */

@@ -7,7 +7,6 @@ import {
   type Component,
   type ComponentKind,
 } from "@aether/core/internal/bundles/format/role-index";
-import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
 import { digestOf } from "@aether/core/internal/identity/signature/subject";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { usage } from "../../base/terminal/failure.ts";
@@ -35,7 +34,6 @@ export async function gatherComponents(role: SpecFile, gathering: Gathering) {
   const sbom: SbomEntry[] = [];
   const placed: PlacedFile[] = [];
   const debs: string[] = [];
-  const sources: AptSource[] = [];
   const shared: Omit<GatherContext, "addFile"> = {
     ...gathering,
     ...pinning(gathering),
@@ -43,13 +41,13 @@ export async function gatherComponents(role: SpecFile, gathering: Gathering) {
     locate: (path) => locate(path, role.path),
     buildRole: (path) => gathering.buildRole(locate(path, role.path)),
     placeFile: (file) => void placed.push(file),
-    needDebs: (names, from = []) => void [debs.push(...names), sources.push(...from)],
+    needDebs: (names) => void debs.push(...names),
     addToSbom: (entry) => void sbom.push(entry),
   };
   const spec = addOnrampAccounts(await mergeTemplates(role.spec, shared));
   const last: readonly [ComponentKind, Gatherer][] = [
     ["files", (_, context) => gatherFiles(spec, placed, context)],
-    ["debs", (_, context) => gatherDebs(spec, { names: debs, sources }, context)],
+    ["debs", (_, context) => gatherDebs(spec, debs, context)],
   ];
   const components = new Map<ComponentKind, Component>();
   for (const [kind, gatherer] of [...componentKinds.map((one) => [one, gatherers[one]] as const), ...last]) {

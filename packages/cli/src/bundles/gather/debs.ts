@@ -10,19 +10,14 @@ import { requirePrograms, runProgram } from "../../base/tools/programs.ts";
 import { fieldOf, resolveDebs, type Archive } from "./apt.ts";
 import type { GatherContext } from "./gatherer.ts";
 
-/** What other components need. */
-export interface ExtraDebs {
-  readonly names: readonly string[];
-  readonly sources: readonly AptSource[];
-}
-
 const downloadsAtOnce = 4;
 
-export async function gatherDebs(spec: RoleSpec, extra: ExtraDebs, context: GatherContext): Promise<object | undefined> {
-  const wanted = [...extra.names.map((name) => ({ name })), ...spec.debs].toSorted((a, b) => a.name.localeCompare(b.name, "en"));
+/** `needed`: the packages that other components need. */
+export async function gatherDebs(spec: RoleSpec, needed: readonly string[], context: GatherContext): Promise<object | undefined> {
+  const wanted = [...needed.map((name) => ({ name })), ...spec.debs].toSorted((a, b) => a.name.localeCompare(b.name, "en"));
   if (wanted.length === 0) return undefined;
   requirePrograms({ "apt-get": "apt", "dpkg-deb": "dpkg" });
-  const sources = [...spec.apt_sources, ...extra.sources];
+  const sources = spec.apt_sources;
   const question = hash("sha256", canonicalJson([wanted, spec.debian ?? spec.ubuntu, sources])).slice(0, 12);
   // Outside of the pin below, which a later build skips: their own pins must stay in the lock.
   const further = await Promise.all(sources.map((source) => listSourceArchives(source, context)));

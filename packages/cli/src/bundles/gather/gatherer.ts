@@ -1,6 +1,5 @@
 /** What the builder asks of each kind of component, and what it offers to it (docs/internals/bundles/builder.md). */
 import type { BundleFile, Requirements } from "@aether/core/internal/bundles/format/role-index";
-import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
 import type { Shell } from "../../base/terminal/shell.ts";
 
@@ -31,7 +30,7 @@ export interface GatherContext {
   /** Adds a file to the component `files`. */
   placeFile(file: PlacedFile): void;
   /** Adds packages to the component `debs`. */
-  needDebs(names: readonly string[], sources?: readonly AptSource[]): void;
+  needDebs(names: readonly string[]): void;
   /** Builds the role of another spec with the same flags and keys, and resolves with its archive's path. */
   buildRole(specPath: string): Promise<string>;
   addToSbom(entry: SbomEntry): void;

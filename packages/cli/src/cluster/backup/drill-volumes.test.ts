@@ -1,7 +1,7 @@
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { expect, it } from "vitest";
 import { adaptForDrill } from "./drill-volumes.ts";
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { byName } from "@aether/core/internal/kernel/world";
 import { registry } from "@aether/core/internal/registry";
 import { placements } from "@aether/core/internal/workloads/placement/state";

@@ -31,7 +31,7 @@ const listingMs = 60_000;
 /** The things with a record for each such volume, and the ids of these volumes. */
 export function holdLaterVolumes(
   things: readonly WantedThing[],
-  configuration?: unknown,
+  configuration: unknown,
 ): { things: readonly WantedThing[]; held: readonly string[] } {
   const records = readThings<VolumeRow>(things, volumes);
   const survivors = [...readThings<{ duty: string }>(things, agents)].flatMap(([id, agent]) =>

@@ -14,7 +14,6 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { vendorFailure } from "./cloud-scale.ts";
 import { costText, fetchEstimates, fetchExtras } from "./prices.ts";
 import { hasMachinePool } from "@aether/core/internal/config/pool-settings";
-import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import { requireMachines } from "./machine-checks.ts";
 
 const continuesHint = "it goes on without you: aether cluster status";
@@ -22,8 +21,8 @@ const continuesHint = "it goes on without you: aether cluster status";
 export async function prepareAgents(
   s: Scaling,
   count: number,
-  pool = defaultProfile.pool,
-  ignoredChecks: readonly string[] = [],
+  pool: string,
+  ignoredChecks: readonly string[],
 ): Promise<AgentProvisioner> {
   const { name, state, configuration } = await clientOf(s.connection.api).cluster.get();
   const settings = parseCloudSettings(configuration);

@@ -7,8 +7,6 @@ import type { Paint } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { defaultPoolName } from "@aether/core/internal/kernel/grammar";
 
-export type CloudInstancesView = Pick<CloudInstancesAnswer, "troubles" | "targets">;
-
 /** A line for each thing that waits for a person or for the vendor, and one for agents' machines. `nowMs`: Unix milliseconds. */
 export function renderCloudInstances(
   { instances, troubles, targets }: CloudInstancesAnswer,

@@ -3,7 +3,7 @@ import { make as redact } from "effect/Redacted";
 import { expect, it } from "vitest";
 import type { InstanceSpec } from "@aether/cloud/internal/contract/provider";
 import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
-import { readUserData } from "@aether/node/internal/cluster/enrollment/user-data";
+import { readUserData } from "@aether/node/internal/cluster/enrollment/testing/read-user-data";
 import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 import { makeCloudProvisioner } from "./cloud-provisioner.ts";

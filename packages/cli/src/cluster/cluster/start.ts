@@ -127,7 +127,7 @@ export async function awaitCaughtUp(
   home: string,
   withinMs: number,
   reportProgress: (text: string) => void,
-  patient = false,
+  patient: boolean,
 ): Promise<number> {
   const progress = new StartProgress(connection);
   const waitingFor = async (members: readonly MemberView[], waiting: string) => {

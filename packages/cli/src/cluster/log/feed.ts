@@ -47,7 +47,7 @@ export async function heldSpan(api: Api): Promise<Span> {
 }
 
 /** The first index at or after a time, by bisection. `stretches` are the cluster's `timesAhead`. */
-export async function startOfTime(api: Api, span: Span, timeMs: number, stretches: readonly TimesAhead[] = []): Promise<number> {
+export async function startOfTime(api: Api, span: Span, timeMs: number, stretches: readonly TimesAhead[]): Promise<number> {
   let low = span.from;
   let high = span.to + 1;
   while (low < high) {

@@ -10,12 +10,12 @@ import {
   renderConfigError,
   type ClusterConfiguration,
   type ClusterFileParsed,
-  type ConfigError,
 } from "@aether/core/internal/config/cluster-file";
 import { parseCloudSettings, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { withMemberRoles } from "@aether/core/internal/config/member-roles";
 import { keepOmittedKeys, withDefaultKeys } from "@aether/core/internal/config/default-keys";
+import type { ConfigError } from "@aether/core/internal/config/toml/file";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import type { ReferenceSources } from "@aether/core/internal/config/references";
 import type { KnownRemote } from "../../base/repository/place.ts";

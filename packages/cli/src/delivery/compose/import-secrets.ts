@@ -1,9 +1,8 @@
 /** `aether secret import [FILE]`: the values that an imported blueprint names. */
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { withSecrets } from "../../workloads/secret/connection.ts";
 import { thisComputer } from "./computer.ts";
 import { importProject, nameFiles, readInput, refuseUnset } from "./load.ts";
 import { holdsOtherVariables, storeSecrets } from "./secrets.ts";
@@ -12,10 +11,9 @@ export const run: Run = (call, shell) => {
   const computer = thisComputer(shell.env);
   refuseUnset(readInput(nameFiles(call, computer), computer, {}).project.unset);
   const imported = importProject(call, shell.env);
-  return withSecrets(call, shell, async (api) => {
+  return runWithApi(call, shell, async (api) => {
     const stored = await storeSecrets(imported, api, shell, { atOnce: true });
     const secrets = stored.filter(({ name }) => !holdsOtherVariables(name));
     printResult(call, shell, { secrets }, `${imported.blueprint.name} has ${counted(secrets.length, "secret")}`);
-    return exit.done;
   });
 };

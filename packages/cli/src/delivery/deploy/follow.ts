@@ -158,7 +158,7 @@ async function conclude(
   { connection, call, shell }: Following,
   all: readonly DeploymentShown[],
   goal: Goal,
-  more: object = {},
+  more: object,
 ): Promise<void> {
   if (call.output === "json") shell.out(`${JSON.stringify({ ...more, deployments: all })}\n`);
   const bad = causesFirst(all).filter(

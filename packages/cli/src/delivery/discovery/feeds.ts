@@ -6,15 +6,15 @@ import { ConsulTarget, ZoneTarget, type FeedTarget } from "@aether/core/internal
 import type { FeedShown } from "@aether/core/internal/delivery/discovery/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { withConnection } from "../../base/context/connection.ts";
 import { refuseMovedCredential } from "../../workloads/secret/moved-credential.ts";
-import type { Invocation } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { parseName, orNew, parseList, withFlags, type FieldFlags } from "../../workloads/tenancy/change.ts";
-import { withServices } from "./with-services.ts";
 
 const help = "see: aether service feed set --help";
 export const domainName = (text: string): string => text.toLowerCase().replace(/\.$/, "");
@@ -52,35 +52,38 @@ const columns: readonly Column<FeedShown>[] = [
 
 const readFeed = (api: Api, name: string) => clientOf(api).serviceFeeds.get(name).catch(orNew);
 
-export const list = withServices(async (api, call, shell) => {
-  const answer = await clientOf(api).serviceFeeds.list();
-  const table = renderTable(columns, answer.feeds, call.output === "wide", shell.columns).trimEnd();
-  printResult(call, shell, answer, answer.feeds.length === 0 ? `there is no feed; ${help}` : table);
-  for (const { name, fault } of answer.feeds) if (fault !== null) shell.err(`warning: ${name}: ${printable(fault)}\n`);
-  return exit.done;
-});
-
-export const set = withServices(async (api, call, shell) => {
-  const name = parseName(call, Name);
-  // The cast is not checked here: the member refuses a target that lacks a field, and names it.
-  const body = parseTarget(call, (await readFeed(api, name))?.target) as FeedTarget;
-  await clientOf(api).serviceFeeds.set(name, once({ body }));
-  const feed = await follow(api, call, `the feed stands, and is tried again; to try now: aether service feed set ${name}`);
-  if (feed === null) throw new Failure(exit.notFound, `feed ${name} was removed meanwhile`, "see: aether service feed list");
-  printResult(call, shell, feed, `feed ${name} is ${feed.state}: ${targetText(feed.target)}`);
-  return exit.done;
-});
-
-export const remove = withServices(async (api, call, shell) => {
-  const name = parseName(call, Name);
-  const { index } = await clientOf(api).serviceFeeds.remove(name, {
-    query: { force: `${call.switched("force")}` },
-    idempotencyKey: randomUUID(),
+export const list: Run = (call, shell) =>
+  withConnection(call, shell, async ({ api }) => {
+    const answer = await clientOf(api).serviceFeeds.list();
+    const table = renderTable(columns, answer.feeds, call.output === "wide", shell.columns).trimEnd();
+    printResult(call, shell, answer, answer.feeds.length === 0 ? `there is no feed; ${help}` : table);
+    for (const { name, fault } of answer.feeds) if (fault !== null) shell.err(`warning: ${name}: ${printable(fault)}\n`);
+    return exit.done;
   });
-  const left = await follow(api, call, `it is tried again; to leave its records: aether service feed remove ${name} --force`);
-  printResult(call, shell, { name, index }, `feed ${name} is ${left === null ? "removed" : "being removed"}`);
-  return exit.done;
-});
+
+export const set: Run = (call, shell) =>
+  withConnection(call, shell, async ({ api }) => {
+    const name = parseName(call, Name);
+    // The cast is not checked here: the member refuses a target that lacks a field, and names it.
+    const body = parseTarget(call, (await readFeed(api, name))?.target) as FeedTarget;
+    await clientOf(api).serviceFeeds.set(name, once({ body }));
+    const feed = await follow(api, call, `the feed stands, and is tried again; to try now: aether service feed set ${name}`);
+    if (feed === null) throw new Failure(exit.notFound, `feed ${name} was removed meanwhile`, "see: aether service feed list");
+    printResult(call, shell, feed, `feed ${name} is ${feed.state}: ${targetText(feed.target)}`);
+    return exit.done;
+  });
+
+export const remove: Run = (call, shell) =>
+  withConnection(call, shell, async ({ api }) => {
+    const name = parseName(call, Name);
+    const { index } = await clientOf(api).serviceFeeds.remove(name, {
+      query: { force: `${call.switched("force")}` },
+      idempotencyKey: randomUUID(),
+    });
+    const left = await follow(api, call, `it is tried again; to leave its records: aether service feed remove ${name} --force`);
+    printResult(call, shell, { name, index }, `feed ${name} is ${left === null ? "removed" : "being removed"}`);
+    return exit.done;
+  });
 
 /** The feed's earlier target with the flags applied. It is for Consul with `--consul` or if it was before, and else for a DNS zone. */
 function parseTarget(call: Invocation, before: FeedTarget | undefined): Partial<FeedTarget> {

@@ -5,14 +5,15 @@ import type { ServiceShown, ServiceSummary } from "@aether/core/internal/deliver
 import { primaryRole } from "@aether/core/internal/workloads/spec/roles";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf } from "../../base/context/api.ts";
+import { withConnection } from "../../base/context/connection.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { roleColumn } from "../../base/placement/text.ts";
+import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checked } from "../../workloads/tenancy/change.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
-import { withServices } from "./with-services.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 type Instance = ServiceShown["instances"][number];
@@ -40,53 +41,55 @@ const instanceColumns = (service: ServiceShown): readonly Column<Instance>[] => 
   { title: "PORTS", cell: ({ ports }) => portsText(ports), wide: true },
 ];
 
-export const list = withServices(async (api, call, shell) => {
-  const { index, items } = await allItems(api, servicesRoute);
-  const table = renderTable(columns(items), items, call.output === "wide", shell.columns).trimEnd();
-  printResult(
-    call,
-    shell,
-    { index, services: items },
-    items.length === 0 ? "there is no service; a workload with [[ports]] is one" : table,
-  );
-  return exit.done;
-});
-
-export const show = withServices(async (api, call, shell) => {
-  const typed = call.arg("name");
-  const name = checked(
-    call,
-    `the name ${JSON.stringify(typed)}`,
-    Name,
-    typed.toLowerCase().replace(/\.service(?:\.aether\.?)?$/, ""),
-  );
-  const service = await clientOf(api)
-    .services.get(name)
-    .catch(async (error: unknown) => {
-      if (!(error instanceof Failure) || !error.message.startsWith("there is no service")) throw error;
-      const meant = nearest(name, (await allItems(api, servicesRoute, { limit: 5_000 })).items.map(servicesRoute.idOf));
-      throw meant == null ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);
-    });
-  const facts = factLines({
-    service: service.dnsName,
-    ...(service.addresses !== undefined && { address: service.addresses.join(", ") }),
-    ...(service.roles !== undefined && { roles: Object.values(service.roles).join(", ") }),
-    ...(service.tenant !== null && { tenant: service.tenant }),
-    pool: service.pool,
-    ports: portsText(service.ports),
-  });
-  const table = renderTable(instanceColumns(service), service.instances, call.output === "wide", shell.columns).trimEnd();
-  const primaries = service.instances.filter(({ roles }) => roles?.includes(primaryRole));
-  const claimants = primaries.map((one) => one.name).join(" and ");
-  if (primaries.length > 1)
-    shell.err(
-      `warning: ${claimants} claim to be the primary, so ${service.roles?.[primaryRole]} leads to none; see: aether logs ${name}\n`,
+export const list: Run = (call, shell) =>
+  withConnection(call, shell, async ({ api }) => {
+    const { index, items } = await allItems(api, servicesRoute);
+    const table = renderTable(columns(items), items, call.output === "wide", shell.columns).trimEnd();
+    printResult(
+      call,
+      shell,
+      { index, services: items },
+      items.length === 0 ? "there is no service; a workload with [[ports]] is one" : table,
     );
-  printResult(
-    call,
-    shell,
-    service,
-    `${facts}\n${service.instances.length === 0 ? `no instance runs; see: aether workload show ${name}` : table}`,
-  );
-  return exit.done;
-});
+    return exit.done;
+  });
+
+export const show: Run = (call, shell) =>
+  withConnection(call, shell, async ({ api }) => {
+    const typed = call.arg("name");
+    const name = checked(
+      call,
+      `the name ${JSON.stringify(typed)}`,
+      Name,
+      typed.toLowerCase().replace(/\.service(?:\.aether\.?)?$/, ""),
+    );
+    const service = await clientOf(api)
+      .services.get(name)
+      .catch(async (error: unknown) => {
+        if (!(error instanceof Failure) || !error.message.startsWith("there is no service")) throw error;
+        const meant = nearest(name, (await allItems(api, servicesRoute, { limit: 5_000 })).items.map(servicesRoute.idOf));
+        throw meant == null ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);
+      });
+    const facts = factLines({
+      service: service.dnsName,
+      ...(service.addresses !== undefined && { address: service.addresses.join(", ") }),
+      ...(service.roles !== undefined && { roles: Object.values(service.roles).join(", ") }),
+      ...(service.tenant !== null && { tenant: service.tenant }),
+      pool: service.pool,
+      ports: portsText(service.ports),
+    });
+    const table = renderTable(instanceColumns(service), service.instances, call.output === "wide", shell.columns).trimEnd();
+    const primaries = service.instances.filter(({ roles }) => roles?.includes(primaryRole));
+    const claimants = primaries.map((one) => one.name).join(" and ");
+    if (primaries.length > 1)
+      shell.err(
+        `warning: ${claimants} claim to be the primary, so ${service.roles?.[primaryRole]} leads to none; see: aether logs ${name}\n`,
+      );
+    printResult(
+      call,
+      shell,
+      service,
+      `${facts}\n${service.instances.length === 0 ? `no instance runs; see: aether workload show ${name}` : table}`,
+    );
+    return exit.done;
+  });

@@ -7,9 +7,9 @@ import { isOutage } from "../../base/context/https-api.ts";
 import { listRoute } from "../../base/context/list-items.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { exit, usage } from "../../base/terminal/failure.ts";
+import { usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { withConnection } from "../../base/context/connection.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 
 export const fencesRoute = listRoute("fences", "list", "fences", ({ node }) => node);
 
@@ -18,16 +18,11 @@ export const readFenceLevels = (api: Api, node: string): Promise<FenceLevelsShow
 export const readPower = (api: Api, node: string): Promise<PowerStatus> =>
   clientOf(api).power.status(node, { timeoutMs: 30_000 });
 
-export async function withFences(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withConnection(call, shell, ({ api }) => use(api));
-  return exit.done;
-}
-
 export function withNode(call: Invocation, shell: Shell, use: (api: Api, node: string) => Promise<void>): Promise<number> {
   const given = call.arg("node");
   if (!/^\d+$/.test(given) && !nodeName.pattern.test(given.toLowerCase()))
     throw usage(`${JSON.stringify(given.slice(0, 64))} is no name of a node`, "see: aether node list");
-  return withFences(call, shell, async (api) => use(api, await nodeNamed(api, given)));
+  return runWithApi(call, shell, async (api) => use(api, await nodeNamed(api, given)));
 }
 
 export function parseReason(call: Invocation): { readonly because: string } {

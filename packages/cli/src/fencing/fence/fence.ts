@@ -1,5 +1,6 @@
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { fenceStepText } from "../../base/history/fence-text.ts";
 import { readCarried } from "../../base/placement/read.ts";
@@ -13,7 +14,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
-import { parseReason, fencesRoute, readFence, waitOutOutage, withFences, withNode } from "./api.ts";
+import { parseReason, fencesRoute, readFence, waitOutOutage, withNode } from "./api.ts";
 import { nextText, some } from "./text.ts";
 
 /** `aether fence start NODE`, and `aether fence start --held POOL`. */
@@ -22,7 +23,7 @@ export const run: Run = (call, shell) => {
   const pool = call.text("held");
   if ((pool === undefined) === (call.args["node"] === undefined))
     throw usage("name either a node or --held POOL", "see: aether fence start --help");
-  if (pool !== undefined) return withFences(call, shell, (api) => fenceHeld(api, pool, call, shell));
+  if (pool !== undefined) return runWithApi(call, shell, (api) => fenceHeld(api, pool, call, shell));
   return withNode(call, shell, async (api, node) => {
     const { state, contact, runsOn } = await readFence(api, node);
     const carried = counted((await readCarried(api, node)).instances.length, "instance");

@@ -5,7 +5,7 @@ import type { Path, Position } from "@aether/core/internal/config/toml/positions
 import { parseTomlFile, type Table } from "@aether/core/internal/config/toml/file";
 import { TableReader } from "@aether/core/internal/config/toml/reader";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
-import { httpsAccess, FenceLevel, fenceLevelsMax, FenceLevelType } from "@aether/core/internal/fencing/levels/levels";
+import { httpsAccess, FenceLevel, fenceLevelsMax, FenceLevelType } from "@aether/core/internal/cluster/fence-levels/levels";
 import { formatIssues } from "@aether/core/internal/kernel/define";
 import { nearest } from "@aether/core/internal/kernel/nearest";
 import { unquoted } from "@aether/core/internal/kernel/text/parse-amount";

@@ -1,5 +1,5 @@
 import type { FenceShown, FenceLevelsShown } from "@aether/core/internal/fencing/fence/shapes";
-import type { FenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { FenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";

@@ -1,4 +1,5 @@
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { runWithApi } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { changeLines, poll } from "../../base/context/poll.ts";
 import { ageText } from "../../base/placement/text.ts";
@@ -6,7 +7,7 @@ import type { Run } from "../../base/terminal/command.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { clearScreen, rowsOnScreen } from "../../base/terminal/screen.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { fencesRoute, withFences } from "./api.ts";
+import { fencesRoute } from "./api.ts";
 import { renderAlarms } from "./text.ts";
 
 const columns: readonly Column<FenceShown>[] = [
@@ -22,7 +23,7 @@ const columns: readonly Column<FenceShown>[] = [
 
 /** `aether fence list`. */
 export const run: Run = (call, shell) =>
-  withFences(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const read = () =>
       allItems(api, fencesRoute, { where: { closed: String(call.switched("closed")) }, stale: call.switched("stale") });
     const render = (fences: readonly FenceShown[], lines = Infinity): string => {

@@ -67,9 +67,11 @@ function extractAuthorizationCode(query: URLSearchParams, issuer: string): strin
 }
 
 /** Whether a browser that this command starts would appear before the person. */
-export function hasBrowser(env: Shell["env"], platform = process.platform): boolean {
+export function hasBrowser(env: Shell["env"]): boolean {
   const isSet = (...names: string[]): boolean => names.some((name) => (env[name] ?? "") !== "");
-  return isSet("BROWSER", "DISPLAY", "WAYLAND_DISPLAY") || (["darwin", "win32"].includes(platform) && !isSet("SSH_CONNECTION"));
+  return (
+    isSet("BROWSER", "DISPLAY", "WAYLAND_DISPLAY") || (["darwin", "win32"].includes(process.platform) && !isSet("SSH_CONNECTION"))
+  );
 }
 
 /** No shell sees the URL. A failure does no harm: the URL was printed. */

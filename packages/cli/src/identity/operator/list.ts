@@ -8,7 +8,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readLogins, readOperators } from "./record.ts";
-import { withRights } from "@aether/core/internal/identity/scope/patterns";
+import { withRights } from "@aether/core/internal/kernel/access-rights";
 
 type Row = OperatorAnswer & { readonly state: string; readonly current: boolean };
 

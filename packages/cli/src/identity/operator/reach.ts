@@ -1,5 +1,5 @@
 /** Tells whoever grants access to applications what else that opens. */
-import type { Rights } from "@aether/core/internal/identity/scope/patterns";
+import type { Rights } from "@aether/core/internal/kernel/access-rights";
 import type { PersonRole } from "@aether/core/internal/kernel/person";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { printable } from "../../base/terminal/printable.ts";

@@ -1,5 +1,5 @@
 /** The flags that narrow a grant. */
-import type { ResourceQuota, Rights } from "@aether/core/internal/identity/scope/patterns";
+import type { ResourceQuota, Rights } from "@aether/core/internal/kernel/access-rights";
 import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
 import type { Invocation, Flag } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";

@@ -1,9 +1,10 @@
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { chosenOperation, followOperation, readOperation, withOperations } from "./follow.ts";
+import { chosenOperation, followOperation, readOperation } from "./follow.ts";
 import { blockerLines, summaryText } from "./picture.ts";
 
 /** `aether operation approve|pause|resume|cancel`. */
@@ -11,7 +12,7 @@ export const run: Run = (call, shell) => {
   const verb = call.command.path[1];
   if (verb === "resume" && call.switched("retry") && call.switched("skip-failed"))
     throw usage("--retry and --skip-failed exclude each other", "to retry all but some: --retry --skip NODE");
-  return withOperations(call, shell, (api) => changeOperation(api, call, shell));
+  return runWithApi(call, shell, (api) => changeOperation(api, call, shell));
 };
 
 export async function changeOperation(api: Api, call: Invocation, shell: Shell): Promise<void> {

@@ -20,18 +20,12 @@ import {
   statusText,
   summaryText,
 } from "./picture.ts";
-import { withConnection } from "../../base/context/connection.ts";
 
 type Output = Pick<Invocation, "output">;
 
 /** The most nodes that a table lists, unless the output is wide or JSON. */
 const listedMax = 30;
 const evidenceLinesMax = 15;
-
-export async function withOperations(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withConnection(call, shell, ({ api }) => use(api));
-  return exit.done;
-}
 
 export const readOperation = (api: Api, id: string, limit?: number): Promise<OperationAnswer> =>
   clientOf(api).operations.get(id, { query: limit === undefined ? {} : { limit } });

@@ -1,11 +1,11 @@
 import type { OperationSummary } from "@aether/core/internal/maintenance/operation/routes";
 import { clientOf } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { withOperations } from "./follow.ts";
 
 const columns: readonly Column<OperationSummary>[] = [
   { title: "OPERATION", cell: ({ id }) => id },
@@ -24,7 +24,7 @@ const columns: readonly Column<OperationSummary>[] = [
 
 /** `aether operation list`. */
 export const run: Run = (call, shell) =>
-  withOperations(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const kind = call.text("kind");
     const answer = await clientOf(api).operations.list({ query: kind === undefined ? {} : { kind } });
     printResult(call, shell, answer, renderTable(columns, answer.operations, false, shell.columns).trimEnd());

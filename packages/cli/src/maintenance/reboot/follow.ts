@@ -9,14 +9,8 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { watchToEnd } from "../operation/follow.ts";
-import { withConnection } from "../../base/context/connection.ts";
 
 type RebootNode = RebootAnswer["nodes"][number];
-
-export async function withReboots(call: Invocation, shell: Shell, use: (api: Api) => Promise<void>): Promise<number> {
-  await withConnection(call, shell, ({ api }) => use(api));
-  return exit.done;
-}
 
 const readReboot = (api: Api, id: string): Promise<RebootAnswer> => clientOf(api).reboots.get(id);
 

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { nodeName } from "@aether/core/internal/kernel/grammar";
 import { clientOf, once } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { warnOfStops } from "../../base/placement/drain-plan.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -9,7 +10,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { followReboot, withReboots } from "./follow.ts";
+import { followReboot } from "./follow.ts";
 
 /** `aether node reboot [NODE…] --pool P`. */
 export const run: Run = (call, shell) => {
@@ -30,7 +31,7 @@ export const run: Run = (call, shell) => {
     healthyMs: within(call, "healthy-for", 0, 1),
     reason: call.text("reason"),
   };
-  return withReboots(call, shell, async (api) => {
+  return runWithApi(call, shell, async (api) => {
     const nodes: string[] = [];
     for (const name of given) nodes.push(await nodeNamed(api, name.toLowerCase()));
     const what = [

@@ -4,20 +4,11 @@ import type { RolloutAnswer, RolloutPlanAnswer } from "@aether/core/internal/mai
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
-import { withConnection } from "../../base/context/connection.ts";
 
 export interface PlanOptions {
   readonly direction?: "back";
   readonly allowOlder?: boolean;
   readonly ignoreWindows?: boolean;
-}
-
-export type Verb = (api: Api, call: Invocation, shell: Shell) => Promise<void>;
-
-export async function withRollouts(call: Invocation, shell: Shell, use: Verb): Promise<number> {
-  await withConnection(call, shell, ({ api }) => use(api, call, shell));
-  return exit.done;
 }
 
 /** The argument, or else the only deployment. */

@@ -1,12 +1,13 @@
 import type { RolloutAnswer } from "@aether/core/internal/maintenance/rollout/show";
 import type { Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { chooseDeployment, readRollout, withRollouts } from "./api.ts";
+import { chooseDeployment, readRollout } from "./api.ts";
 
 const columns: readonly Column<RolloutAnswer["history"][number]>[] = [
   { title: "ROLLOUT", cell: ({ operation }) => operation },
@@ -19,7 +20,7 @@ const columns: readonly Column<RolloutAnswer["history"][number]>[] = [
 ];
 
 /** `aether rollout history [DEPLOYMENT]`. */
-export const run: Run = (call, shell) => withRollouts(call, shell, printHistory);
+export const run: Run = (call, shell) => runWithApi(call, shell, (api) => printHistory(api, call, shell));
 
 export async function printHistory(api: Api, call: Invocation, shell: Shell): Promise<void> {
   const { name, history } = await readRollout(api, await chooseDeployment(api, call));

@@ -1,14 +1,14 @@
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { withRollouts } from "./api.ts";
 
 /** `aether node pin NODE` and `aether node unpin NODE`. */
-export const run: Run = (call, shell) => withRollouts(call, shell, changePin);
+export const run: Run = (call, shell) => runWithApi(call, shell, (api) => changePin(api, call, shell));
 
 export async function changePin(api: Api, call: Invocation, shell: Shell): Promise<void> {
   const node = await nodeNamed(api, call.arg("node"));

@@ -1,17 +1,18 @@
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { watchOperation } from "../operation/follow.ts";
-import { chooseDeployment, readPlan, readRollout, withRollouts } from "./api.ts";
+import { chooseDeployment, readPlan, readRollout } from "./api.ts";
 import { confirmPlan, startPlan } from "./start.ts";
 import { formatPlan } from "./text.ts";
 
 const back = { direction: "back" } as const;
 
 /** `aether rollout rollback [DEPLOYMENT]`. */
-export const run: Run = (call, shell) => withRollouts(call, shell, rollBack);
+export const run: Run = (call, shell) => runWithApi(call, shell, (api) => rollBack(api, call, shell));
 
 export async function rollBack(api: Api, call: Invocation, shell: Shell): Promise<void> {
   const name = await chooseDeployment(api, call);

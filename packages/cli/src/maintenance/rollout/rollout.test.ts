@@ -10,12 +10,12 @@ import { registry } from "@aether/core/internal/registry";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { expect, it } from "vitest";
 import type { Api, CallOptions } from "../../base/context/api.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
 import { Failure, refused } from "../../base/terminal/failure.ts";
 import { parseCommandLine } from "../../base/terminal/parse.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { commands, groups } from "../../commands.ts";
 import { changeOperation } from "../operation/change.ts";
-import type { Verb } from "./api.ts";
 import { printHistory } from "./history.ts";
 import { warnOfImages } from "./image-fault.ts";
 import { changePin } from "./pin.ts";
@@ -58,6 +58,8 @@ const bytes: Api["bytes"] = async (path) => {
   if (!decodeURIComponent(path).includes(digestOf(noise))) throw new Error("this member has no copy");
   return Readable.from([Buffer.alloc(4_096, "noise")]);
 };
+
+type Verb = (api: Api, call: Invocation, shell: Shell) => Promise<void>;
 
 const verbs: Readonly<Record<string, Verb>> = {
   plan: printPlan,

@@ -1,5 +1,6 @@
 import type { RolloutPlanAnswer } from "@aether/core/internal/maintenance/rollout/show";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -7,13 +8,13 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { chooseDeployment, parsePlanFlags, readPlan, withRollouts, type PlanOptions } from "./api.ts";
+import { chooseDeployment, parsePlanFlags, readPlan, type PlanOptions } from "./api.ts";
 import { followRollout } from "./follow.ts";
 import { checkImage } from "./image-fault.ts";
 import { formatPlan } from "./text.ts";
 
 /** `aether rollout start [DEPLOYMENT]`. */
-export const run: Run = (call, shell) => withRollouts(call, shell, startRollout);
+export const run: Run = (call, shell) => runWithApi(call, shell, (api) => startRollout(api, call, shell));
 
 export async function startRollout(api: Api, call: Invocation, shell: Shell): Promise<void> {
   const options = parsePlanFlags(call);

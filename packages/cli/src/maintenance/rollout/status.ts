@@ -1,5 +1,6 @@
 import type { RolloutSummary } from "@aether/core/internal/maintenance/rollout/show";
 import { clientOf, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { poll } from "../../base/context/poll.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -10,7 +11,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readOperation, watchOperation } from "../operation/follow.ts";
 import { drawOperation, summaryText } from "../operation/picture.ts";
-import { chooseDeployment, readRollout, withRollouts } from "./api.ts";
+import { chooseDeployment, readRollout } from "./api.ts";
 import { followRollout, formatFailures, readFailures } from "./follow.ts";
 import { formatDeployment } from "./text.ts";
 
@@ -27,7 +28,7 @@ const columns: readonly Column<RolloutSummary>[] = [
 const targetsShown = 30;
 
 /** `aether rollout status [DEPLOYMENT]`. Its JSON without a name is always the list. */
-export const run: Run = (call, shell) => withRollouts(call, shell, printStatus);
+export const run: Run = (call, shell) => runWithApi(call, shell, (api) => printStatus(api, call, shell));
 
 export async function printStatus(api: Api, call: Invocation, shell: Shell): Promise<void> {
   if (call.switched("watch")) return watch(api, await chooseDeployment(api, call), call, shell);

@@ -1,24 +1,20 @@
 /** `aether node known-hosts` and `aether node accept-host-key`. */
 import type { HostKeyShown } from "@aether/core/internal/metal/host-key/routes";
-import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
-import type { Invocation, Run } from "../../base/terminal/command.ts";
+import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { formatKnownHosts, withUnconfirmedAddresses } from "./known-hosts.ts";
 import { withConnection } from "../../base/context/connection.ts";
 
 const route = listRoute("hostKeys", "list", "hostKeys", ({ node }) => node);
 const whoHasKeys = "a node has one if its host has sshd, and its agent has reported";
 
-const withHostKeys = <A>(call: Invocation, shell: Shell, use: (api: Api) => Promise<A>): Promise<A> =>
-  withConnection(call, shell, ({ api }) => use(api));
-
 export const knownHosts: Run = async (call, shell) => {
-  const { index, items } = await withHostKeys(call, shell, (api) => allItems(api, route));
+  const { index, items } = await withConnection(call, shell, ({ api }) => allItems(api, route));
   const all = call.switched("unconfirmed") ? withUnconfirmedAddresses(items) : items;
   const names = call.texts("node");
   const hostKeys = names.length === 0 ? all : names.map((name) => findHostKey(all, name));
@@ -36,7 +32,7 @@ function findHostKey(all: readonly HostKeyShown[], name: string): HostKeyShown {
 }
 
 export const accept: Run = (call, shell) =>
-  withHostKeys(call, shell, async (api) => {
+  withConnection(call, shell, async ({ api }) => {
     const node = await nodeNamed(api, call.arg("node"));
     const fingerprint = call.arg("fingerprint");
     const { index } = await clientOf(api).hostKeys.accept(node, once({ body: { fingerprint } }));

@@ -37,7 +37,8 @@ export const agentUnit = agentUnitText(
   systemFolder,
 );
 
-export async function fetchParts(options: PartOptions, report: ReportProgress, aether = ownBundleParts()): Promise<Parts> {
+export async function fetchParts(options: PartOptions, report: ReportProgress): Promise<Parts> {
+  const aether = ownBundleParts();
   report("package lists");
   const debian = await openDebian(options);
   report("programs");

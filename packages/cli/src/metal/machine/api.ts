@@ -4,9 +4,9 @@ import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { exit, usage } from "../../base/terminal/failure.ts";
+import { usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { withConnection } from "../../base/context/connection.ts";
+import { withConnection, runWithApi } from "../../base/context/connection.ts";
 
 export const machinesRoute = listRoute("machines", "list", "machines", ({ name }) => name);
 
@@ -17,16 +17,11 @@ export function readMachine(api: Api, given: string, stale = false): Promise<Mac
   return clientOf(api).machines.get(name, { query: { consistency: stale ? "stale" : undefined } });
 }
 
-export async function withMachines(call: Invocation, shell: Shell, use: (api: Api) => Promise<unknown>): Promise<number> {
-  await withConnection(call, shell, ({ api }) => use(api));
-  return exit.done;
-}
-
 export const withMachine = (
   call: Invocation,
   shell: Shell,
-  use: (api: Api, machine: MachineDetail) => Promise<unknown>,
-): Promise<number> => withMachines(call, shell, async (api) => use(api, await readMachine(api, call.arg("machine"))));
+  use: (api: Api, machine: MachineDetail) => Promise<void>,
+): Promise<number> => runWithApi(call, shell, async (api) => use(api, await readMachine(api, call.arg("machine"))));
 
 /** Of machines and of their nodes. */
 export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>

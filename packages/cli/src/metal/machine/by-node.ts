@@ -15,6 +15,8 @@ export const byNode =
   (command: CommandSpec): Run =>
   async (call, shell) => {
     let node = "";
-    await withMachine(call, shell, async (_api, machine) => (node = requireNode(machine)));
+    await withMachine(call, shell, async (_api, machine) => {
+      node = requireNode(machine);
+    });
     return (await command.load()).run({ ...call, command, args: { node }, arg: () => node }, shell);
   };

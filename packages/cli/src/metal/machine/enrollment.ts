@@ -2,11 +2,12 @@
 import type { EnrollmentRule, FixedNode } from "@aether/core/internal/metal/objects/enrollment";
 import type { Explanation } from "@aether/core/internal/metal/machine/shapes";
 import { clientOf } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { withMachine, withMachines } from "./api.ts";
+import { withMachine } from "./api.ts";
 import { wipesText } from "./text.ts";
 
 interface Declared<S> {
@@ -39,7 +40,7 @@ const columns: readonly Column<Row>[] = [
 ];
 
 export const list: Run = (call, shell) =>
-  withMachines(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const read = async <S>(kind: string) =>
       (await clientOf(api).declarations.list(kind)).objects as readonly Declared<unknown>[] as readonly Declared<S>[];
     const [nodes, unsorted] = await Promise.all([read<FixedNode>("nodes"), read<EnrollmentRule>("rules")]);

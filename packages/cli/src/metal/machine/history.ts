@@ -1,15 +1,16 @@
 import type { EntryAnswer } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { poll } from "../../base/context/poll.ts";
 import { newestEntries } from "../../base/history/newest-entries.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { Failure, usage } from "../../base/terminal/failure.ts";
-import { readMachine, withMachines } from "./api.ts";
+import { readMachine } from "./api.ts";
 import { statusText } from "./text.ts";
 import { Timeline, timelineHead } from "./timeline.ts";
 
 /** `aether machine history MACHINE`, also of one that was forgotten. With `-o json`, one entry a line. */
 export const run: Run = (call, shell) =>
-  withMachines(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const count = call.integer("limit") ?? 200;
     if (count < 1) throw usage("--limit must be at least 1", "for example --limit 20");
     const found = await readMachine(api, call.arg("machine")).catch((error: unknown) => {

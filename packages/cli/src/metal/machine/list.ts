@@ -1,4 +1,5 @@
 import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
+import { runWithApi } from "../../base/context/connection.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { changeLines, poll } from "../../base/context/poll.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -8,7 +9,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { clearScreen, rowsOnScreen } from "../../base/terminal/screen.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
-import { machinesRoute, withMachines } from "./api.ts";
+import { machinesRoute } from "./api.ts";
 
 const age: Column<MachineShown> = {
   title: "FOR",
@@ -43,7 +44,7 @@ export const run: Run = (call, shell) => {
     pool: call.text("pool"),
     held: call.switched("held") ? "true" : undefined,
   };
-  return withMachines(call, shell, async (api) => {
+  return runWithApi(call, shell, async (api) => {
     const read = () => allItems(api, machinesRoute, { where, stale: call.switched("stale") });
     if (call.switched("watch")) return watch(async () => (await read()).items, call, shell);
     const { index, items } = await read();

@@ -1,13 +1,14 @@
+import { runWithApi } from "../../base/context/connection.ts";
 import { poll } from "../../base/context/poll.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
-import { readMachine, withMachines } from "./api.ts";
+import { readMachine } from "./api.ts";
 import { detailText } from "./text.ts";
 
 /** `aether machine show MACHINE`. */
 export const run: Run = (call, shell) =>
-  withMachines(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     let machine = await readMachine(api, call.arg("machine"), call.switched("stale"));
     printResult(call, shell, machine, detailText(machine));
     if (!call.switched("watch")) return;

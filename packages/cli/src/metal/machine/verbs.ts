@@ -13,10 +13,10 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
-import { readMachine, withMachine, withMachines } from "./api.ts";
+import { readMachine, withMachine } from "./api.ts";
 import { followMachines, type Asked, type Goal } from "./follow.ts";
 import { statusText, testsText, titleOf, wipesText } from "./text.ts";
-import { withConnection } from "../../base/context/connection.ts";
+import { withConnection, runWithApi } from "../../base/context/connection.ts";
 
 const serves = ({ phase, request }: MachineDetail): boolean => (phase === "active" || phase === "draining") && request === null;
 const hasNode = ({ phase }: MachineDetail): boolean => ["active", "draining", "rescue", "reprovisioning"].includes(phase);
@@ -42,7 +42,7 @@ async function finish(api: Api, asked: readonly Asked[], goal: Goal | null, call
 const requested = async (name: string, written: Promise<Written>): Promise<Asked> => ({ name, index: (await written).index });
 
 export const approve: Run = (call, shell) =>
-  withMachines(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const given = call.texts("machine");
     const names = new Set<string>();
     const asked = new Array<Asked>();
@@ -205,7 +205,7 @@ export const forget: Run = (call, shell) =>
   );
 
 export const adopt: Run = (call, shell) =>
-  withMachines(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const { index, answer } = await clientOf(api).machines.adopt(await nodeNamed(api, call.arg("node")), once());
     const { machine: name } = answer;
     if (!call.switched("detach"))

@@ -6,9 +6,9 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 
 /** Times are UTC. Those of today have no date. */
-export function formatWhy(why: Why, paint: Paint, now = Date.now()): readonly string[] {
+export function formatWhy(why: Why, paint: Paint): readonly string[] {
   const { chain, cause, certainty, note, undo, next, coincidences, others, readFrom } = why;
-  const timeText = (at: number): string => momentText(at).replace(`${momentText(now).slice(0, 10)} `, "");
+  const timeText = (at: number): string => momentText(at).replace(`${momentText(Date.now()).slice(0, 10)} `, "");
   const stamp = ({ at, index, relation }: Link): string => {
     if (at === null || relation === "by") return "";
     const time = `${relation === "symptom" ? "since " : ""}${timeText(at)}`;

@@ -4,12 +4,13 @@ import type { FlipRequest } from "@aether/core/internal/sites/bond-flip/commands
 import { flipModes } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { FlipPlan } from "@aether/core/internal/sites/bond-flip/spec";
 import { clientOf, once } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { readOperation, withOperations } from "../../maintenance/operation/follow.ts";
+import { readOperation } from "../../maintenance/operation/follow.ts";
 import { blockerLines } from "../../maintenance/operation/picture.ts";
 
 /** `aether site bond plan|flip BOND`. */
@@ -19,7 +20,7 @@ export const run: Run = (call, shell) => {
   const given = isPlan ? undefined : call.text("digest")?.toLowerCase();
   if (given !== undefined && !/^[0-9a-f]{16}$/.test(given))
     throw usage("--digest takes 16 hex digits", "aether site bond plan prints them");
-  return withOperations(call, shell, async (api) => {
+  return runWithApi(call, shell, async (api) => {
     const plan = await clientOf(api).bondFlips.plan({ body: request });
     if (isPlan) return printResult(call, shell, plan, formatPlan(plan));
     shell.err(`${formatPlan(plan)}\n`);

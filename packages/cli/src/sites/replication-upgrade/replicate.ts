@@ -3,11 +3,12 @@ import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { UpgradePlanShown } from "@aether/core/internal/sites/replication-upgrade/routes";
 import type { UpgradeRequest } from "@aether/core/internal/sites/replication-upgrade/spec";
 import { clientOf, once } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { readOperation, withOperations } from "../../maintenance/operation/follow.ts";
+import { readOperation } from "../../maintenance/operation/follow.ts";
 import { blockerLines } from "../../maintenance/operation/picture.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
@@ -18,7 +19,7 @@ export const run: Run = (call, shell) => {
   const given = call.text("digest")?.toLowerCase();
   if (given !== undefined && !/^[0-9a-f]{16}$/.test(given))
     throw usage("--digest takes 16 hex digits", "aether site replicate --dry-run prints them");
-  return withOperations(call, shell, async (api) => {
+  return runWithApi(call, shell, async (api) => {
     const { replicationUpgrades } = clientOf(api);
     const { volumes, to, ...numbers } = request;
     const query = { ...numbers, ...(volumes && { volumes: volumes.join() }), ...(to && { to: to.join() }) };

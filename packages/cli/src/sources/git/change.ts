@@ -4,13 +4,14 @@ import { movedTokenRefusal } from "@aether/core/internal/sources/git-source/deci
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { withConnection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, refused, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { withGit, withSource } from "./connection.ts";
+import { withSource } from "./connection.ts";
 import { followSource } from "./follow.ts";
 import { normaliseUrl, readSettings, withoutFlags, type Settings } from "./settings.ts";
 
@@ -21,7 +22,7 @@ export const add: Run = async (call, shell) => {
   const name = call.text("name") ?? last.toLowerCase().replaceAll(/[^a-z0-9]+/g, "-");
   const settings = await readSettings(call, isName(name) ? name : "source", { url, ...(tenant !== undefined && { tenant }) });
   if (!isName(name)) throw usage(`a source's name must be ${nameValue.rule}`, "give one with --name");
-  return withGit(call, shell, async (api) => {
+  return withConnection(call, shell, async ({ api }) => {
     // Its credentials have the same paths, and must not be overwritten.
     if ((await clientOf(api).git.list()).sources.some((each) => each.name === name))
       throw new Failure(

@@ -5,16 +5,13 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
-export const withGit = <A>(call: Invocation, shell: Shell, use: (api: Api) => Promise<A>): Promise<A> =>
-  withConnection(call, shell, ({ api }) => use(api));
-
 /** The source that the command names, or the only one. */
 export const withSource = <A>(
   call: Invocation,
   shell: Shell,
   use: (api: Api, source: GitSourceShown) => Promise<A>,
 ): Promise<A> =>
-  withGit(call, shell, async (api) => {
+  withConnection(call, shell, async ({ api }) => {
     const name = call.args["name"];
     const [source, ...others] =
       name === undefined ? (await clientOf(api).git.list()).sources : [await clientOf(api).git.get(name)];

@@ -1,13 +1,13 @@
 /** `aether git list|status`. */
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
 import { clientOf } from "../../base/context/api.ts";
+import { withConnection } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readQuery } from "../../base/terminal/stale.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { withGit } from "./connection.ts";
 import { shortId, statusText } from "./status-text.ts";
 
 const none = "there is no git source; to add one: aether git add URL";
@@ -26,14 +26,14 @@ const columns: readonly Column<GitSourceShown>[] = [
 ];
 
 export const list: Run = async (call, shell) => {
-  const answer = await withGit(call, shell, (api) => clientOf(api).git.list({ query: readQuery(call) }));
+  const answer = await withConnection(call, shell, ({ api }) => clientOf(api).git.list({ query: readQuery(call) }));
   const table = renderTable(columns, answer.sources, call.output === "wide", shell.columns).trimEnd();
   printResult(call, shell, answer, answer.sources.length === 0 ? none : table);
   return exit.done;
 };
 
 export const status: Run = (call, shell) =>
-  withGit(call, shell, async (api) => {
+  withConnection(call, shell, async ({ api }) => {
     const name = call.args["name"];
     const options = { query: readQuery(call) };
     const answer = await (name === undefined ? clientOf(api).git.list(options) : clientOf(api).git.get(name, options));

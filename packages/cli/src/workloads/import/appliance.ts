@@ -24,8 +24,8 @@ export type FindPart = (name: string) => Promise<Part | null>;
 export const streamPart = ({ path, offset, size }: Part): Readable =>
   size === 0 ? Readable.from([]) : createReadStream(path, { start: offset, end: offset + size - 1, highWaterMark: 2 ** 20 });
 
-export const readPart = (part: Part, bytes: number, from = 0): Promise<Buffer> =>
-  buffer(streamPart({ ...part, offset: part.offset + from, size: Math.max(0, Math.min(bytes, part.size - from)) }));
+export const readPart = (part: Part, bytes: number): Promise<Buffer> =>
+  buffer(streamPart({ ...part, size: Math.min(bytes, part.size) }));
 
 export const wholeFile = async (path: string, name: string): Promise<Part> => ({
   name,

@@ -1,12 +1,13 @@
 /** Logins that `podman login` and `docker login` have stored: containers-auth.json(5). */
 import { homedir } from "node:os";
 import { join } from "node:path";
+import { canonicalHost } from "@aether/core/internal/workloads/secret/registry-login";
 import type { Login } from "@aether/node/internal/workloads/registry/client";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { dockerHub, type ImageReference } from "@aether/node/internal/workloads/registry/reference";
 import { runToEnd } from "@aether/system/internal/run-to-end";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { readTextIfThere } from "../../base/terminal/text-file.ts";
-import { canonicalHost, dockerHub, type ImageReference } from "./reference.ts";
 
 interface AuthFile {
   readonly auths?: Readonly<Record<string, { readonly auth?: unknown } | null>>;

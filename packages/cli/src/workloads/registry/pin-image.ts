@@ -3,12 +3,13 @@ import { loginPath } from "@aether/core/internal/workloads/secret/registry-login
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { pinReference, withRegistry, type Logins } from "@aether/node/internal/workloads/registry/client";
 import { InputFault } from "@aether/node/internal/base/process/input-fault";
+import type { ImageReference } from "@aether/node/internal/workloads/registry/reference";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { throwAsFailure } from "../../base/terminal/input-fault.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { findLogin } from "./login.ts";
-import { parseReference, type ImageReference } from "./reference.ts";
+import { parseReference } from "./reference.ts";
 
 const ownLogins = (image: ImageReference, env: NodeJS.ProcessEnv): Logins => ({
   find: () => findLogin(image, env),
@@ -16,9 +17,9 @@ const ownLogins = (image: ImageReference, env: NodeJS.ProcessEnv): Logins => ({
 });
 
 /** "host/repository:tag" → "host/repository@sha256:…". */
-export async function pinImage(name: string, env: NodeJS.ProcessEnv = process.env, signal?: AbortSignal): Promise<string> {
+export async function pinImage(name: string, env: NodeJS.ProcessEnv): Promise<string> {
   const image = parseReference(name);
-  return pinReference(image, ownLogins(image, env), signal).catch(throwAsFailure);
+  return pinReference(image, ownLogins(image, env)).catch(throwAsFailure);
 }
 
 /** The same for a workload of this tenant. Where this computer has no login or no way to the registry, a member asks with the cluster's. */

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { parseLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -11,7 +12,6 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { decodeOrFail } from "../../base/terminal/text-file.ts";
-import { withSecrets } from "./connection.ts";
 import { loginName, parseSecretPath } from "./show.ts";
 import { readValue } from "./value.ts";
 
@@ -23,7 +23,7 @@ export const set: Run = async (call, shell) => {
   const value = await readValue(call, shell);
   if (loginName.test(call.arg("name")) && parseLogin(value.toString()) === null)
     throw usage("a registry's login is USER:PASSWORD", "write the user's name, a colon, and the password or token");
-  return withSecrets(call, shell, async (api) => {
+  return runWithApi(call, shell, async (api) => {
     const body = { base64: value.toString("base64") };
     const { index, changed } = await clientOf(api).secrets.set(name, once({ body }));
     const { revision, onChange, heldBy } = await clientOf(api).secrets.get(name);
@@ -33,12 +33,11 @@ export const set: Run = async (call, shell) => {
     printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
     if (changed && heldBy !== undefined)
       shell.err(`note: if the data in ${some(heldBy)} holds the earlier value, as a database does, change it there too\n`);
-    return exit.done;
   });
 };
 
 export const remove: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const name = parseSecretPath(call);
     const force = call.switched("force") || (await confirmLossForData(api, shell, name, call.switched("yes")));
     const { index } = await clientOf(api).secrets.remove(name, {
@@ -46,7 +45,6 @@ export const remove: Run = (call, shell) =>
       idempotencyKey: randomUUID(),
     });
     printResult(call, shell, { name, index }, `secret ${name} is removed`);
-    return exit.done;
   });
 
 /** Whether a person has agreed that kept data loses its secret. Without that, the member refuses. No answer removes a secret that is in use. */
@@ -59,11 +57,11 @@ async function confirmLossForData(api: Api, shell: Shell, name: string, yes: boo
 
 export const reseal: Run = async (call, shell) => {
   const clusterSecret = decodeOrFail(await readValue(call, shell), "-", { what: "the cluster secret in" }).replace(/\r?\n$/, "");
-  return withSecrets(call, shell, async (api) => {
+  return runWithApi(call, shell, async (api) => {
     const body = { clusterSecret, clusterName: call.text("cluster-name") };
     const answer = await clientOf(api).secrets.reseal({ body, timeoutMs: resealMs });
     printResult(call, shell, answer, `${counted(answer.resealed.length, "secret")} resealed`);
-    if (answer.unreadable.length === 0) return exit.done;
+    if (answer.unreadable.length === 0) return;
     const hint = "try another cluster secret or --cluster-name, or give each its value again: aether secret set NAME -";
     throw new Failure(exit.failed, `still unreadable: ${some(answer.unreadable)}`, hint);
   });

@@ -6,16 +6,16 @@ import { otherVariablesName, projectFolder } from "@aether/core/internal/workloa
 import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { clientOf, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { withSecrets } from "./connection.ts";
 import { parseSecretPath } from "./show.ts";
 
 export const get: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const name = parseSecretPath(call);
     const [secret] = await readSecrets(api, [name]);
     const value = secret?.value ?? Buffer.alloc(0);
@@ -25,11 +25,10 @@ export const get: Run = (call, shell) =>
     else if (text === undefined)
       throw usage(`the secret ${name} is no text`, `write it to a file: aether secret get ${name} > FILE`);
     else shell.out(`${text.replace(/\n$/, "").split("\n").map(printable).join("\n")}\n`);
-    return exit.done;
   });
 
 export const env: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const application = call.arg("application");
     const service = call.text("service");
     const tenant = call.text("tenant");
@@ -68,7 +67,6 @@ export const env: Run = (call, shell) =>
     Object.assign(variables, others.plainVariables);
     const lines = Object.entries(variables).map(([name, value]) => formatVariable(name, value));
     printResult(call, shell, { variables }, lines.toSorted().join("").trimEnd());
-    return exit.done;
   });
 
 /** In a project's folder, a name with a dot is a service's. Behind a service's name, these endings mark only a part of a value. */

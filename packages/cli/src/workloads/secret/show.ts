@@ -3,13 +3,12 @@ import { SecretPath } from "@aether/core/internal/workloads/secret/events";
 import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
 import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
 import { clientOf } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
-import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checked } from "../tenancy/change.ts";
-import { withSecrets } from "./connection.ts";
 import { unreadableWarning } from "./unreadable.ts";
 
 const columns: readonly Column<SecretListed>[] = [
@@ -49,20 +48,18 @@ export function parseSecretPath(call: Invocation): string {
 }
 
 export const list: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const tenant = call.text("tenant");
     const answer = await clientOf(api).secrets.list({ query: { tenant } });
     const table = renderTable(columns, answer.secrets, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, answer, answer.secrets.length === 0 ? "there is no secret; see: aether secret set --help" : table);
     shell.err(unreadableWarning(answer.secrets));
-    return exit.done;
   });
 
 export const history: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const secret = await clientOf(api).secrets.get(parseSecretPath(call));
     const reads = (secret.reads ?? []).map((read) => ({ ...read, action: "read" }));
     const rows = [...reads, ...secret.history].toSorted((a, b) => b.at - a.at);
     printResult(call, shell, secret, renderTable(historyColumns, rows, false, shell.columns).trimEnd());
-    return exit.done;
   });

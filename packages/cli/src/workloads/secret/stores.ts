@@ -4,6 +4,7 @@ import { SecretStore, Vault } from "@aether/core/internal/workloads/secret-store
 import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { readCertificates } from "../../base/pki/device-trust.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -12,7 +13,6 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checked, parseName, withFlags, type FieldFlags } from "../tenancy/change.ts";
-import { withSecrets } from "./connection.ts";
 import { refuseMovedCredential } from "./moved-credential.ts";
 
 const checkMs = 30_000;
@@ -50,7 +50,7 @@ const columns: readonly Column<StoreShown>[] = [
 const readStores = (api: Api) => clientOf(api).secretStores.list();
 
 export const set: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const name = parseName(call, Name);
     const { stores } = await readStores(api);
     const before = stores.find((store) => store.name === name);
@@ -70,36 +70,32 @@ export const set: Run = (call, shell) =>
       { name, index, checkedBy },
       `store ${name} gives the secrets below ${body.prefix}; checked by ${checkedBy}`,
     );
-    return exit.done;
   });
 
 export const check: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const name = parseName(call, Name);
     const reference = call.args["secret"];
     const checkedBy = await checkStore(api, name, reference, "");
     const words = reference === undefined ? `can use store ${name}` : `can read ${reference}`;
     printResult(call, shell, { name, checkedBy }, `member ${checkedBy} ${words}`);
-    return exit.done;
   });
 
 export const list: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const answer = await readStores(api);
     const table = renderTable(columns, answer.stores, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, answer, answer.stores.length === 0 ? `there is no secret store; ${help}` : table);
-    return exit.done;
   });
 
 export const remove: Run = (call, shell) =>
-  withSecrets(call, shell, async (api) => {
+  runWithApi(call, shell, async (api) => {
     const name = parseName(call, Name);
     const { index } = await clientOf(api).secretStores.remove(name, {
       query: { force: `${call.switched("force")}` },
       idempotencyKey: randomUUID(),
     });
     printResult(call, shell, { name, index }, `store ${name} is removed`);
-    return exit.done;
   });
 
 /** The earlier store with the flags applied. A store without `vault` is that of the cluster's cloud. */

@@ -1,7 +1,7 @@
 /** A workload file on this computer, and the files beside it. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, resolve } from "node:path";
-import type { ConfigError } from "@aether/core/internal/config/cluster-file";
+import type { ConfigError } from "@aether/core/internal/config/toml/file";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";

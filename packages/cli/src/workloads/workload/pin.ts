@@ -2,9 +2,10 @@
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { parentOf } from "@aether/core/internal/storage/job/state";
+import { inferKind } from "@aether/core/internal/workloads/file/dependent-defaults";
 import { fitToCluster, dependsOnCluster, type ClusterFacts } from "@aether/core/internal/workloads/file/machine-disks";
 import { isDiskImage, type ParsedWorkload, type Source } from "@aether/core/internal/workloads/file/parse";
-import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { listFeatureUses } from "@aether/core/internal/workloads/spec/feature-uses";
 import { fitBackupToLevel } from "@aether/core/internal/workloads/spec/backup-keys";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";

@@ -26,9 +26,9 @@ export function unpinned({ file, sources }: ParsedWorkload): Unpinned {
 const valueCharsMax = 100;
 
 /** `more` adds to the facts of the spec, or overrides them. Secrets are shown as their references. */
-export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, string>> = {}, now = Date.now()): string {
+export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, string>> = {}): string {
   const { template, schedule, backup } = spec;
-  const next = schedule && nextDueTime(schedule, now);
+  const next = schedule && nextDueTime(schedule, Date.now());
   const facts = {
     instances: spec.type === "daemon" ? "one on each matching node" : String(spec.replicas),
     ...specFacts(spec),

@@ -1,4 +1,4 @@
-import { replicasMax } from "@aether/core/internal/workloads/spec/spec";
+import { replicasMax } from "@aether/core/internal/workloads/spec/keys/stored-values";
 import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { clientOf, once } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";

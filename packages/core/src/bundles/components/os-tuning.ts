@@ -1,5 +1,5 @@
 /** The component `os_tuning`: values of the kernel, now and at every boot. Its settings are the spec's section of that name. */
-import { dictionary, list, optional, record, text, type TypeOf } from "../format/shape.ts";
+import { dictionary, list, optional, record, text } from "../format/shape.ts";
 
 const sysctlKey = text(/^[a-z]\w*(?:[./][\w@:-]+)+$/, "a key of sysctl, such as net.core.rmem_max", 200);
 const sysfsPath = text(/^\/sys(?:\/[\w*][\w*.:@-]*)+$/, "a path below /sys, in which * stands for any text", 200);
@@ -12,4 +12,3 @@ export const osTuningSettings = record({
   sysctl: optional(dictionary(sysctlKey, text(/^\S(?:[^\p{Cc}]|\t)*$/u, "one line of text"), 256), {}),
   sysfs: optional(dictionary(sysfsPath, sysfsValue, 64), {}),
 });
-export type OsTuningSettings = TypeOf<typeof osTuningSettings>;

@@ -25,4 +25,3 @@ export type Account = TypeOf<typeof account>;
 export const accounts = list(shorthand("name", account), { most: 64, unique: ({ name }) => name });
 
 export const serviceAccountSettings = record({ accounts });
-export type ServiceAccountSettings = TypeOf<typeof serviceAccountSettings>;

@@ -1,5 +1,5 @@
 /** The component `sudoers`. Its settings are the spec's section of that name. */
-import { content, dictionary, list, optional, record, type TypeOf } from "../format/shape.ts";
+import { content, dictionary, list, optional, record } from "../format/shape.ts";
 import { accountName } from "./service-account.ts";
 import { pieceName } from "./ssh.ts";
 
@@ -9,4 +9,3 @@ export const sudoersSettings = record({
   /** Texts of sudoers(5), in the order of their names. */
   drop_ins: optional(dictionary(pieceName, content, 64), {}),
 });
-export type SudoersSettings = TypeOf<typeof sudoersSettings>;

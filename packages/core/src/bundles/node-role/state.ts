@@ -6,8 +6,7 @@ import type { Stamp } from "../../kernel/view.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { nodeSystems } from "../../maintenance/rollout/state.ts";
 import { hostDeployments, nodeClasses } from "../../metal/objects/state.ts";
-import type { RoleBundle } from "../catalogue/events.ts";
-import { isBlobOf, roleBundles } from "../catalogue/state.ts";
+import { isBlobOf } from "../catalogue/state.ts";
 import { roleLabel } from "../../metal/role/names.ts";
 import { type NodeRoleEvent, type RoleReport, type RoleStep } from "./events.ts";
 
@@ -67,12 +66,6 @@ export function lacksRole(world: World, node: string): boolean {
   if (role === undefined || isMemberNode(world, node)) return false;
   const row = world.get(nodeRoles, node)?.row;
   return row?.report?.installed?.role !== role || row.incarnation !== world.get(agents, node)?.row.incarnation;
-}
-
-/** The catalogue's row of the bundle that the node has, or else is to install. */
-export function roleBundleOf(world: World, node: string): RoleBundle | undefined {
-  const row = world.get(nodeRoles, node)?.row;
-  return world.get(roleBundles, row?.report?.installed?.id ?? row?.bundle ?? "")?.row;
 }
 
 /** The role whose blobs and password an agent may read: its own, or without one the role that its host deployment brings. */

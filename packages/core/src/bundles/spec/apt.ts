@@ -29,7 +29,6 @@ export const distribution = refine(
     return read;
   },
 );
-export type Distribution = TypeOf<typeof distribution>;
 
 export const codenameOf = (suite: string): string => suite.split("-")[0] ?? suite;
 

@@ -12,7 +12,8 @@ import { PoolSet } from "../../workloads/pool/events.ts";
 import { defaultPool } from "../../workloads/pool/state.ts";
 import { AgentLabelled } from "../agent/events.ts";
 import { chooseForNewCluster } from "./node-things.ts";
-import { planRestore, type Chosen } from "./plan.ts";
+import type { Chosen } from "./plan.ts";
+import { planRestore } from "./testing/plan-restore.ts";
 import type { WantedThing } from "./thing-files.ts";
 
 const settings = { address: "0.0.0.0", httpPort: 80, httpsPort: 443, proxy: "auto" } as const;

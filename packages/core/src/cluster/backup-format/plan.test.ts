@@ -7,7 +7,8 @@ import { admittedJson } from "../../testing/admitted-json.ts";
 import { readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { members } from "../member/state.ts";
 import { settings } from "../setting/state.ts";
-import { diffFields, chosenBy, planRestore, type Plan } from "./plan.ts";
+import { diffFields, chosenBy, type Plan } from "./plan.ts";
+import { planRestore } from "./testing/plan-restore.ts";
 import { filesOf, observedFolder, parseThing, type WantedThing } from "./thing-files.ts";
 
 /** Path and text of everything that is wanted in a world. */

@@ -57,15 +57,6 @@ interface WholeRestore {
   readonly neededBy: ReadonlyMap<string, string>;
 }
 
-/** Nouns in the registry's order, things by id. Nouns without a codec are not looked at. */
-export function planRestore(registry: Registry, world: World, wanted: Iterable<WantedThing>, chosen: Chosen): Plan {
-  const steps = planSteps(registry, world, wanted, chosen);
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-}
-
 /** Things looked at in one step of {@link planSteps}: some milliseconds. */
 const stepThings = 512;
 

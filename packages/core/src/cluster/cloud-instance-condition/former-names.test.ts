@@ -1,5 +1,5 @@
 import { cloudInstanceConditions } from "./state.ts";
-import { makePlainWorld } from "../../kernel/plain-world.ts";
+import { makePlainWorld } from "../../kernel/testing/plain-world.ts";
 import { registry } from "../../registry.ts";
 import { expect, it } from "vitest";
 

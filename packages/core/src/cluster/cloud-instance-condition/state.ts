@@ -36,7 +36,7 @@ export interface ConditionsRow {
   readonly targets: Targets | null;
 }
 
-/** The name `fleet` and the key `troubles` are stored, and so stay as released. */
+/** The name `fleet` and the key `troubles` are stored, and so cannot change. */
 export const cloudInstanceConditions: Table<ConditionsRow> = { name: "fleet" };
 
 const empty: ConditionsRow = { troubles: [], targets: null };

@@ -50,7 +50,6 @@ export const cloudInstanceRules = [
   commands.RecordInstance.decidedBy(decideRecord),
   commands.RefuseInstance.decidedBy(decideRefuse),
   commands.RetryInstance.decidedBy(decideRetry),
-  commands.StopInstance.decidedBy(decideStop),
   commands.RecordStopped.decidedBy(decideStopped),
   commands.RemoveInstance.decidedBy(decideRemove),
   commands.RecordGone.decidedBy(decideGone),
@@ -135,13 +134,6 @@ export function decideRetry(world: World, { id }: typeof commands.RetryInstance.
   if ("rejected" in row) return row;
   if (!waits(row)) return nothing;
   return decideStep(row, { event: events.InstanceRetried.of(id, { by: `${actor.role}:${actor.name}` }), doneIn: [] });
-}
-
-/** Records the intent to switch the machine off. */
-export function decideStop(world: World, { id, attempt, why }: typeof commands.StopInstance.Type): Decision {
-  const row = requireAttempt(world, id, attempt);
-  if ("rejected" in row) return row;
-  return decideStep(row, { event: events.InstanceStopWanted.of(id, { attempt, why }), doneIn: ["stopping", "stopped"] });
 }
 
 export function decideStopped(world: World, { id, attempt }: typeof commands.RecordStopped.Type): Decision {

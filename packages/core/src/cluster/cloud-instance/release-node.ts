@@ -1,5 +1,4 @@
 /** Frees a node from a machine that is gone, so that a new machine can take the node's name. */
-import { isProvided } from "../../fencing/levels/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementAbandoned, PlacementFenced } from "../../workloads/placement/events.ts";
@@ -7,6 +6,7 @@ import { endsByFence, placements } from "../../workloads/placement/state.ts";
 import { AgentExpected, AgentLabelled, AgentLost } from "../agent/events.ts";
 import { agents, isMonitored } from "../agent/state.ts";
 import { isDrained } from "../agent/transitions.ts";
+import { isProvided } from "../fence-levels/effective-levels.ts";
 import { NodeDrainCancelled } from "../member/events.ts";
 import { members } from "../member/state.ts";
 import type { CloudInstanceRow } from "./state.ts";

@@ -2,13 +2,15 @@
  * Who has access. This is here and not in the domain `identity`, because the rules of every domain import it. A recovered cluster has
  * another id and refuses all earlier certificates, so rows from before a recovery do not count.
  */
+import { formatRights, hasRights } from "../../kernel/access-rights.ts";
+import { shellWord } from "../../kernel/text/shell-quote.ts";
 import { theCluster } from "./state.ts";
 import { reject, type Rejection, type DecideContext } from "../../kernel/command.ts";
 import type { Stored, World } from "../../kernel/world.ts";
-import { loginIdOf } from "../../kernel/person.ts";
+import { loginIdOf, addLine } from "../../kernel/person.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { signerPolicyOf } from "../../identity/signature/state.ts";
-import { operators, type OperatorRow, addAgainLine } from "../../identity/operator/state.ts";
+import { operators, type OperatorRow } from "../../identity/operator/state.ts";
 
 /** The last index before the newest recovery. */
 export const recoveredAt = (world: World): number =>
@@ -71,3 +73,10 @@ export function notAdmin(world: World, name: string, act: string): Rejection {
 
 /** Whether the cluster's signers keep this person from what only admins may do. Without signers every operator may do everything. */
 export const isRestricted = (world: World, name: string): boolean => signerPolicyOf(world) !== null && !isAdmin(world, name);
+
+/** The command that gives this access again. Without its flags it would give the whole cluster. */
+export function addAgainLine(name: string, row: OperatorRow): string {
+  const words = hasRights(row) ? formatRights(row).split(",") : [];
+  const flags = words.map((word) => ` --${word.split(":").map(shellWord).join(" ")}`);
+  return addLine(name, row.role, row.program, flags.join(""));
+}

@@ -4,7 +4,6 @@
  */
 import { memberRolesIn } from "../../config/member-roles.ts";
 import { FenceHostWiped, FenceProven, FenceRequested } from "../../fencing/fence/events.ts";
-import { isProvided } from "../../fencing/levels/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { AgentLeft, AgentLost, AgentShutdownStarted } from "../agent/events.ts";
@@ -12,6 +11,7 @@ import { agents, isMonitored } from "../agent/state.ts";
 import { InstanceAdopted, InstanceGone } from "../cloud-instance/events.ts";
 import { type CloudInstanceRow, cloudInstances } from "../cloud-instance/state.ts";
 import { mayLive } from "../cloud-instance/transitions.ts";
+import { isProvided } from "../fence-levels/effective-levels.ts";
 import { volumesOn } from "../member/removal-risks.ts";
 import { allMembers } from "../member/state.ts";
 import { theCluster } from "./state.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Command } from "../../kernel/command.ts";
-import { makePlainWorld, type PlainWorld } from "../../kernel/plain-world.ts";
+import { makePlainWorld, type PlainWorld } from "../../kernel/testing/plain-world.ts";
 import { registry } from "../../registry.ts";
 import { clusters } from "../cluster/state.ts";
 import { DisruptionBegun, DisruptionEnded } from "../disruption/events.ts";

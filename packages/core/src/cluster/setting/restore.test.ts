@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { makePlainWorld } from "../../kernel/plain-world.ts";
+import { makePlainWorld } from "../../kernel/testing/plain-world.ts";
 import type { World } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";
 import { settingsMax } from "./decide.ts";

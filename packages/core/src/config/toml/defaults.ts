@@ -9,7 +9,7 @@ import { isTable, type Table } from "./file.ts";
 export function withoutDefaults<T extends object>(
   table: T,
   build: (table: T) => unknown,
-  isKept: (key: string, parent: string) => boolean = () => false,
+  isKept: (key: string, parent: string) => boolean,
   usual: Table = {},
 ): T {
   const wanted = build(table);

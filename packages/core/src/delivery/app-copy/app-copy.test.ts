@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { ClusterConfigured } from "../../cluster/cluster/events.ts";
 import { AddOperator } from "../../identity/operator/commands.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import { explainCopyHold } from "../../scheduling/plan/copy-hold.ts";
 import { CopiesBench, sealed } from "../../sources/testing/copies-bench.ts";
 import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
 import { VolumeJobEnded } from "../../storage/job/events.ts";
@@ -18,7 +19,7 @@ import { appCopy } from "./app-copy.ts";
 import { AdvanceApplicationCopy, CopyApplication, SetCopiedSecret, type CopyRequest } from "./commands.ts";
 import { listPendingSecrets } from "./secrets.ts";
 import type { AppCopyPlan } from "./shapes.ts";
-import { appCopies, explainCopyHold } from "./state.ts";
+import { appCopies } from "./state.ts";
 
 const image = `image = "images.invalid/shop@sha256:${"a".repeat(64)}"`;
 const shop = (top = "", web = ""): string => `name = "shop"

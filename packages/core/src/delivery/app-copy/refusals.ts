@@ -3,7 +3,7 @@ import { isNetworkEnforced } from "../../cluster/cluster/port-policy.ts";
 import { oidcProviders } from "../../identity/login/provider.ts";
 import { operators } from "../../identity/operator/state.ts";
 import { trustRules } from "../../identity/pipeline/state.ts";
-import { coversApplication, type AccessScope } from "../../identity/scope/patterns.ts";
+import { coversApplication, type AccessScope } from "../../kernel/access-rights.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";

@@ -14,7 +14,7 @@ import type { DeclaredService } from "../release/release.ts";
 import { chooseIds, shortened, type IdRequest } from "./choose-ids.ts";
 import type { DeployApplication } from "./commands.ts";
 import { services } from "./state.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 
 type Deploy = typeof DeployApplication.Type;
 

@@ -68,7 +68,7 @@ export function stageLimits(world: World, deployment: Deployment, now: number): 
 }
 
 /** Without routes, in a hold and before the first share there is no traffic to wait for. */
-export function evaluationLimits({ release, split, rollout, stage }: DeploymentRow, now = Infinity): Limits {
+export function evaluationLimits({ release, split, rollout, stage }: DeploymentRow, now: number): Limits {
   const awaitsNone = release.routes.length === 0 || split === whole || (split === 0 && rollout.matches.length === 0);
   return { ...rollout, ...(awaitsNone && { minRequests: 0 }), split, elapsedMs: now - (stage?.since ?? 0) };
 }

@@ -19,7 +19,7 @@ import { routings } from "../routing/state.ts";
 import { services } from "./state.ts";
 import { scopeOfCaller } from "../../identity/scope/rights.ts";
 import { ownsVolume, ownsWorkload } from "../../workloads/scope/ownership.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 
 type Declared = Pick<ScopedName, "kind" | "name">;
 

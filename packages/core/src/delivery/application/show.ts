@@ -1,4 +1,5 @@
 /** Builds the API's answers about services and deployments from their rows. */
+import { findingsField } from "../../cluster/findings/findings-field.ts";
 import { lifetimeOf } from "../copies/state.ts";
 import { deploymentsOf, isSuspended, isWithheld, mayRetry, type Deployment } from "../deployment/state.ts";
 import { holdEnd } from "../deployment/siblings.ts";
@@ -24,7 +25,6 @@ import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
 import { findStopInTheWay, findTurnObstacle } from "./stops.ts";
 import { grantedAccess } from "../../workloads/host-grant/state.ts";
 import { listUsedServices } from "../../workloads/spec/bindings.ts";
-import { findingsField } from "../../monitoring/alert/state.ts";
 import { countWanted } from "./per-node.ts";
 import { findSuspensionDeadline } from "./suspension-deadline.ts";
 import { hasLiveInstance } from "./service-order.ts";

@@ -11,8 +11,9 @@ import type { Path } from "../../config/toml/positions.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { WorkloadReader } from "../../workloads/file/reader.ts";
 import { volumesSection } from "../../workloads/spec/keys/data.ts";
+import { VolumeSource } from "../../workloads/spec/keys/stored-values.ts";
 import * as is from "../../workloads/spec/keys/values.ts";
-import { VolumeSource, type WorkloadSpec } from "../../workloads/spec/spec.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { laid } from "./stages.ts";
 import { readList, readTable } from "./tables.ts";
 

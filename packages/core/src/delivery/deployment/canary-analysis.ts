@@ -4,8 +4,9 @@ import { Index, text } from "../../kernel/fields.ts";
 import { whole, type Rollout } from "../release/rollout.ts";
 import { findMainClient, hasCrowd, hasOnlyOneClient, withoutAllClients, withoutEachClient } from "../routing/clients.ts";
 import { addTraffic, noTraffic } from "../routing/counters.ts";
+import { latencyBoundsMs } from "../routing/latency.ts";
 import type { BothSides } from "../routing/release-probe.ts";
-import { latencyBoundsMs, latencyQuantileMs } from "../routing/traffic.ts";
+import { latencyQuantileMs } from "../routing/traffic.ts";
 import type { Traffic } from "../routing/traffic-shape.ts";
 
 export const Counts = Schema.Struct({

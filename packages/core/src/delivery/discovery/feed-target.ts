@@ -4,8 +4,6 @@ import { Address, listOf, matching } from "../../kernel/fields.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 import { DomainName, secretUnder, tsigAlgorithms } from "../zones/fields.ts";
 
-export { tsigAlgorithms };
-
 /** The tenants whose services the feed copies, besides the services without a tenant. */
 const tenants = listOf(Name, 256);
 

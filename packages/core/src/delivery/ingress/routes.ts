@@ -1,5 +1,6 @@
 import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
+import { nodeFindingsField } from "../../cluster/findings/findings-field.ts";
 import { addressText } from "../../kernel/address.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -13,7 +14,6 @@ import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { balancerHostOf, findAddressChange } from "./public-hosts.ts";
 import { listPortFaults } from "../../cluster/cloud-instance-condition/port-faults.ts";
 import { ListedFindings } from "../../kernel/finding-shapes.ts";
-import { nodeFindingsField } from "../../monitoring/alert/state.ts";
 
 export const EntranceShown = named(
   "Entrance",

@@ -1,6 +1,6 @@
 /** A backup of the cluster also records the jobs and volumes that a removed application has left. */
 import { expect, it } from "vitest";
-import { planRestore } from "../../cluster/backup-format/plan.ts";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { ApplyRestore, BeginRestore, StageRestorePart } from "../../cluster/restoration/commands.ts";
 import { byName } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";

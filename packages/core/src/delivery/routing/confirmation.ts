@@ -1,13 +1,10 @@
 /** What the entrances have confirmed. Call these in the rule that relies on them: an earlier read would race with a node's return. */
 import { agents } from "../../cluster/agent/state.ts";
 import { entrances, liveEntrances } from "../ingress/state.ts";
-import { currentGeneration, generations } from "../../cluster/generation/state.ts";
+import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { World } from "../../kernel/world.ts";
 import type { RoutingReport } from "./spec.ts";
 import { routings, type RoutingRow } from "./state.ts";
-
-/** The results of this file's functions change only when rows of these nouns do. */
-export const confirmationNouns = [routings.name, entrances.name, agents.name, generations.name];
 
 /** The live entrances that may still route by a revision before this one. Default: the current one. */
 export function entrancesBehind(world: World, id: string, revision?: number): readonly string[] {
@@ -20,11 +17,7 @@ export function entrancesBehind(world: World, id: string, revision?: number): re
 export const isConfirmed = (world: World, id: string, revision?: number): boolean =>
   knowsLeases(world) && entrancesBehind(world, id, revision).length === 0;
 
-/** Whether the instance may be stopped: no entrance sends it new requests, or has a connection to it. */
-export const isDrained = (world: World, id: string, instance: string): boolean =>
-  filterDrained(world, id, [instance]).length === 1;
-
-/** Those of the instances that are drained. */
+/** Those of the instances that may be stopped: no entrance sends them new requests, or has a connection to them. */
 export function filterDrained(world: World, id: string, instances: readonly string[]): readonly string[] {
   const row = world.get(routings, id)?.row;
   if (row === undefined) return instances;

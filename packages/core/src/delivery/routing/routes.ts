@@ -1,4 +1,5 @@
 import * as Schema from "effect/Schema";
+import { findingsField } from "../../cluster/findings/findings-field.ts";
 import { Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
@@ -9,7 +10,6 @@ import { Maintenance, Routing } from "./spec.ts";
 import { routings } from "./state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 import { ListedFindings } from "../../kernel/finding-shapes.ts";
-import { findingsField } from "../../monitoring/alert/state.ts";
 import { services } from "../application/state.ts";
 
 export const RoutingShown = named(

@@ -10,7 +10,7 @@ import { sealedAt } from "../../workloads/secret/state.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { SetRouting } from "./commands.ts";
-import { entrancesBehind, isConfirmed, isDrained } from "./confirmation.ts";
+import { entrancesBehind, isConfirmed, filterDrained } from "./confirmation.ts";
 import { planTrafficSplit, defaultDrain } from "./plan.ts";
 import type { Route, Routing } from "./spec.ts";
 import { latencyQuantileMs, noTraffic, TrafficMeter } from "./traffic.ts";
@@ -60,7 +60,8 @@ beforeEach(() => {
 });
 
 describe("an old instance", () => {
-  const drained = () => isDrained(bench.world, "shop", "old");
+  const isDrained = (instance: string) => filterDrained(bench.world, "shop", [instance]).length === 1;
+  const drained = () => isDrained("old");
   beforeEach(() => {
     set("shop", {});
     for (const node of ["e1", "e2"]) confirm(node, 1);
@@ -73,7 +74,7 @@ describe("an old instance", () => {
     confirm("e2", 2, ["old"]);
     expect([isConfirmed(bench.world, "shop"), drained()]).toEqual([true, false]);
     confirm("e2", 2);
-    expect([drained(), isDrained(bench.world, "shop", "new")]).toEqual([true, false]);
+    expect([drained(), isDrained("new")]).toEqual([true, false]);
   });
 
   it("waits for a silent entrance until it is lost, and again when it returns", () => {

@@ -1,12 +1,12 @@
 /** What the proxies count, and how the leader reads it. None of it is in the log. */
 import * as Schema from "effect/Schema";
 import { text } from "../../kernel/fields.ts";
-import { addTraffic, noTraffic, trafficTopic } from "./counters.ts";
+import { addTraffic, noTraffic } from "./counters.ts";
 import { latencyBoundsMs, latencyBucket } from "./latency.ts";
 import { RoutingId, SideName } from "./spec.ts";
 import { Traffic } from "./traffic-shape.ts";
 
-export { addTraffic, latencyBoundsMs, latencyBucket, noTraffic, trafficTopic };
+export { addTraffic, latencyBucket, noTraffic };
 
 /** One entrance's counters for one side. They start at 0 whenever `series` changes, for example after a restart of the proxy. */
 export const SideReading = Schema.Struct({ routing: RoutingId, side: SideName, series: text(64), ...Traffic.fields });

@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import { httpsAccess } from "../levels/levels.ts";
+import { httpsAccess } from "../../cluster/fence-levels/levels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 

@@ -2,9 +2,10 @@
 import { agents, isGone } from "../../cluster/agent/state.ts";
 import { silenceShowsMs } from "../../cluster/disruption/quorum-can-spare.ts";
 import { disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
+import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
 import { members } from "../../cluster/member/state.ts";
 import { noSuchNode } from "../levels/decide.ts";
-import { isNode, effectiveFenceLevels } from "../levels/state.ts";
+import { isNode } from "../levels/state.ts";
 import { isRejection, reject, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";

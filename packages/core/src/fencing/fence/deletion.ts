@@ -2,8 +2,8 @@
 import { contactOf, incarnationOf, memberContactOf } from "../../cluster/agent/contact.ts";
 import { absenceEvidence, cloudInstances, deletedAtVendor } from "../../cluster/cloud-instance/state.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
+import { isProvided } from "../../cluster/fence-levels/effective-levels.ts";
 import type { World } from "../../kernel/world.ts";
-import { isProvided } from "../levels/state.ts";
 import { FenceHostWiped, FenceProven, FenceRequested, type FenceEvent } from "./events.ts";
 import { fences } from "./state.ts";
 

@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { Because } from "../levels/events.ts";
-import { FenceLevelType } from "../levels/levels.ts";
+import { FenceLevelType } from "../../cluster/fence-levels/levels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, Index, Timestamp } from "../../kernel/fields.ts";
 

@@ -16,13 +16,14 @@ import { releaseNode } from "../../cluster/cloud-instance/release-node.ts";
 import { cloudInstances, isDeleted, removedForReplacement, type CloudInstanceRow } from "../../cluster/cloud-instance/state.ts";
 import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
 import { budgetRefusal, disruptionBeside, takeBudget } from "../../cluster/disruption/state.ts";
+import { isProvided } from "../../cluster/fence-levels/effective-levels.ts";
 import { hasSingleton, singletonRefusal } from "../../cluster/member/removal-risks.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumeMigrations } from "../../migration/volume/state.ts";
-import { fencings, isProvided } from "../levels/state.ts";
+import { fencings } from "../levels/state.ts";
 import { isHeard } from "./deletion.ts";
 import { quorumShortfall } from "./guards.ts";
 

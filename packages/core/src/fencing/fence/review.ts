@@ -2,7 +2,8 @@
 import { agents, isMonitored, agentLifecycle } from "../../cluster/agent/state.ts";
 import { lostMs, suspectedMs } from "../../cluster/agent-protocol/times.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
-import { isNode, effectiveFenceLevels } from "../levels/state.ts";
+import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
+import { isNode } from "../levels/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Fencing } from "../levels/events.ts";
-import { FenceLevel, FenceLevelType } from "../levels/levels.ts";
+import { FenceLevel, FenceLevelType } from "../../cluster/fence-levels/levels.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { contacts } from "../../cluster/member/transitions.ts";
 import { Progress } from "../../workloads/placement/fence-progress.ts";

@@ -1,6 +1,7 @@
 /** A node's fence and its levels for readers. */
 import { agents, isGone } from "../../cluster/agent/state.ts";
-import { declaredFenceLevels, fencings, effectiveFenceLevels } from "../levels/state.ts";
+import { declaredFenceLevels, effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
+import { fencings } from "../levels/state.ts";
 import { unverifiedPositions } from "../levels/verified.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";

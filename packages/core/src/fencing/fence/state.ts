@@ -1,5 +1,5 @@
 /** The newest fence of a node. A fence tries the node's *levels*, its methods of fencing, in order until one gives a proof. */
-import type { FenceLevel } from "../levels/levels.ts";
+import type { FenceLevel } from "../../cluster/fence-levels/levels.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { Cause, Closure, FenceEvent, Hold, Prover } from "./events.ts";

@@ -5,8 +5,8 @@
  * in time, while the node is silent; or by the end of its lease. The guards are asked again right before the power is cut.
  */
 import { agents, isMonitored, reportedIn } from "../../cluster/agent/state.ts";
-import type { LeaseFenceLevel, PowerFenceLevel } from "../levels/levels.ts";
-import { deviceName, effectiveFenceLevels, hasPassedReset, isVerified } from "../levels/state.ts";
+import { effectiveFenceLevels, deviceName, hasPassedReset, isVerified } from "../../cluster/fence-levels/effective-levels.ts";
+import type { LeaseFenceLevel, PowerFenceLevel } from "../../cluster/fence-levels/levels.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";

@@ -1,23 +1,21 @@
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
+import {
+  nodeOfMachine,
+  machineOfNode,
+  keyOf,
+  declaringName,
+  declaredFenceLevels,
+  isProvided,
+  isUnmatched,
+} from "../../cluster/fence-levels/effective-levels.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { LockFencing, RecordUuidMatch, SetFenceLevels, UnlockFencing } from "./commands.ts";
 import { FenceDeviceCompared, FencingRemoved, FencingSet, type Fencing } from "./events.ts";
-import { deviceAddresses, type FenceLevel } from "./levels.ts";
-import {
-  declaredFenceLevels,
-  declaredPart,
-  declaringName,
-  fencings,
-  isProvided,
-  isSwitchable,
-  isUnmatched,
-  keyOf,
-  machineOfNode,
-  nodeOfMachine,
-} from "./state.ts";
+import { deviceAddresses, type FenceLevel } from "../../cluster/fence-levels/levels.ts";
+import { declaredPart, fencings, isSwitchable } from "./state.ts";
 
 const undeclared: Fencing = { levels: null, key: null, lock: null };
 

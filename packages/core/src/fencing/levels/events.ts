@@ -2,7 +2,7 @@ import * as Schema from "effect/Schema";
 import { Sha256 } from "../../cluster/agent-token/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { listOf, text } from "../../kernel/fields.ts";
-import { FenceLevel, fenceLevelsMax } from "./levels.ts";
+import { FenceLevel, fenceLevelsMax } from "../../cluster/fence-levels/levels.ts";
 
 export const Because = text(500).check(Schema.isPattern(/\S/, { expected: "a reason" }));
 /** Null: the default levels. Empty: only an operator's confirmation can prove the node off. */

@@ -1,7 +1,7 @@
 /** What readers are told of fence devices that may be another host's (docs/internals/fencing/fences.md). */
 import { agentLifecycle, agents, isObserveOnly } from "../../cluster/agent/state.ts";
+import { effectiveFenceLevels, isVerified } from "../../cluster/fence-levels/effective-levels.ts";
 import type { World } from "../../kernel/world.ts";
-import { effectiveFenceLevels, isVerified } from "./state.ts";
 
 export const verifyCommand = (node: string): string => `aether node power ${node} reset`;
 

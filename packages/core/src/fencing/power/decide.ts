@@ -4,11 +4,12 @@
  */
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { budgetRefusal, disruptionBeside, takeBudget } from "../../cluster/disruption/state.ts";
+import { nodeOfMachine } from "../../cluster/fence-levels/effective-levels.ts";
 import { Evidence } from "../fence/events.ts";
 import { Guards, isGoingDown } from "../fence/guards.ts";
 import { fences } from "../fence/state.ts";
 import { noSuchNode } from "../levels/decide.ts";
-import { isSwitchable, nodeOfMachine } from "../levels/state.ts";
+import { isSwitchable } from "../levels/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import { truncated } from "../../kernel/fields.ts";

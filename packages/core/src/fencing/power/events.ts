@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { Evidence } from "../fence/events.ts";
 import { DeviceName } from "../levels/events.ts";
-import { FenceLevelType } from "../levels/levels.ts";
+import { FenceLevelType } from "../../cluster/fence-levels/levels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, matching, text } from "../../kernel/fields.ts";
 import { imageUrl } from "./image-url.ts";

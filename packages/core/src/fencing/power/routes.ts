@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import { FenceLevelType } from "../levels/levels.ts";
+import { FenceLevelType } from "../../cluster/fence-levels/levels.ts";
 import { reject } from "../../kernel/command.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";

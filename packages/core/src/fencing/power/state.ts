@@ -1,6 +1,6 @@
 /** The newest request to switch a node. */
-import type { FenceLevel, PowerFenceLevel } from "../levels/levels.ts";
-import { effectiveFenceLevels } from "../levels/state.ts";
+import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
+import type { FenceLevel, PowerFenceLevel } from "../../cluster/fence-levels/levels.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { Action, BootOrder, PowerEvent } from "./events.ts";

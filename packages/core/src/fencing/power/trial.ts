@@ -1,10 +1,10 @@
 /** A reset of a node that speaks is a trial of the fence device: if the node returns with a new boot, the device is verified. */
 import { agents } from "../../cluster/agent/state.ts";
+import { keyOf, declaringName, hasPassedReset, isVerified } from "../../cluster/fence-levels/effective-levels.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { FenceDeviceVerified } from "../levels/events.ts";
-import type { PowerFenceLevel } from "../levels/levels.ts";
-import { declaringName, hasPassedReset, isVerified, keyOf } from "../levels/state.ts";
+import type { PowerFenceLevel } from "../../cluster/fence-levels/levels.ts";
 import { PowerTrialStarted } from "./events.ts";
 import { powerFenceLevels, type PowerRow } from "./state.ts";
 

@@ -2,7 +2,7 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { RequestedGrant } from "./protocol.ts";
 import type { Grant } from "./provider.ts";
-import { withRights, coversApplication } from "../scope/patterns.ts";
+import { withRights, coversApplication } from "../../kernel/access-rights.ts";
 
 const groupsShownMax = 30;
 

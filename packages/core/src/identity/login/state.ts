@@ -4,7 +4,7 @@ import { loginIdOf } from "../../kernel/person.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { sessionsMax, type LoginEvent, type PipelineJob } from "./events.ts";
 import type { Grant } from "./provider.ts";
-import { pickRights } from "../scope/patterns.ts";
+import { pickRights } from "../../kernel/access-rights.ts";
 
 /** One certificate, with the grant that it came from. */
 export interface Session extends Grant {

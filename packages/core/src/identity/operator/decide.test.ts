@@ -3,10 +3,9 @@ import { usableToken } from "../../cluster/agent-token/decide.ts";
 import { ClusterRecovered } from "../../cluster/cluster/events.ts";
 import { imageTokens } from "../../metal/image-token/state.ts";
 import { clusterId, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
-import { operatorsMax } from "./decide.ts";
 import { dayMs } from "../../kernel/person.ts";
 import { accessRefusal, allOperators, operatorOf } from "../../cluster/cluster/access.ts";
-import { operators } from "./state.ts";
+import { operators, operatorsMax } from "./state.ts";
 
 const add = { type: "AddOperator", id: "oncall", role: "operator" };
 const revoke = { type: "RevokeOperator", id: "oncall" };

@@ -14,14 +14,20 @@ import {
   OperatorRightsSet,
 } from "./events.ts";
 import { dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
-import { operators, operatorsMax, addAgainLine } from "./state.ts";
+import { operators, operatorsMax } from "./state.ts";
 import { revokeTokensMadeBy } from "./tokens.ts";
-import { accessRefusal, allOperators, operatorOf, actorRefusal, isAdmin, notAdmin } from "../../cluster/cluster/access.ts";
-import { hasRights, pickRights } from "../scope/patterns.ts";
+import {
+  accessRefusal,
+  allOperators,
+  operatorOf,
+  actorRefusal,
+  isAdmin,
+  notAdmin,
+  addAgainLine,
+} from "../../cluster/cluster/access.ts";
+import { hasRights, pickRights } from "../../kernel/access-rights.ts";
 import { rightsRefusal } from "../scope/rights.ts";
 import { suspendTrustRules } from "./trust-rules.ts";
-
-export { operatorsMax };
 
 /** Answers with the `issue` that the certificate is to carry. */
 export function decideAdd(world: World, command: typeof commands.AddOperator.Type, context: DecideContext): Decision {

@@ -2,9 +2,8 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { OperatorEvent } from "./events.ts";
-import { addLine, type PersonRole } from "../../kernel/person.ts";
-import { pickRights, type Rights, formatRights, hasRights } from "../scope/patterns.ts";
-import { shellWord } from "../../kernel/text/shell-quote.ts";
+import type { PersonRole } from "../../kernel/person.ts";
+import { pickRights, type Rights } from "../../kernel/access-rights.ts";
 
 export interface OperatorRow extends Rights {
   readonly role: PersonRole;
@@ -64,11 +63,4 @@ export function evolveOperator(row: OperatorRow | undefined, event: OperatorEven
     default:
       throw foreignEvent("operator", event);
   }
-}
-
-/** The command that gives this access again. Without its flags it would give the whole cluster. */
-export function addAgainLine(name: string, row: OperatorRow): string {
-  const words = hasRights(row) ? formatRights(row).split(",") : [];
-  const flags = words.map((word) => ` --${word.split(":").map(shellWord).join(" ")}`);
-  return addLine(name, row.role, row.program, flags.join(""));
 }

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import { expect, it } from "vitest";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { memberOf, readyCluster, RulesBench, initialise } from "../../testing/rules-bench.ts";
 import { isPipeline, logins } from "../login/state.ts";
 import { sampleProvider } from "../login/testing/samples.ts";
@@ -10,7 +11,6 @@ import { sampleRule as rule } from "./testing/samples.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { trustRules } from "./state.ts";
 import { registry } from "../../registry.ts";
-import { planRestore } from "../../cluster/backup-format/plan.ts";
 import { chooseForNewCluster } from "../../cluster/backup-format/node-things.ts";
 import { CreateDashboardLink } from "../dashboard-login/commands.ts";
 import { dashboards } from "../dashboard-login/state.ts";

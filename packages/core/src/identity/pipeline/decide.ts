@@ -12,7 +12,7 @@ import { forgottenIssuesMax } from "../login/decide.ts";
 import { LoggedIn, type PipelineJob } from "../login/events.ts";
 import { logins, type LoginRow } from "../login/state.ts";
 import { loginActorRefusal } from "../operator/decide.ts";
-import { pickRights } from "../scope/patterns.ts";
+import { pickRights } from "../../kernel/access-rights.ts";
 import { rightsRefusal, rightsTag } from "../scope/rights.ts";
 import { validateClaims } from "./claims.ts";
 import { RecordPipelineLogin, RemoveTrustRule, SetTrustRule } from "./commands.ts";

@@ -8,7 +8,7 @@ import { hasRightsTag, isPersonRole, loginIdOf, type PersonRole } from "../../ke
 import type { World } from "../../kernel/world.ts";
 import { operatorOf } from "../../cluster/cluster/access.ts";
 import { logins, trustRuleOf } from "../login/state.ts";
-import { formatRights, hasRights, pickRights, type AccessScope, type Rights } from "./patterns.ts";
+import { formatRights, hasRights, pickRights, type AccessScope, type Rights } from "../../kernel/access-rights.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 
 /** Of a login whose session has ended while its command was on the way. */

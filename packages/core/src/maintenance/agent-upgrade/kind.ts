@@ -1,10 +1,10 @@
 /** The operation that takes agents to another release. It drains nothing (docs/internals/cluster/upgrades.md). */
 import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
+import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
 import { hasSingleton } from "../../cluster/member/removal-risks.ts";
 import { versionOf } from "../../cluster/upgrade/versions.ts";
 import { needsProof } from "../../fencing/fence/review.ts";
-import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { done, waiting, type Kind, type Step } from "../operation/kind.ts";
 import { orderStep } from "../operation/steps.ts";

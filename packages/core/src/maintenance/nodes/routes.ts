@@ -9,6 +9,7 @@ import {
   UndrainAgent,
 } from "../../cluster/agent/commands.ts";
 import { agents } from "../../cluster/agent/state.ts";
+import { nodeFindingsField } from "../../cluster/findings/findings-field.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { text } from "../../kernel/fields.ts";
 import { consistency, Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
@@ -29,7 +30,6 @@ import { withHost } from "../../kernel/address.ts";
 import { listTiedVolumes } from "../../storage/volume/state.ts";
 import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { operatorAddressIn } from "../../config/hosts-settings.ts";
-import { nodeFindingsField } from "../../monitoring/alert/state.ts";
 import { RetryInstance } from "../../cluster/cloud-instance/commands.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));

@@ -1,7 +1,8 @@
 /** How an open operation meets the cluster's other work. */
 import { describe, expect, it } from "vitest";
 import { AgentJoined, AgentReported } from "../../cluster/agent/events.ts";
-import { chosenBy, planRestore } from "../../cluster/backup-format/plan.ts";
+import { chosenBy } from "../../cluster/backup-format/plan.ts";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { samples as clusterSamples } from "../../cluster/cluster/testing/samples.ts";
 import { memberDown } from "../../cluster/member/conditions.ts";
 import { members } from "../../cluster/member/state.ts";

@@ -157,8 +157,8 @@ export function targetRefusal(
   const member = world.get(members, node)?.row;
   if (agent === undefined && member === undefined)
     return reject("not_found", `there is no node ${node}`, "aether node list shows the nodes");
-  const refusal = (why: string, hint = `see: aether node show ${node}`) =>
-    reject("conflict", `node ${node} cannot take part in the ${kind.name}: ${why}`, hint);
+  const refusal = (why: string) =>
+    reject("conflict", `node ${node} cannot take part in the ${kind.name}: ${why}`, `see: aether node show ${node}`);
   if (kind.executor === "member") return member === undefined || member.left ? refusal("it is no member") : null;
   if (agent === undefined || agentLifecycle(agent) !== "active") return refusal("it has no agent");
   if (agent.observeOnly) return observeOnlyRefusal(world, node);

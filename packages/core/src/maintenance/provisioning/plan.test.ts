@@ -1,8 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readyCluster } from "../../testing/rules-bench.ts";
+import { planProvisioning } from "./testing/plan-provisioning.ts";
 import { choosePlace } from "./zone-and-size.ts";
-import { planProvisioning, roomAgainMs, windowMs, type Act } from "./plan.ts";
+import { roomAgainMs, windowMs, type Act } from "./plan.ts";
 import { ModelledCloud, type Mishap } from "./testing/modelled-cloud.ts";
 
 const plan = (cloud: ModelledCloud): readonly Act[] => planProvisioning(cloud, cloud.settings, cloud.now);

@@ -110,10 +110,6 @@ export interface NodePlan {
   readonly nextAt: number;
 }
 
-/** The acts for all nodes. Pure. `now` is cluster time. */
-export const planProvisioning = (facts: ProvisioningFacts, settings: ProvisioningSettings, now: number): readonly Act[] =>
-  planNodes(facts, settings, now, "all").flatMap(({ act }) => act ?? []);
-
 /**
  * Plans for the named nodes, and reads the instance of no other. Members are the exception: only one is replaced at a time, so naming one
  * plans for all of them.

@@ -1,7 +1,7 @@
 /** Which lost member gets a new machine next. */
+import { isProvided } from "../../cluster/fence-levels/effective-levels.ts";
 import { Guards } from "../../fencing/fence/guards.ts";
 import { nextHealingStep } from "../../fencing/fence/healing.ts";
-import { isProvided } from "../../fencing/levels/state.ts";
 import { cloudInstances, type CloudInstanceRow } from "../../cluster/cloud-instance/state.ts";
 import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
 import type { Stored, World } from "../../kernel/world.ts";

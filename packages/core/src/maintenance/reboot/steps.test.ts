@@ -3,7 +3,8 @@ import { describe, expect, it } from "vitest";
 import { agentController } from "../../cluster/agent/controller.ts";
 import { AgentEvacuated } from "../../cluster/agent/events.ts";
 import { agents, type AgentRow } from "../../cluster/agent/state.ts";
-import { chosenBy, planRestore } from "../../cluster/backup-format/plan.ts";
+import { chosenBy } from "../../cluster/backup-format/plan.ts";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { registry } from "../../registry.ts";
 import { findOngoingWork } from "../restore/ongoing-work.ts";
 import { disruptionController } from "../disruption/decide.ts";
@@ -218,7 +219,7 @@ describe("a rolling reboot", () => {
     fleet.stuck.add("b");
     fleet.request({ atOnce: 2 });
     fleet.until(() => fleet.boots.get("a") === 1);
-    fleet.bench.try({ type: "CancelReboot", id });
+    fleet.bench.try({ type: "CancelOperation", id });
     fleet.until();
     expect(fleet.nodes).toEqual(["done on-duty 1", "skipped on-duty 0", "skipped on-duty 0"]);
   });
@@ -258,14 +259,14 @@ describe("a rolling reboot", () => {
 
   it("ends, and reboots no node twice, whatever else happens", () => {
     const node = fc.constantFrom("a", "b", "n2");
-    const act = fc.constantFrom("round", "round", "round", "lost", "reachable", "DrainAgent", "UndrainAgent", "CancelReboot");
+    const act = fc.constantFrom("round", "round", "round", "lost", "reachable", "DrainAgent", "UndrainAgent", "CancelOperation");
     const stories = fc.property(fc.array(fc.tuple(act, node), { maxLength: 25 }), (story) => {
       const fleet = new Fleet("a", "b", "n2");
       fleet.request({ atOnce: 2, drainMs: 30_000, bootMs: 30_000 });
       for (const [what, name] of story) {
         if (what === "round") fleet.round();
         else if (what === "lost" || what === "reachable") fleet.contact(name, what);
-        else fleet.bench.try({ type: what, id: what === "CancelReboot" ? id : name });
+        else fleet.bench.try({ type: what, id: what === "CancelOperation" ? id : name });
       }
       fleet.until();
       expect(Math.max(...fleet.boots.values())).toBeLessThanOrEqual(1);

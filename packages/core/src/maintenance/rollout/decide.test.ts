@@ -1,10 +1,12 @@
 /** When rollouts start, and which nodes they take. */
 import { describe, expect, it } from "vitest";
-import { chosenBy, planRestore } from "../../cluster/backup-format/plan.ts";
+import { chosenBy } from "../../cluster/backup-format/plan.ts";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { ApplyFleet } from "../../metal/fleet-file/commands.ts";
 import { changeToEvent } from "../../metal/fleet-file/decide.ts";
 import { planFleet } from "../../metal/fleet-file/plan.ts";
 import { faultsIn, fleetIn } from "../../metal/fleet-file/testing/files.ts";
+import { runsDesiredSystem } from "../../metal/machine/desired-system.ts";
 import { MachineRestored } from "../../metal/machine/events.ts";
 import { samples as machineSamples } from "../../metal/machine/testing/samples.ts";
 import { registry } from "../../registry.ts";
@@ -14,7 +16,7 @@ import { rolloutBlocked, systemDrift } from "./conditions.ts";
 import { pinBackup } from "./pins.ts";
 import type { RolloutOrder } from "./protocol.ts";
 import { showPlan, type RolloutPlanAnswer } from "./show.ts";
-import { mayReadSystem, pins, rollouts, runsDesiredSystem } from "./state.ts";
+import { mayReadSystem, pins, rollouts } from "./state.ts";
 import { digestOf, image, RolloutBench } from "./testing/rollout-bench.ts";
 
 const noSoak = 'soak = "0s"';

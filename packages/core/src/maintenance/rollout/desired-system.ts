@@ -1,8 +1,8 @@
 /** What a node should run, and what it does run. */
 import { offerOf } from "../../bundles/catalogue/state.ts";
+import { machineOfNode } from "../../cluster/fence-levels/effective-levels.ts";
 import { bundleLabel } from "./bundle-text.ts";
 import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
-import { machineOfNode } from "../../fencing/levels/state.ts";
 import type { Profile } from "../../kernel/labels.ts";
 import type { World } from "../../kernel/world.ts";
 import { machines } from "../../metal/machine/state.ts";

@@ -171,20 +171,6 @@ export function installedIdOf(installed: string): string {
   return attribute === undefined ? installed : systemIdOf({ driver: "nixos", flake, attribute });
 }
 
-/**
- * Whether the node runs its pin's or its deployment's system. `installed` names the system that its installer wrote. Undefined unless a
- * host deployment selects the node, and it has said what it runs.
- */
-export function runsDesiredSystem(world: World, node: string, installed: string): boolean | undefined {
-  const row = world.get(nodeSystems, node)?.row;
-  const pin = world.get(pins, node)?.row;
-  const system = world.get(hostDeployments, row?.deployment ?? "")?.row.system;
-  const running = row?.report?.running?.id;
-  if (system === undefined || running === undefined) return undefined;
-  const id = running === "installed" ? installedIdOf(installed) : running;
-  return id === (pin === undefined ? systemIdOf(system) : (pin.artifact ?? id));
-}
-
 type Named = readonly [name: string, deployment: HostDeployment];
 
 /** Where several select a node, the one with the most conditions has it; among those, the first by name. */
@@ -199,19 +185,6 @@ export const selects = (deployment: HostDeployment, profile: Profile, pool: stri
   (deployment.classes.length === 0 || deployment.classes.includes(profile.class)) &&
   (deployment.pool ?? pool) === pool &&
   hasLabels(profile.labels, deployment.labels);
-
-/**
- * Names the first user of an image, such as "node box1": a rollout that brings it, a pin, or a node that runs it or keeps it as its way
- * back.
- */
-export const findSystemUser = (world: World, digest: string): string | undefined =>
-  [
-    ...world.by(rollouts, "artifact", digest).map(({ id }) => `the rollout of ${id}`),
-    ...world.by(pins, "artifact", digest).map(({ id }) => `the pin of node ${id}`),
-    ...world
-      .by(nodeSystems, "artifact", digest)
-      .map(({ id, row }) => `${row.report?.running?.id === digest ? "" : "the way back of "}node ${id}`),
-  ][0];
 
 /** Whether the node is meant to run this artifact, or a rollout of its deployment brings it. Only then may its agent read it. */
 export function mayReadSystem(world: World, node: string, digest: string): boolean {

@@ -1,26 +1,19 @@
-/** Planning, applying and reading what fleet files declare. */
+/** Reading what fleet files declare. */
 import * as Schema from "effect/Schema";
-import { fileKeyOf } from "../objects/keys.ts";
 import { isPaused } from "../objects/state.ts";
-import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { privateField } from "../../kernel/private-fields.ts";
-import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
+import { consistency, Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
-import { ownedRefusal, ownerships } from "../../sources/ownership/state.ts";
 import { machines as machineTable } from "../machine/state.ts";
-import { ApplyFleet, applyFields, planFields } from "./commands.ts";
 import { allKinds, FleetSpec, readFleetSpec, kinds, objectText, specsIn, type Kind } from "./kinds.ts";
-import { planFleet, type FleetPlan } from "./plan.ts";
 import { machinesUsing, referencesIn } from "./references.ts";
 
 const Text = Schema.String;
 const KindName = Schema.Literals(allKinds);
 const Spec = privateField("objectSpec", Schema.Unknown) as Schema.Codec<object>;
-const objects = named("Fleet", FleetSpec);
-
 const Declared = named(
   "DeclaredObject",
   Schema.Struct({
@@ -39,19 +32,6 @@ const Declared = named(
 );
 export type Declared = typeof Declared.Type;
 
-/** `FleetPlan` in plan.ts explains the fields. */
-const Plan = named(
-  "FleetPlan",
-  Schema.Struct({
-    revision: Text,
-    changes: Schema.Array(Schema.Struct({ kind: KindName, name: Text, before: Schema.NullOr(Spec), after: Schema.NullOr(Spec) })),
-    faults: Schema.Array(Schema.Struct({ path: Schema.Array(Schema.Union([Text, Count])), message: Text, hint: Text })),
-    warnings: Schema.Array(Text),
-    rollouts: Schema.optionalKey(Schema.Array(Text)),
-    unlisted: Count,
-  }),
-);
-
 export const declarationRoutes = routeGroup(
   "declarations",
   "The objects of fleet files, with defaults filled in and sizes in bytes.",
@@ -62,30 +42,8 @@ export const declarationRoutes = routeGroup(
       roles: readers,
       summary: "All declared objects",
       query: consistency,
-      success: named("Declarations", Schema.Struct({ index: Count, objects })),
+      success: named("Declarations", Schema.Struct({ index: Count, objects: named("Fleet", FleetSpec) })),
       read: (world, { index }) => ({ index, objects: readFleetSpec(world) }),
-    }),
-    plan: route({
-      method: "POST",
-      path: "/v1/declarations/plan",
-      roles: ["operator"],
-      summary: "What applying these objects would change, and the revision of that plan",
-      description: "It changes nothing.",
-      payload: Schema.Struct({ ...planFields, objects }),
-      success: Plan,
-      read: (world, { payload }) => withOwnerFaults(world, planFleet(world, payload.objects, payload.prune)),
-    }),
-    apply: route({
-      method: "PUT",
-      path: "/v1/declarations",
-      roles: ["operator"],
-      summary: "Apply these objects in one entry, if their plan still has this revision",
-      description:
-        "New and changed host deployments are rolled out only with `rollOut`. The plan's `rollouts` tell what that does.",
-      payload: Schema.Struct({ ...applyFields, objects }),
-      success: Written,
-      command: (_world, { payload }) => ApplyFleet.unparsed("fleet", payload),
-      readFirst: true,
     }),
     list: route({
       method: "GET",
@@ -120,17 +78,6 @@ export const declarationRoutes = routeGroup(
     }),
   },
 );
-
-/** Adds what the owners' guard will refuse of `ApplyFleet`. */
-function withOwnerFaults(world: World, plan: FleetPlan): FleetPlan {
-  const owned = plan.changes.flatMap(({ kind, name, before, after }) => {
-    const stored = world.get(ownerships, `${kinds[kind].noun}/${name}`);
-    if (stored?.row.onDrift !== "refuse" || isSameJson(before, after)) return [];
-    const { message, hint } = ownedRefusal(stored.id, stored.row);
-    return { path: [fileKeyOf(kind), name], message, hint };
-  });
-  return { ...plan, faults: [...plan.faults, ...owned] };
-}
 
 function listDeclared(world: World, kind: Kind): readonly Declared[] {
   const fleet = readFleetSpec(world);

@@ -61,9 +61,3 @@ export function clashHold({ id, row }: MachineTx): Wait | null {
     next: `aether machine approve ${id}`,
   };
 }
-
-/** Names of the machines that have a part of this identity. */
-export const machinesSharing = (world: World, identity: MachineIdentity): readonly string[] =>
-  identityKeys(identity).flatMap((key) =>
-    world.countBy(machines, "identity", key) > sharersMax ? [] : world.by(machines, "identity", key).map(({ id }) => id),
-  );

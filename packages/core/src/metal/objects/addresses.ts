@@ -58,7 +58,12 @@ const fitness = ({ carrier, addresses }: Nic, calledFrom: string): number =>
  * A free address of a static network's range, or null. Those of the gateway, the name servers and fixed nodes are never free.
  * The search starts after the first `inUse` and wraps around, so that filling a range takes linear time.
  */
-export function allocateAddress(world: World, network: Network, isTaken: (address: string) => boolean, inUse = 0): string | null {
+export function allocateAddress(
+  world: World,
+  network: Network,
+  isTaken: (address: string) => boolean,
+  inUse: number,
+): string | null {
   const first = parseIp(network.static?.first ?? "");
   const last = parseIp(network.static?.last ?? "");
   if (first === null || last === null) return null;

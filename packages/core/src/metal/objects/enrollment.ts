@@ -1,9 +1,9 @@
 /** The objects that say which machine becomes which node. */
+import { labels } from "../../config/toml/keys.ts";
 import { realMac, realSerial, realUuid } from "../hardware/identity.ts";
 import {
   choice,
   defaulted,
-  labels,
   objectName,
   optional,
   required,

@@ -1,5 +1,6 @@
 /** The keys of `[host_deployments]`. */
 import * as Schema from "effect/Schema";
+import { labels } from "../../config/toml/keys.ts";
 import { LabelKey } from "../../kernel/labels.ts";
 import { privateField } from "../../kernel/private-fields.ts";
 import { MaintenanceWindow, WaveSize } from "../pace/fields.ts";
@@ -9,7 +10,6 @@ import {
   defaulted,
   duration,
   faultIf,
-  labels,
   list,
   objectName,
   oneFormOf,

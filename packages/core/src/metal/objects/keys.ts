@@ -9,7 +9,7 @@ import { word, type KeyText, type Value as PlainValue } from "../../config/toml/
 import { listOf } from "../../kernel/fields.ts";
 
 export type { Fault };
-export { choice, labels, truth, whole, word } from "../../config/toml/keys.ts";
+export { choice, truth, whole, word } from "../../config/toml/keys.ts";
 
 export const faultIf = (isWrong: boolean, path: Fault["path"], message: string, hint: string): readonly Fault[] =>
   isWrong ? [{ path, message, hint }] : [];

@@ -1,10 +1,10 @@
 /** The objects that say how machines are installed. With those of enrollment.ts and runtime.ts they are the fleet file's Schema. */
+import { labels } from "../../config/toml/keys.ts";
 import { RoleName } from "../role/fields.ts";
 import { ipText, isInSubnet, lastOf, parseIp, parseSubnet } from "../../kernel/ip.ts";
 import {
   choice,
   defaulted,
-  labels,
   list,
   objectName,
   oneFormOf,

@@ -1,4 +1,5 @@
 /** The objects that concern nodes once they run. */
+import { labels } from "../../config/toml/keys.ts";
 import { LabelKey } from "../../kernel/labels.ts";
 import { Pool } from "../../workloads/pool/events.ts";
 import { defaultPool } from "../../workloads/pool/state.ts";
@@ -7,7 +8,6 @@ import {
   defaulted,
   duration,
   faultIf,
-  labels,
   objectName,
   optional,
   table,

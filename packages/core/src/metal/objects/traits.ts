@@ -158,7 +158,6 @@ export function fromMetal3(name: string, written: unknown): readonly [string, un
 export const diskHints = table(diskTraits);
 export type DiskHints = StoredOf<typeof diskTraits>;
 export const nicSelector = table(nicTraits);
-export type NicSelector = StoredOf<typeof nicTraits>;
 
 /** The result of testing one condition on one disk, NIC or machine. */
 export interface Check {

@@ -4,8 +4,8 @@
  */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { clusters } from "../../cluster/cluster/state.ts";
+import { alertId, ruleOf, subjectOf } from "../../kernel/alert-id.ts";
 import { JudgeAlerts } from "../alert/commands.ts";
-import { alertId, ruleOf, subjectOf } from "../alert/names.ts";
 import { alerts, firingAlerts, silences } from "../alert/state.ts";
 import type { MemberFaults } from "../alert-rule/member-faults.ts";
 import { alertRuleTable, listRules, type Conditions, type Rule } from "../alert-rule/rules.ts";

@@ -3,10 +3,11 @@
  * a thing that the rule evaluates. Its level is 0 (ok), 1 (warning) or 2 (critical). Subjects beyond `separateMax` share one alert, the
  * overflow. Times are monotonic.
  */
+import { overflowSubject, alertId, subjectOf } from "../../kernel/alert-id.ts";
 import { JudgeAlerts, type Firing } from "../alert/commands.ts";
 import { subjectsMax, type Resolution, type Statement } from "../alert/events.ts";
 import { flapHoldMs } from "../alert/flapping.ts";
-import { alertId, matches, overflowSubject, overflowSummary, separateMax, subjectOf } from "../alert/names.ts";
+import { matches, overflowSummary, separateMax } from "../alert/names.ts";
 import { alerts, isCovered, silencePatterns, storedStatementOf, type AlertRow } from "../alert/state.ts";
 import type { Rule } from "../alert-rule/rules.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";

@@ -6,9 +6,10 @@
  * What a single client provokes does not count (delivery/routing/clients.ts).
  */
 import { failsForOneClient, failsForVisitors, withoutEachClient } from "../../delivery/routing/clients.ts";
+import { latencyBoundsMs } from "../../delivery/routing/latency.ts";
 import { isHttp, routeText } from "../../delivery/routing/plan.ts";
 import { routings, type RoutingRow } from "../../delivery/routing/state.ts";
-import { addTraffic, latencyBoundsMs, latencyQuantileMs, noTraffic } from "../../delivery/routing/traffic.ts";
+import { addTraffic, latencyQuantileMs, noTraffic } from "../../delivery/routing/traffic.ts";
 import type { Traffic } from "../../delivery/routing/traffic-shape.ts";
 import type { Finding, Severity } from "../../kernel/condition.ts";
 import { traceWork } from "../../scheduling/workload/trace.ts";

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { RuleName } from "../alert/events.ts";
 import { Severity } from "../../kernel/finding-shapes.ts";
-import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { defineEvent } from "../../kernel/define.ts";
 import { between, matching } from "../../kernel/fields.ts";
 import { ruleMeasureNames } from "../telemetry/measures.ts";
 import { Scope } from "../threshold/events.ts";
@@ -33,4 +33,3 @@ export const AlertRuleSet = defineEvent({ type: "AlertRuleSet", fields: { settin
 export const AlertRuleRemoved = defineEvent({ type: "AlertRuleRemoved", fields: {} });
 
 export const alertRuleEvents = [AlertRuleSet, AlertRuleRemoved];
-export type AlertRuleEvent = EventOf<(typeof alertRuleEvents)[number]>;

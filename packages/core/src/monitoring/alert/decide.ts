@@ -1,3 +1,4 @@
+import { alertId } from "../../kernel/alert-id.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { dueIds, reviewEach, type Controller } from "../../kernel/controller.ts";
@@ -5,7 +6,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { AcknowledgeAlerts, EndSilence, ExplainAlert, ForgetAlert, JudgeAlerts, SilenceAlerts, type Firing } from "./commands.ts";
 import * as events from "./events.ts";
-import { alertId, matches } from "./names.ts";
+import { matches } from "./names.ts";
 import { hasChangedOwner, noteApplication } from "./silenced-application.ts";
 import {
   alerts,

@@ -1,13 +1,8 @@
-/** Ids of alerts, and patterns over them. No imports: the command loads this alone. */
+/** Patterns over the ids of alerts. No imports: the command loads this alone. */
 
 /** This many subjects of a rule get an alert each. The others share one alert, called the overflow. */
 export const separateMax = 100;
-export const overflowSubject = "+more";
 export const remediesMax = 5;
-
-export const alertId = (rule: string, subject: string): string => `${rule}:${subject}`;
-export const ruleOf = (id: string): string => id.slice(0, id.indexOf(":"));
-export const subjectOf = (id: string): string => id.slice(id.indexOf(":") + 1);
 
 /** A rule's name stands for all its alerts. */
 export const asPattern = (text: string): string => (text.includes(":") ? text : `${text}:*`);

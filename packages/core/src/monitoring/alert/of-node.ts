@@ -1,8 +1,9 @@
 /** The alerts about nodes, for a map of the fleet. */
+import { nodeNouns } from "../../cluster/findings/findings-field.ts";
+import { subjectOf } from "../../kernel/alert-id.ts";
 import type { Severity } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { subjectOf } from "./names.ts";
-import { firingAlerts, nodeNouns, worse, type Alert } from "./state.ts";
+import { firingAlerts, worse, type Alert } from "./state.ts";
 
 export function nodesOfAlert({ id, row }: Pick<Alert, "id" | "row">): readonly string[] {
   if (!nodeNouns.has(row.noun)) return [];

@@ -1,6 +1,7 @@
+import { overflowSubject, ruleOf, subjectOf } from "../../kernel/alert-id.ts";
 import type { World } from "../../kernel/world.ts";
 import { flapHoldMs } from "./flapping.ts";
-import { matches, overflowSubject, ruleOf, subjectOf } from "./names.ts";
+import { matches } from "./names.ts";
 import type { AlertDetail, AlertShown, EpisodeShown, SilenceShown } from "./shapes.ts";
 import { alerts, episodesOf, firingAlerts, silences, statementOf, weightOf, type Alert, type Episode } from "./state.ts";
 import { argumentsOf } from "../../kernel/remedy.ts";

@@ -1,9 +1,9 @@
 /** A silence names a service or a workload by its id, and can outlast that. It must not hide the alerts of the next owner of this id. */
 import { services } from "../../delivery/application/state.ts";
+import { subjectOf } from "../../kernel/alert-id.ts";
 import type { World } from "../../kernel/world.ts";
 import { listApplicationNames, listOwnerNames } from "../../workloads/names/application-names.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { subjectOf } from "./names.ts";
 import { silences } from "./state.ts";
 
 /** The field for `SilenceSet`. */

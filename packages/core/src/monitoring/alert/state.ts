@@ -1,10 +1,10 @@
 /** An alert: what one rule has found about one subject. Its id is RULE:SUBJECT. */
+import { ruleOf, subjectOf } from "../../kernel/alert-id.ts";
 import type { Severity } from "../../kernel/condition.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { AlertChanged, AlertEvent, AlertRaised, Resolution, SilenceEvent, Statement } from "./events.ts";
-import type { ListedFindings } from "../../kernel/finding-shapes.ts";
-import { matches, overflowSubject, ruleOf, subjectOf } from "./names.ts";
+import { matches } from "./names.ts";
 import type { Cause } from "./cause.ts";
 
 /** The time from a raise to its resolution. */
@@ -72,37 +72,6 @@ export const firingAlerts = (world: World): readonly Alert[] => world.by(alerts,
 export function firingRow(world: World, id: string): AlertRow | undefined {
   const row = world.get(alerts, id)?.row;
   return row?.resolved === null ? row : undefined;
-}
-
-/** The field `findings` of a list's item: what fires about these things, the critical ones first. A silence hides none. */
-export function findingsField(
-  world: World,
-  things: readonly (readonly [noun: string, id: string])[],
-): { readonly findings?: ListedFindings } {
-  const firing = things.flatMap(([noun, id]) => [
-    ...world.by(alerts, "thing", `${noun}/${id}`),
-    ...world.by(alerts, "thing", `${noun}/${overflowSubject}`).filter(({ row }) => row.subjects.includes(id)),
-  ]);
-  const findings = firing.map(({ id, row }) => ({
-    rule: ruleOf(id),
-    severity: row.severity,
-    // An overflow's own summary names other subjects, which may be another tenant's.
-    summary: row.subjects.length === 0 ? row.summary : `${ruleOf(id)} fires`,
-  }));
-  findings.sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
-  return findings.length === 0 ? {} : { findings };
-}
-
-/** The nouns whose ids are names of nodes. Their domains import this file, so it cannot import their tables. */
-export const nodeNouns: ReadonlySet<string> = new Set(["agent", "instance", "node", "fence", "host-key", "machine"]);
-
-/** The field `findings` of a node or its entrance. */
-export function nodeFindingsField(world: World, node: string): { readonly findings?: ListedFindings } {
-  if (world.countBy(alerts, "state", "firing") === 0) return {};
-  return findingsField(
-    world,
-    Array.from(nodeNouns, (noun) => [noun, node] as const),
-  );
 }
 
 /** How many subjects it stands for. */

@@ -1,8 +1,9 @@
 /** The one list of what is wrong (docs/internals/monitoring/alerts.md). A finding that has lasted for its rule's time is stored as an alert. */
+import { alertId } from "../../kernel/alert-id.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { byName, type World } from "../../kernel/world.ts";
 import type { Statement } from "../alert/events.ts";
-import { alertId, matches } from "../alert/names.ts";
+import { matches } from "../alert/names.ts";
 import { showAlert, showStatementDetail } from "../alert/show.ts";
 import { alerts, firingAlerts, type Alert } from "../alert/state.ts";
 import { alertRuleTable, type Conditions } from "../alert-rule/rules.ts";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { CertificateWanted } from "../../delivery/certificate/events.ts";
 import { certificates } from "../../delivery/certificate/state.ts";
-import { makePlainWorld } from "../../kernel/plain-world.ts";
+import { makePlainWorld } from "../../kernel/testing/plain-world.ts";
 import { qualified } from "../../kernel/tenancy.ts";
 import { registry } from "../../registry.ts";
 import { maySeeThing } from "./visibility.ts";

@@ -4,7 +4,7 @@
  */
 import { backupsOf } from "../../cluster/backup-job/state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
-import { declaredFenceLevels, effectiveFenceLevels } from "../../fencing/levels/state.ts";
+import { declaredFenceLevels, effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
 import type { World } from "../../kernel/world.ts";
 import { findNewestBackupOutcome } from "../../storage/backup/newest-backup.ts";
 import { catalogOf } from "../../storage/backup/state.ts";

@@ -1,5 +1,6 @@
 /** What `aether health` says of fence devices that may be another host's. It is a note, so that an upgrade changes no script's exit code. */
-import { fencings, nodeOfMachine } from "../../fencing/levels/state.ts";
+import { nodeOfMachine } from "../../cluster/fence-levels/effective-levels.ts";
+import { fencings } from "../../fencing/levels/state.ts";
 import { unverifiedPositions, verifyCommand } from "../../fencing/levels/verified.ts";
 import type { World } from "../../kernel/world.ts";
 import { someOf } from "../alert/names.ts";

@@ -93,8 +93,7 @@ function withDeletion(world: World, alert: AlertShown): AlertShown {
   return { ...alert, summary, next, remedies };
 }
 
-/** Without `world`, joined alerts are listed by their ids. */
-export const reasonsOfAlerts = (audible: readonly AlertShown[], world?: World): readonly Reason[] =>
+export const reasonsOfAlerts = (audible: readonly AlertShown[], world: World): readonly Reason[] =>
   [...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap((group) => summariseAlerts(group, world));
 
 export function countAlerts(firing: readonly AlertShown[]): Verdict["alerts"] {
@@ -138,7 +137,7 @@ const separateReasonsMax = 3;
  * The reasons for one rule's alerts; more than a few are merged into one. The worst comes first, so that its remedies are
  * kept. One without a thing of its own comes last.
  */
-function summariseAlerts(group: readonly AlertShown[], world: World | undefined): readonly Reason[] {
+function summariseAlerts(group: readonly AlertShown[], world: World): readonly Reason[] {
   const sorted = orderByEffect(group).toSorted((a, b) => Number(a.thing === null) - Number(b.thing === null));
   const single = sorted.map((alert): Reason => {
     const {
@@ -158,7 +157,7 @@ function summariseAlerts(group: readonly AlertShown[], world: World | undefined)
   const others = someOf(
     sorted
       .slice(1, 1 + separateReasonsMax)
-      .map(({ subject, thing }) => (world && thing ? subjectName(world, thing.noun, subject) : subject)),
+      .map(({ subject, thing }) => (thing ? subjectName(world, thing.noun, subject) : subject)),
     separateReasonsMax,
     count - 1,
   );

@@ -1,7 +1,7 @@
 /** The parts of a verdict that the CLI also needs when no member gives one. It loads no schemas. */
+import { alertId } from "../../kernel/alert-id.ts";
 import type { Finding, Severity } from "../../kernel/condition.ts";
 import type { Reason, Verdict } from "./shapes.ts";
-import { alertId } from "../alert/names.ts";
 import { showStatementDetail } from "../alert/show.ts";
 import { statementOf } from "../alert/state.ts";
 import { orderByEffect } from "../finding/order.ts";

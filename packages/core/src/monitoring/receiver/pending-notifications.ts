@@ -1,6 +1,7 @@
 /** What a receiver has not been told. It follows from the rows alone, so every leader finds the same. */
+import { alertId, ruleOf, subjectOf } from "../../kernel/alert-id.ts";
 import { whenCharsMax, type Remedy } from "../alert/events.ts";
-import { alertId, overflowSummary, ruleOf, subjectOf } from "../alert/names.ts";
+import { overflowSummary } from "../alert/names.ts";
 import { alerts, episodesOf, isCovered, type Alert, type Episode } from "../alert/state.ts";
 import type { Severity } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";

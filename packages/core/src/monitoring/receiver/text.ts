@@ -1,5 +1,6 @@
 /** A message in plain words, and as the JSON of webhooks and commands. */
-import { overflowSubject, someOf, subjectOf } from "../alert/names.ts";
+import { overflowSubject, subjectOf } from "../../kernel/alert-id.ts";
+import { someOf } from "../alert/names.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import type { Group, Message } from "./events.ts";
 import type { Incidents } from "./incidents.ts";

@@ -2,8 +2,8 @@
  * Reads from an aftermath what has become of a subject's own instances. One ready instance is enough to serve, but a group with `[peers]`
  * needs its majority, and a service with the role `primary` needs an instance that holds it.
  */
+import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
 import { fences } from "../../fencing/fence/state.ts";
-import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isUnheard, tallyText } from "../../workloads/auction/reasons.ts";
 import { auctions } from "../../workloads/auction/state.ts";

@@ -2,6 +2,7 @@
 import { lostMs, relayMs, suspectedMs } from "../../cluster/agent-protocol/times.ts";
 import { AgentLost } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
+import { isVerified } from "../../cluster/fence-levels/effective-levels.ts";
 import { NodeSuspected } from "../../cluster/member/events.ts";
 import { members } from "../../cluster/member/state.ts";
 import { AllowFailover, RecordFenceOff, RecordLeaseExpiry, ReviewFences, StartFenceLevel } from "../../fencing/fence/commands.ts";
@@ -10,8 +11,7 @@ import { nextStartTime } from "../../fencing/fence/review.ts";
 import { fences } from "../../fencing/fence/state.ts";
 import type { Step } from "../../fencing/fence/steps.ts";
 import { readingsApartMs } from "../../fencing/fence/times.ts";
-import { fenceLevelsMax } from "../../fencing/levels/levels.ts";
-import { isVerified } from "../../fencing/levels/state.ts";
+import { fenceLevelsMax } from "../../cluster/fence-levels/levels.ts";
 import type { Stage } from "./stage.ts";
 import { findFailoverWait } from "../../fencing/fence/failover.ts";
 

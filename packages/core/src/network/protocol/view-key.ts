@@ -2,7 +2,7 @@
 import { viewKey } from "../../kernel/view-key.ts";
 import type { Group } from "../policy/groups.ts";
 
-export type { NetworkMode, NetworkSettings } from "../../config/network-settings.ts";
+export type { NetworkSettings } from "../../config/network-settings.ts";
 
 /** WireGuard's public keys, in Base64. Each interface has its own, so that they can be rotated one after the other. */
 export interface PublicKeys {

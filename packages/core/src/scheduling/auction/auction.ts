@@ -125,7 +125,7 @@ export class WorkloadAuction {
    * Auctions one instance. Returns null when the instance is placed, or has got a successor. With `isPatient`, the auction fails while the
    * node where the instance has room has not been heard, so that a later batch can have that node's bid.
    */
-  place(pending: PendingInstance, isPatient = false): Failure | null {
+  place(pending: PendingInstance, isPatient: boolean): Failure | null {
     this.#chargeOwnRoom(pending, -1);
     const failure = this.#auction(pending, isPatient);
     // Only a new placement takes over the room that the instance has.

@@ -27,7 +27,7 @@ export function* proposeMoves(
   instances: readonly Movable[],
   answers: Answers,
   gainMin: number,
-  spreadsAll = false,
+  spreadsAll: boolean,
 ): Generator<Move | null> {
   const simulation = new Simulation(world, answers, spreadsAll);
   let left = instances.flatMap((instance) => {

@@ -38,7 +38,7 @@ const limits = { instances: 500, pairs: 250_000, needs: 64, rows: 20_000 };
 /** Load from outside of Aether comes and goes, so an instance that was moved is not moved again for this long. */
 export const restMs = 600_000;
 
-export function shortlist(world: World, answers: Answers, now: number, liveOnly = false): Shortlist {
+export function shortlist(world: World, answers: Answers, now: number, liveOnly: boolean): Shortlist {
   const nodes = fullestFirst(world, answers);
   const instancesMax = Math.min(limits.instances, limits.pairs / nodes.length);
   const instances = new Array<Movable>();

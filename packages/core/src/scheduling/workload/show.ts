@@ -11,6 +11,7 @@
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
+import { findingsField } from "../../cluster/findings/findings-field.ts";
 import { auctionId } from "../../workloads/auction/events.ts";
 import { Tallies, tallyText } from "../../workloads/auction/reasons.ts";
 import { auctions } from "../../workloads/auction/state.ts";
@@ -59,7 +60,6 @@ import { minAvailableOf } from "../../workloads/workload/stopped-instances.ts";
 import { rolesField } from "../../workloads/placement/roles.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
-import { findingsField } from "../../monitoring/alert/state.ts";
 import { faultField } from "../../storage/volume/fault.ts";
 import { keepsRootDisk, showRootDisks } from "../../workloads/placement/own-files.ts";
 import { hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";

@@ -9,7 +9,7 @@ import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { sitePhase } from "../status/status.ts";
 import { factsConditions } from "./conditions.ts";
 import type { Facts } from "./events.ts";
-import { drbdOf } from "./fresh.ts";
+import { factsOf } from "./fresh.ts";
 import { nodeFacts } from "./state.ts";
 import { deviceWith, healthyBond } from "./testing/samples.ts";
 
@@ -65,14 +65,14 @@ describe("facts", () => {
 
   it("are unknown during a silence, and after it until the node has reported again", () => {
     contact("a", "suspected");
-    expect([drbdOf(bench.world, "a"), sitePhase(bench.world)]).toEqual([{ unknown: "its agent is suspected" }, "degraded"]);
+    expect([factsOf(bench.world, "a").drbd, sitePhase(bench.world)]).toEqual([{ unknown: "its agent is suspected" }, "degraded"]);
     expect(findings("a")[0]?.found).toBe("unknown");
     contact("b", "suspected");
     expect(sitePhase(bench.world)).toBe("unknown");
     contact("a", "reachable");
-    expect(drbdOf(bench.world, "a")).toHaveProperty("unknown");
+    expect(factsOf(bench.world, "a").drbd).toHaveProperty("unknown");
     report("a");
-    expect(drbdOf(bench.world, "a")).toEqual([deviceWith()]);
+    expect(factsOf(bench.world, "a").drbd).toEqual([deviceWith()]);
   });
 
   it("keep a split brain through a restart of the agent and a failed reading, until the copies replicate", () => {

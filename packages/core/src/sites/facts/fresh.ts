@@ -42,4 +42,3 @@ function withoutAbsentPeers(world: World, facts: Facts): Facts {
 }
 
 export const bondsOf = (world: World, node: string): Facts["bonds"] => factsOf(world, node).bonds;
-export const drbdOf = (world: World, node: string): Facts["drbd"] => factsOf(world, node).drbd;

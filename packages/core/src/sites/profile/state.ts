@@ -22,13 +22,3 @@ export function snapshotPolicyOf(world: World) {
   const policy = profileOf(world)?.snapshots;
   return policy && { snapshotSchedule: normaliseSchedule(policy.schedule, policy.timeZone), keepSnapshots: policy.keep };
 }
-
-/** A host deployment's terms for a trial, made as strict as the profile's. */
-export function withBootPolicy(world: World, asked: Required<EdgeProfile["boot"]>): Required<EdgeProfile["boot"]> {
-  const { attempts = Infinity, confirmWithinMs = Infinity, rollback = false } = profileOf(world)?.boot ?? {};
-  return {
-    attempts: Math.min(asked.attempts, attempts),
-    confirmWithinMs: Math.min(asked.confirmWithinMs, confirmWithinMs),
-    rollback: asked.rollback || rollback,
-  };
-}

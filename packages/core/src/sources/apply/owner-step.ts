@@ -5,7 +5,7 @@ import { kindNamed } from "../object/kinds.ts";
 import { idOf, objectText, type Named } from "../object/object.ts";
 import { findOwnership, decideDrift, moveOwnership, tenantOfSpec } from "../ownership/decide.ts";
 import { DriftRecorded, OwnerRemoved, OwnerSet } from "../ownership/events.ts";
-import { ownedRefusal } from "../ownership/state.ts";
+import { ownedRefusal } from "../ownership/refusal.ts";
 import type { Attempt } from "./attempt.ts";
 import { ApplyObjects, type ApplyRequest } from "./commands.ts";
 import { asNamedNow } from "../object/renames.ts";

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { planRestore } from "../../cluster/backup-format/plan.ts";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import type { WantedThing } from "../../cluster/backup-format/thing-files.ts";
 import { ClusterConfigured } from "../../cluster/cluster/events.ts";
 import { registry } from "../../registry.ts";

@@ -5,7 +5,7 @@ import { defaultLimits } from "../../delivery/ingress/limits.ts";
 import { headerBytesRange, limitMsRange } from "../../delivery/ingress/bounds.ts";
 import { defaultSettings, EntranceSettings, VirtualAddress } from "../../delivery/ingress/settings.ts";
 import { entrancesMax } from "../../delivery/ingress/state.ts";
-import { FenceLevel, fenceLevelsMax, httpsAccess } from "../../fencing/levels/levels.ts";
+import { FenceLevel, fenceLevelsMax, httpsAccess } from "../../cluster/fence-levels/levels.ts";
 import { between, Index, listOf } from "../../kernel/fields.ts";
 import { nodeName } from "../../kernel/grammar.ts";
 import { parseCpuMillis } from "../../kernel/text/parse-amount.ts";

@@ -1,6 +1,7 @@
 /** A commit waits for a person if it puts data or a service at stake. */
 import { describe, expect, it } from "vitest";
-import { planRestore, chosenBy } from "../../cluster/backup-format/plan.ts";
+import { chosenBy } from "../../cluster/backup-format/plan.ts";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { registry } from "../../registry.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";

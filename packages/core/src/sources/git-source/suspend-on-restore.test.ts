@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { chosenBy, planRestore } from "../../cluster/backup-format/plan.ts";
+import { chosenBy } from "../../cluster/backup-format/plan.ts";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { services } from "../../delivery/application/state.ts";
 import { byName } from "../../kernel/world.ts";
 import { registry } from "../../registry.ts";

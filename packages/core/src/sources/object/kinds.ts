@@ -1,13 +1,14 @@
 /** Every kind of object, in the order in which a plan declares them: each may refer to those above it. */
 import * as Schema from "effect/Schema";
+import { keyOf } from "../../cluster/fence-levels/effective-levels.ts";
 import { CloseEntrance, OpenEntrance } from "../../delivery/ingress/commands.ts";
 import { defaultLimits } from "../../delivery/ingress/limits.ts";
 import { EntranceSettings } from "../../delivery/ingress/settings.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { SetFenceLevels } from "../../fencing/levels/commands.ts";
 import { FenceLevels } from "../../fencing/levels/events.ts";
-import type { FenceLevel } from "../../fencing/levels/levels.ts";
-import { fencings, keyOf } from "../../fencing/levels/state.ts";
+import type { FenceLevel } from "../../cluster/fence-levels/levels.ts";
+import { fencings } from "../../fencing/levels/state.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { Table, World } from "../../kernel/world.ts";

@@ -9,7 +9,8 @@ import { kindNamed } from "../object/kinds.ts";
 import { idOf, objectText, parseId, type Named } from "../object/object.ts";
 import { RemoveOwner } from "./commands.ts";
 import { DriftRecorded, OwnerRemoved, OwnerSet } from "./events.ts";
-import { ownedRefusal, ownerships, type OwnershipRow } from "./state.ts";
+import { ownedRefusal } from "./refusal.ts";
+import { ownerships, type OwnershipRow } from "./state.ts";
 
 export const ownershipRules = [
   RemoveOwner.decidedBy((world, { id }, context) => {

@@ -4,7 +4,7 @@ import { dayMs } from "../../kernel/person.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { ApplyRequest } from "../apply/commands.ts";
 import type { ProposalEvent, ProposedChange } from "./events.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 
 interface Submission {
   readonly author: string;

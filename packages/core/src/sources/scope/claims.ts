@@ -9,7 +9,7 @@ import { listOverlapping } from "../../delivery/routing/change.ts";
 import { anyHost, isHttp } from "../../delivery/routing/plan.ts";
 import type { Route } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
-import { coversApplication, type AccessScope } from "../../identity/scope/patterns.ts";
+import { coversApplication, type AccessScope } from "../../kernel/access-rights.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
 import type { World } from "../../kernel/world.ts";

@@ -15,7 +15,7 @@ import {
   RestartWorkloadInstance,
 } from "../../delivery/application/commands.ts";
 import { services } from "../../delivery/application/state.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 import { scopeOfCaller, outsideScope } from "../../identity/scope/rights.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";

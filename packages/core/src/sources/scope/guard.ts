@@ -9,7 +9,7 @@ import { readCopy, type Part } from "../../delivery/copies/parts.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { deploymentId } from "../../delivery/release/release.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 import { scopeOf, scopeOfCaller, outsideScope } from "../../identity/scope/rights.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";

@@ -7,7 +7,7 @@ import { services, type Service } from "../../delivery/application/state.ts";
 import { cloudCertificates, cloudCertificatesMax } from "../../delivery/cloud-certificate/state.ts";
 import { readCopy, type Part } from "../../delivery/copies/parts.ts";
 import { isHttp } from "../../delivery/routing/plan.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { artifacts, artifactsMax } from "../../workloads/artifact/state.ts";

@@ -1,6 +1,6 @@
 /** What a scope would open besides its applications, because they have it already. Whoever grants the scope is told. */
 import { readCopy } from "../../delivery/copies/parts.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 import type { Reach } from "../../identity/operator/routes.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World, Stored } from "../../kernel/world.ts";

@@ -5,7 +5,7 @@
 import { listExpectedNodes } from "../../delivery/application/per-node.ts";
 import { services } from "../../delivery/application/state.ts";
 import { readCopy, type Part } from "../../delivery/copies/parts.ts";
-import type { AccessScope, ResourceQuota } from "../../identity/scope/patterns.ts";
+import type { AccessScope, ResourceQuota } from "../../kernel/access-rights.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";

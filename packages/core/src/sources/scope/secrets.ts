@@ -1,6 +1,6 @@
 /** The secrets that somebody with a scope may set, and name for the first time. */
 import { theCluster } from "../../cluster/cluster/state.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import { confineWorld } from "../../workloads/scope/confined-world.ts";

@@ -1,3 +1,4 @@
+import { findingsField } from "../../cluster/findings/findings-field.ts";
 import type { World } from "../../kernel/world.ts";
 import { unbound, type Volume } from "./state.ts";
 import { estimateLossMs, isResponding, promotionRefusal, usersOfVolume } from "../failover/volume-failover.ts";
@@ -18,7 +19,6 @@ import { hasLimit, usedBytesOf } from "./usage.ts";
 import { keptUntil, spareRole, volumeMigrations } from "../../migration/volume/state.ts";
 import { copyOn } from "../drbd/state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
-import { findingsField } from "../../monitoring/alert/state.ts";
 import { volumeFailsOver } from "../failover/automatic.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";

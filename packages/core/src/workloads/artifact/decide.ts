@@ -1,5 +1,4 @@
 /** The rules of artifacts. An artifact's id is the digest of its bytes. It has tags, each NAME:VERSION, and is gone with its last tag. */
-import { findSystemUser } from "../../maintenance/rollout/state.ts";
 import { pinnedBy } from "../../metal/objects/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
@@ -11,6 +10,7 @@ import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./event
 import { noArtifact } from "./find.ts";
 import { isBlobTag, shortDigest, tagText } from "./names.ts";
 import { artifacts, artifactsMax, expiryOf, installedBy, isInUse, tagsFor, findUsers } from "./state.ts";
+import { findSystemUser } from "./system-users.ts";
 
 const tagsMax = 100;
 const tenantTagsMax = 500;
@@ -81,7 +81,7 @@ export const artifactRules = [
 ];
 
 /** Why these bytes cannot have this tag, or null. An upload asks before it sends them. */
-export function tagRefusal(world: World, digest: string, tag: NewTag, bytes = 0): Rejection | null {
+export function tagRefusal(world: World, digest: string, tag: NewTag, bytes: number): Rejection | null {
   const [owner] = world.by(artifacts, "tag", tagText(tag));
   if (owner?.id === digest) return null;
   if (owner !== undefined)

@@ -4,7 +4,6 @@ import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { deployments } from "../../delivery/deployment/state.ts";
 import { machines } from "../../metal/machine/state.ts";
-import { findSystemUser } from "../../maintenance/rollout/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { installProfiles } from "../../metal/objects/state.ts";
 import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
@@ -12,6 +11,7 @@ import { workloads } from "../workload/state.ts";
 import type { ArtifactEvent, Tag } from "./events.ts";
 import { listArtifactsOfSnapshot, listNeededArtifacts } from "./needed.ts";
 import { isBlobTag, shortDigest, tagText } from "./names.ts";
+import { findSystemUser } from "./system-users.ts";
 
 export interface ArtifactRow {
   readonly bytes: number;

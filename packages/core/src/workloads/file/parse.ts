@@ -12,8 +12,8 @@ import { misspelling } from "./misspelt-reference.ts";
 import { WorkloadReader, type FileEnvironment } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { slippedKeyWarnings } from "./slipped-keys.ts";
-import { inferKind, toSpec, type Pinned } from "./to-spec.ts";
-import { wantsKeptRootDisk } from "./dependent-defaults.ts";
+import { toSpec, type Pinned } from "./to-spec.ts";
+import { wantsKeptRootDisk, inferKind } from "./dependent-defaults.ts";
 
 /** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
 export interface Source {

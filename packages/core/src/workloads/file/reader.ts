@@ -7,11 +7,12 @@ import { isTable, type Table } from "../../config/toml/file.ts";
 import { exampleHint, TableReader } from "../../config/toml/reader.ts";
 import { unquoted } from "../../kernel/text/parse-amount.ts";
 import { isSopsValue, sopsValueHint } from "../../kernel/text/sops-text.ts";
+import type { Section } from "../spec/keys/declaration.ts";
 import { rootKeys } from "../spec/keys/table.ts";
 import { EnvFiles } from "./env-file.ts";
 import type { IncludedText } from "./included-text.ts";
 import { interpolate } from "./interpolate.ts";
-import { headerOf, topKeys, type Decoded, type Key, type Keys, type Section, type WorkloadFile } from "./schema.ts";
+import { headerOf, topKeys, type Decoded, type Key, type Keys, type WorkloadFile } from "./schema.ts";
 import { moveUp } from "./slipped-keys.ts";
 import { explainUnknownKey } from "./synonyms.ts";
 

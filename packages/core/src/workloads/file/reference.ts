@@ -2,7 +2,9 @@
 import { renderKeyTable } from "../../config/toml/reference.ts";
 import { containerKeys } from "../spec/keys/container.ts";
 import type { TenantAccess, WorkloadKeys } from "../spec/keys/declaration.ts";
-import { headerOf, machineKeys, placingKeys, runKeys, sections, sectionsByName, topKeys } from "./schema.ts";
+import { machineKeys } from "../spec/keys/machine.ts";
+import { placingKeys, runKeys } from "../spec/keys/run.ts";
+import { headerOf, sections, sectionsByName, topKeys } from "./schema.ts";
 
 export const generatedMark = "<!-- The rest is generated from packages/core/src/workloads/spec/keys. -->";
 

@@ -5,9 +5,7 @@
 import type { Keys, Section } from "../spec/keys/declaration.ts";
 import { sections, topKeys } from "../spec/keys/table.ts";
 
-export type { Key, Keys, Section } from "../spec/keys/declaration.ts";
-export { machineKeys } from "../spec/keys/machine.ts";
-export { placingKeys, runKeys } from "../spec/keys/run.ts";
+export type { Key, Keys } from "../spec/keys/declaration.ts";
 export { sections, topKeys };
 
 export const sectionsByName: ReadonlyMap<string, Section> = new Map(Object.entries(sections));

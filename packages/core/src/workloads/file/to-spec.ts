@@ -21,8 +21,6 @@ import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { hasMachineSettings, withDependentDefaults } from "./dependent-defaults.ts";
 import type { WorkloadFile } from "./schema.ts";
 
-export { inferKind, machineKeyIn } from "./dependent-defaults.ts";
-
 type Artifact = NonNullable<Template["artifact"]>;
 type Draft<T> = { -readonly [Field in keyof T]: T[Field] };
 

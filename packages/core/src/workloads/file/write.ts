@@ -9,12 +9,13 @@ import { withImageTag } from "../spec/image-tag.ts";
 import { containerKeys, containerSections } from "../spec/keys/container.ts";
 import { loadKeys } from "../spec/keys/convert.ts";
 import type { Declarations, WorkloadSection } from "../spec/keys/declaration.ts";
+import { machineKeys } from "../spec/keys/machine.ts";
 import { exportOrder, inOrder } from "../spec/keys/released-order.ts";
 import { rootKeys } from "../spec/keys/table.ts";
 import { referenceForm } from "../spec/references.ts";
 import { requiresVolumesByDefault } from "../spec/required-volumes.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { machineKeys, sections, sectionsByName, topKeys, type Key, type Keys, type WorkloadFile } from "./schema.ts";
+import { sections, sectionsByName, topKeys, type Key, type Keys, type WorkloadFile } from "./schema.ts";
 import { toSpec, type Pinned } from "./to-spec.ts";
 
 type Artifact = NonNullable<Template["artifact"]>;

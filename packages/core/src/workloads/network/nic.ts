@@ -1,7 +1,8 @@
 /** A bridged NIC as its placement has it. */
 import * as Schema from "effect/Schema";
 import { between, listOf, matching } from "../../kernel/fields.ts";
-import { Ipv4, Name, UnicastMac } from "../spec/spec.ts";
+import { UnicastMac } from "../spec/keys/stored-values.ts";
+import { Ipv4, Name } from "../spec/spec.ts";
 
 const optional = Schema.optionalKey;
 

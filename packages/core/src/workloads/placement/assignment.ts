@@ -1,6 +1,7 @@
 /** A placement as its node's view has it, under "placement/ID". */
 import type { Reservation } from "../bid/protocol.ts";
-import type { ReloadSignal, Template } from "../spec/spec.ts";
+import type { ReloadSignal } from "../spec/keys/stored-values.ts";
+import type { Template } from "../spec/spec.ts";
 import type { Admission } from "./events.ts";
 import type { Nic } from "../network/nic.ts";
 

@@ -3,7 +3,7 @@
  * members cannot disagree on it, whatever changes while they are apart.
  */
 import { agents } from "../../cluster/agent/state.ts";
-import { effectiveFenceLevels, isVerified } from "../../fencing/levels/state.ts";
+import { effectiveFenceLevels, isVerified } from "../../cluster/fence-levels/effective-levels.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { poolOf, poolRules } from "../pool/state.ts";
 import { isSingleton, isTiedToNode, type WhenCutOff } from "../spec/lease.ts";

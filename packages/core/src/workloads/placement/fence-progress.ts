@@ -5,7 +5,7 @@
  */
 import * as Schema from "effect/Schema";
 import { agents } from "../../cluster/agent/state.ts";
-import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
+import { effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
 import type { World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { poolOf } from "../pool/state.ts";

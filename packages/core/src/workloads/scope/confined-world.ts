@@ -8,7 +8,7 @@
 import { certificates, acmeServers } from "../../delivery/certificate/state.ts";
 import { cloudCertificates } from "../../delivery/cloud-certificate/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
-import type { AccessScope } from "../../identity/scope/patterns.ts";
+import type { AccessScope } from "../../kernel/access-rights.ts";
 import { scopeOfCaller } from "../../identity/scope/rights.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { tableName, type Confinement, type Stored, type Table, type TableName, type World } from "../../kernel/world.ts";

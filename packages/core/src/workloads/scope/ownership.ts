@@ -1,6 +1,6 @@
 /** What belongs to the applications of a scope (docs/internals/identity/access-scopes.md). Nothing of a tenant does, whatever its name. */
 import { services } from "../../delivery/application/state.ts";
-import { coversApplication, matchesPattern, type AccessScope } from "../../identity/scope/patterns.ts";
+import { coversApplication, matchesPattern, type AccessScope } from "../../kernel/access-rights.ts";
 import { rightsTag } from "../../identity/scope/rights.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";

@@ -4,7 +4,7 @@
  */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { catalogOf, catalogs, findWorkingPassword } from "../../storage/backup/state.ts";
+import { catalogOf, catalogs } from "../../storage/backup/state.ts";
 import { isOpen, repositoryTenantOf, usesRepository, volumeJobs } from "../../storage/job/state.ts";
 import {
   backupRepositories,
@@ -25,6 +25,7 @@ import { secrets } from "./state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { backupPolicyOf, defaultPolicyOf } from "../spec/default-backup.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
+import { findWorkingPassword } from "./working-password.ts";
 
 interface Use {
   readonly volume: string;

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
+import { planRestore } from "../../cluster/backup-format/testing/plan-restore.ts";
 import { ClusterConfigured } from "../../cluster/cluster/events.ts";
-import { chosenBy, planRestore } from "../../cluster/backup-format/plan.ts";
+import { chosenBy } from "../../cluster/backup-format/plan.ts";
 import { registry, secretGrants } from "../../registry.ts";
 import { readyCluster } from "../../testing/rules-bench.ts";
 import { specOf } from "../spec/testing/specs.ts";

@@ -5,7 +5,7 @@ import { inOrder, storedOrder } from "./keys/released-order.ts";
 import { referencesIn } from "./secrets.ts";
 
 export { BackupPolicy, Repository } from "./keys/backup.ts";
-export { HostKey, Location, Method, Region, Schedule, SecretReference } from "./keys/stored-values.ts";
+export { Location, Schedule, SecretReference } from "./keys/stored-values.ts";
 
 /** How a `[backup]` without keys is stored. `backupPolicyOf` gives the values that are in force. */
 export const defaultBackupPolicy = inOrder(storedOrder.backup, {

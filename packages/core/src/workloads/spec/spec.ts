@@ -13,26 +13,7 @@ import { MountOptions, Name, VolumeDriver, VolumeLocation } from "./keys/stored-
 import { rootKeys, sections } from "./keys/table.ts";
 
 export { Replication } from "./keys/data.ts";
-export type { WantedNic } from "./keys/machine.ts";
-export {
-  Bytes,
-  ContainerImage,
-  Digest,
-  Ipv4,
-  Kind,
-  MountOptions,
-  Name,
-  ReloadSignal,
-  replicasMax,
-  SecretReaction,
-  UnicastMac,
-  User,
-  VolumeDriver,
-  VolumeLocation,
-  VolumeSource,
-  WantedAddress,
-  WorkloadType,
-} from "./keys/stored-values.ts";
+export { Bytes, Digest, Ipv4, MountOptions, Name, VolumeDriver, VolumeLocation } from "./keys/stored-values.ts";
 
 /** The largest size of a spec, as JSON. */
 export const specBytesMax = 96 * 1024;

@@ -4,7 +4,8 @@ import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, NodeName, text } from "../../kernel/fields.ts";
 import { madeFields } from "../placement/events.ts";
-import { ContainerImage, Digest, Name, VolumeStorage } from "../spec/spec.ts";
+import { ContainerImage } from "../spec/keys/stored-values.ts";
+import { Digest, Name, VolumeStorage } from "../spec/spec.ts";
 
 const optional = Schema.optionalKey;
 

@@ -3,7 +3,8 @@ import { GroupName } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, matching } from "../../kernel/fields.ts";
 import { Capability, DevicePath, SysctlName } from "../spec/container.ts";
-import { Kind, Name } from "../spec/spec.ts";
+import { Kind } from "../spec/keys/stored-values.ts";
+import { Name } from "../spec/spec.ts";
 
 const limit = Schema.optionalKey(Index);
 

@@ -4,7 +4,8 @@ import { Tally } from "../auction/events.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { Exit, Health, PowerCuts } from "../placement/report.ts";
 import { phases } from "../placement/transitions.ts";
-import { Kind, WorkloadSpec, WorkloadType } from "../spec/spec.ts";
+import { Kind, WorkloadType } from "../spec/keys/stored-values.ts";
+import { WorkloadSpec } from "../spec/spec.ts";
 import { NicShown } from "../network/show.ts";
 import { ListedFindings } from "../../kernel/finding-shapes.ts";
 

@@ -11,7 +11,7 @@ import { accessRefusal, allOperators } from "@aether/core/internal/cluster/clust
 import type { EventStore } from "@aether/store/internal/types";
 import { adminFromFile, readFurtherAdminSources } from "@aether/system/internal/admin-from-file";
 import type { PeerIdentity } from "./certificate-identity.ts";
-import { pickRights, type Rights } from "@aether/core/internal/identity/scope/patterns";
+import { pickRights, type Rights } from "@aether/core/internal/kernel/access-rights";
 import { rightsOf } from "@aether/core/internal/identity/scope/rights";
 
 /** Connections are checked this long after a logout, so that the person gets the answer before their connection is closed. */

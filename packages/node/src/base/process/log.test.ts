@@ -22,10 +22,8 @@ describe("the daemon's log", () => {
       (l) => lines.push(l),
       () => at,
       { node: "n1" },
-    )
-      .with({ member: 2 })
-      .error("fatal", { code: 70 });
-    expect(lines).toEqual(["2026-11-21T12:00:00.123Z error fatal node=n1 member=2 code=70"]);
+    ).error("fatal", { code: 70 });
+    expect(lines).toEqual(["2026-11-21T12:00:00.123Z error fatal node=n1 code=70"]);
   });
 
   it("outlives a disk without space, and says how many lines it lost", () => {

@@ -13,8 +13,6 @@ export interface Log {
   info(event: string, fields?: Fields): void;
   warn(event: string, fields?: Fields): void;
   error(event: string, fields?: Fields): void;
-  /** The same log with fields that every line carries. */
-  with(fields: Fields): Log;
 }
 
 /** Longest value written; what is cut shows as `…`. */
@@ -44,7 +42,6 @@ export function makeLog(write: (line: string) => void, now: () => Date, base: Fi
     info: (event, fields) => emit("info", event, fields),
     warn: (event, fields) => emit("warn", event, fields),
     error: (event, fields) => emit("error", event, fields),
-    with: (fields) => makeLog(write, now, { ...base, ...fields }),
   };
 }
 

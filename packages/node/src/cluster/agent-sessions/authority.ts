@@ -26,7 +26,7 @@ const isP256 = (key: KeyObject): boolean => key.asymmetricKeyDetails?.namedCurve
 export function keepAuthority(
   clusterId: string,
   open: () => Promise<ClusterCa>,
-  version: () => unknown = () => 0,
+  version: () => unknown,
 ): () => Promise<Authority> {
   let kept: Promise<Authority> | null = null;
   let keptVersion: unknown;

@@ -1,4 +1,4 @@
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { expect, it } from "vitest";
 import { Questions } from "./questions.ts";
 import type { Session } from "./session.ts";

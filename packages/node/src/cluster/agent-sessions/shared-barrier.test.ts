@@ -1,4 +1,4 @@
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { expect, it } from "vitest";
 import { sharedBarrier } from "./shared-barrier.ts";
 

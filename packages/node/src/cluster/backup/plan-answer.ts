@@ -81,16 +81,9 @@ function planOrder(registry: Registry): (a: Named, b: Named) => number {
   return (a, b) => place(a.noun) - place(b.noun) || byText(a.id, b.id);
 }
 
-export const inOrder = <T extends Named>(registry: Registry, things: readonly T[]): T[] => things.toSorted(planOrder(registry));
-
 /** Sorts in slices of time, so that a member's event loop keeps running. */
 export const orderInTurns = <T extends Named>(registry: Registry, things: readonly T[]): Promise<T[]> =>
   readTurns.run(sortSteps<T>(things, planOrder(registry)));
-
-export const planAnswer = (...[plan, range]: Parameters<typeof planSummary>): Omit<typeof shapes.BackupPlan.Type, "index"> => ({
-  ...planSummary(plan, range),
-  digest: planDigest(plan),
-});
 
 export function planSummary(
   plan: ShownPlan,

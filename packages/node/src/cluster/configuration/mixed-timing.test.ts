@@ -1,6 +1,6 @@
 /** The rule of core/config/raft-timing.ts, on real consensus: timings that fit may meet in one cluster, others may not. */
 import { raftDefaults, timingsFit, timingSteps, type RaftTiming } from "@aether/core/internal/config/raft-timing";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { Cluster } from "@aether/raft/internal/driver/testing/cluster";
 import { describe, expect, it } from "vitest";
 

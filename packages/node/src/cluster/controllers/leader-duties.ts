@@ -126,7 +126,7 @@ function checkpointController({
 }: LeaderDutiesOptions): NodeController {
   return {
     name: "checkpoints",
-    watches: "log",
+    watchesLog: true,
     gapMs: sampleMs,
     start: ({ world, wakeIn, isActive }) => {
       // The index of the newest checkpoint (-1 before the first pass), and the monotonic time from which the wait for the next one counts.

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { Role } from "@aether/raft/internal/types";
-import { graceMaxMs, makeContactClock } from "./member-silence.ts";
+import { graceMsMax } from "../runner/outage.ts";
+import { makeContactClock } from "./member-silence.ts";
 
 const follower = (leader: number): Role => ({ state: "follower", term: 1, leader });
 const leader: Role = { state: "leader", term: 2, leader: 1 };
@@ -59,7 +60,7 @@ describe("contact", () => {
     later = 3_600_000;
     long.onRole(leader);
     expect(long.ages([2], () => undefined)?.get(2)).toBe(0);
-    later += graceMaxMs + 1_000;
+    later += graceMsMax + 1_000;
     expect(long.ages([2], () => undefined)?.get(2)).toBe(1_000);
   });
 

@@ -1,8 +1,6 @@
 /** How long each member has been silent, as the leader counts it. A new leader first excuses the time of its {@link Outage}. */
 import type { NodeId, Role } from "@aether/raft/internal/types";
-import { graceMsMax, Outage } from "../runner/outage.ts";
-
-export const graceMaxMs = graceMsMax;
+import { Outage } from "../runner/outage.ts";
 
 export interface ContactClock {
   /** Told of every role change of this member. */

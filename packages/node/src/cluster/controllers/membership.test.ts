@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { Command } from "@aether/core/internal/kernel/command";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { ChangeRefused } from "@aether/raft/internal/errors";
 import type { Change, CoreStatus, Progress, RaftNode } from "@aether/raft/internal/types";

@@ -35,8 +35,6 @@ export interface MembershipExecutor {
   poll(rowsChanged?: boolean): Promise<void>;
   /** Whether the last pass found nothing to do, and every member answering and lately heard. */
   readonly isCalm: boolean;
-  /** Leadership was lost: what was counted does not count any more. */
-  forget(): void;
 }
 
 /** A member that has been silent for longer may soon be suspected. */
@@ -55,11 +53,6 @@ export function makeMembershipExecutor(o: MembershipExecutorOptions): Membership
   return {
     get isCalm() {
       return idleSummary !== null && areAllHeard;
-    },
-    forget: () => {
-      idleSummary = null;
-      memory = emptyMemory;
-      unanswering = new Map();
     },
     poll: async (rowsChanged = true) => {
       if (rowsChanged) idleSummary = null;

@@ -21,7 +21,7 @@ export interface OwnAddressOptions {
 
 const pollMs = 1_000;
 const settleMs = 10_000;
-/** After a refusal: an older leader does not know the command, and the cluster's feature level may have to be raised first. */
+/** After a refusal, such as that of a paused cluster. */
 const againMs = 10_000;
 
 /** Starts looking; the function returned ends it. */

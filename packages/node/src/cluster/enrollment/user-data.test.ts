@@ -12,7 +12,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { joinFileText, type JoinFile } from "./join-file.ts";
 import { parseBundleUrl, paths, startScript, unit, type ProgramSource } from "./start-script.ts";
 import { deriveJoinToken } from "./join-token.ts";
-import { withMemberAgent, userDataOf, anyReleaseConfig, readUserData } from "./user-data.ts";
+import { readUserData } from "./testing/read-user-data.ts";
+import { withMemberAgent, userDataOf, anyReleaseConfig } from "./user-data.ts";
 import { firstBootConfig } from "./first-boot.ts";
 
 const who = { clusterId: "00112233445566778899aabbccddeeff", node: "n1", attempt: 1 };

@@ -5,7 +5,6 @@
  */
 import { basename } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
-import * as Schema from "effect/Schema";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import { agentNodeOptions, daemonNodeOptions } from "../../base/process/node-options.ts";
 import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
@@ -20,6 +19,12 @@ import {
   type ProgramSource,
   type StartAs,
 } from "./start-script.ts";
+
+/** What a machine does with its user data, of all that cloud-init can do. */
+export interface CloudConfig {
+  readonly write_files: readonly { readonly path: string; readonly permissions: string; readonly content: string }[];
+  readonly runcmd: readonly (readonly string[])[];
+}
 
 const head = "#cloud-config\n";
 
@@ -80,22 +85,3 @@ function cloudConfig(as: StartAs, path: string, content: string, source: Program
 /** Escapes all but printable ASCII, because YAML accepts fewer unescaped characters than JSON does. */
 const ascii = (json: string): string =>
   json.replaceAll(/[^\n\x20-\x7e]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
-
-const CloudConfig = Schema.Struct({
-  write_files: Schema.Array(Schema.Struct({ path: Schema.String, permissions: Schema.String, content: Schema.String })),
-  runcmd: Schema.Array(Schema.Array(Schema.String)),
-});
-/** What a machine does with its user data, of all that cloud-init can do. */
-export type CloudConfig = typeof CloudConfig.Type;
-const decode = Schema.decodeUnknownSync(CloudConfig, { onExcessProperty: "error" });
-
-/** Reads what {@link userDataOf} wrote. Throws on anything else; the error repeats none of the text. */
-export function readUserData(userData: Redacted): CloudConfig {
-  const text = reveal(userData);
-  if (!text.startsWith(head)) throw new Error("the user data is no cloud-config");
-  try {
-    return decode(JSON.parse(text.slice(head.length)));
-  } catch {
-    throw new Error("the user data is a cloud-config, but not one of Aether's");
-  }
-}

@@ -7,8 +7,8 @@ import type { Answer } from "@aether/store/internal/types";
 
 export interface NodeController {
   readonly name: string;
-  /** "log": every applied entry wakes it, and its wake-ups name no things. Names of nouns: as in core's `Controller`. */
-  readonly watches?: readonly string[] | "log";
+  /** Every applied entry wakes it, and its wake-ups name no things. */
+  readonly watchesLog?: true;
   /** Default "leader": started for each leadership. "member": started once on every member, and swept at each change of role. */
   readonly runsOn?: "leader" | "member";
   /** It runs also on the leader of a paused cluster (core's cluster/old-data/pause.ts), where the others wait for the raise of the level. */
@@ -49,6 +49,5 @@ export interface ControllerContext {
 
 export const fromPure = (controller: Controller): NodeController => ({
   name: controller.name,
-  ...(controller.watches && { watches: controller.watches }),
   start: ({ world }) => ({ reconcile: (wakeup, now) => controller.reconcile(world, wakeup, now) }),
 });

@@ -1,7 +1,7 @@
 import { reject, type Command } from "@aether/core/internal/kernel/command";
-import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { changedIds, dueIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import type { Answer } from "@aether/store/internal/types";
 import { describe, expect, it } from "vitest";
 import { makeLog } from "../../base/process/log.ts";
@@ -16,6 +16,11 @@ const refused: Answer = { ok: false, rejection: reject("overloaded", "too many")
 const ends = (ids: readonly string[]): Command[] => ids.map((id) => ({ type: "End", id }));
 const many = (length: number): string[] => Array.from({ length }, (_, at) => String(at));
 
+function followLeases(wakeup: Wakeup): void {
+  changedIds(wakeup, "lease");
+  dueIds(wakeup, "lease");
+}
+
 /** A controller of leases that notes its wake-ups. */
 function spy(reconcile: Reconciler["reconcile"] = () => [], more: Partial<NodeController> = {}) {
   const seen = { passes: [] as string[], contexts: [] as ControllerContext[], stops: 0 };
@@ -24,11 +29,15 @@ function spy(reconcile: Reconciler["reconcile"] = () => [], more: Partial<NodeCo
   const start = (context: ControllerContext): Reconciler => {
     seen.contexts.push(context);
     return {
-      reconcile: (wakeup, now) => (seen.passes.push(textOf(wakeup)), reconcile(wakeup, now)),
+      reconcile(wakeup, now) {
+        if (more.watchesLog !== true) followLeases(wakeup);
+        seen.passes.push(textOf(wakeup));
+        return reconcile(wakeup, now);
+      },
       stop: () => void seen.stops++,
     };
   };
-  return Object.assign(seen, { name: "spy", watches: ["lease"], start, ...more });
+  return Object.assign(seen, { name: "spy", start, ...more });
 }
 
 /** A leader at time 0, after the first sweep. A row is its own due time. */
@@ -56,7 +65,7 @@ async function leading(...controllers: NodeController[]) {
 }
 
 describe("a controller is woken", () => {
-  it("by changes of the nouns that it watches, and otherwise only for a rare sweep", async () => {
+  it("by changes of the nouns that it follows, and otherwise only for a rare sweep", async () => {
     const c = spy();
     const { store, timers, put } = await leading(c);
     await put("token", "t", 50);
@@ -112,7 +121,7 @@ describe("a controller is woken", () => {
   });
 
   it("by any entry if it watches the log", async () => {
-    const c = spy(undefined, { watches: "log" });
+    const c = spy(undefined, { watchesLog: true });
     await (await leading(c)).put("token", "t");
     expect(c.passes).toEqual(["sweep", ""]);
   });
@@ -142,7 +151,7 @@ describe("a pass", () => {
   });
 
   it("that is refused is repeated at growing intervals, while other changes do not wait", async () => {
-    const pure = fromPure({ name: "pure", watches: ["lease"], reconcile: (_, wakeup) => ends(changedIds(wakeup, "lease")) });
+    const pure = fromPure({ name: "pure", reconcile: (_, wakeup) => ends(changedIds(wakeup, "lease")) });
     const { timers, sent, state, put } = await leading(pure);
     state.answer = refused;
     await put("lease", "a");

@@ -105,7 +105,7 @@ export class Runner {
     }
     if (changed === null) return this.#sweep();
     for (const thing of changed) this.#feed.publish(thing);
-    for (const worker of this.#workers) if (worker.controller.watches === "log") worker.wake();
+    for (const worker of this.#workers) if (worker.controller.watchesLog === true) worker.wake();
     this.#wakeDue();
   }
 

@@ -3,7 +3,7 @@ import { changedIds, dueIds, reviewEach, type Controller } from "@aether/core/in
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import { readersMax } from "@aether/core/internal/kernel/subscriptions/key-readers";
 import { byName, type Table, type World } from "@aether/core/internal/kernel/world";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { describe, expect, it } from "vitest";
 import { makeLog } from "../../base/process/log.ts";
 import { fromPure, type NodeController } from "./controller.ts";

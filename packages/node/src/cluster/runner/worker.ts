@@ -106,7 +106,6 @@ export class Worker {
       now: () => parts.timers.now(),
       onChange: (noun, change) => this.#onChange(noun, change),
     });
-    if (controller.watches !== "log") for (const noun of controller.watches ?? []) this.#reads.followChanges(noun);
     this.#reconciler = controller.start({
       world: this.#reads.world,
       isActive: () => this.#active,
@@ -172,10 +171,9 @@ export class Worker {
   }
 
   #onChange(noun: string, { thing, isRoutine }: Change): void {
-    // A controller with `watches` is promised every change of those nouns.
-    if (isRoutine && this.controller.watches === undefined) return this.wake();
-    if (this.#isNamedInWakeups(noun)) this.#backlog.add(thing);
-    if (!isRoutine) this.#backlog.nouns.add(noun);
+    if (isRoutine) return this.wake();
+    if (this.controller.watchesLog !== true) this.#backlog.add(thing);
+    this.#backlog.nouns.add(noun);
     this.wake();
   }
 
@@ -209,13 +207,8 @@ export class Worker {
   }
 
   #wakeupFor({ changed, sweep, audit }: Backlog, now: number): Wakeup {
-    const due = this.#parts.store.world.due(now).filter(({ noun }) => this.#isNamedInWakeups(noun));
+    const due = this.controller.watchesLog === true ? [] : this.#parts.store.world.due(now);
     return { changed, sweep: sweep || audit, ...(audit && !sweep && { isAudit: true }), due, subscriptions: this.#reads };
-  }
-
-  #isNamedInWakeups(noun: string): boolean {
-    const { watches } = this.controller;
-    return watches !== "log" && (watches?.includes(noun) ?? true);
   }
 
   #submit(command: Command): Promise<Answer> {

@@ -17,7 +17,7 @@ import { authorize, type Matched } from "./route-policy.ts";
 import { ownConnections, type Connections } from "./connections.ts";
 import { plainAddress } from "../../base/http/plain-address.ts";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
-import type { Rights } from "@aether/core/internal/identity/scope/patterns";
+import type { Rights } from "@aether/core/internal/kernel/access-rights";
 import { scopedRouteRefusal } from "./scoped-routes.ts";
 
 export interface HttpsServerOptions {

@@ -125,7 +125,7 @@ export async function listHistory(
   noun: string,
   id: string,
   query: LogPage,
-  caller?: Identity,
+  caller: Identity,
 ): Promise<LongAnswer | Rejection> {
   if (d.registry.noun(noun) === undefined) {
     return reject("not_found", `there is no noun ${noun}`, `known: ${d.registry.nouns.map((n) => n.name).join(", ")}`);
@@ -133,8 +133,8 @@ export async function listHistory(
   const at = await readPoint(d, query.consistency ?? "linearizable");
   if (typeof at !== "number") return at;
   // A tenant's person sees only the tenant's volumes and things of its workloads, and only since they were created.
-  const world = caller === undefined ? d.store.world : worldFor(d.store.world, caller);
-  const since = caller !== undefined && isConfined(world, caller) ? ownedSince(world, caller, noun, id) : 1;
+  const world = worldFor(d.store.world, caller);
+  const since = isConfined(world, caller) ? ownedSince(world, caller, noun, id) : 1;
   const holder = world.confinement === undefined ? "your tenant has" : "your applications have";
   if (since === undefined) return reject("not_found", `${holder} no ${noun} ${id}`, "see: aether workload list");
   const index = d.store.applied;

@@ -3,7 +3,7 @@
  * A route with `read` or `list` gets a confined world, and a command passes the guard. A handler must call `worldFor` itself.
  */
 import { routeGroups } from "@aether/core/internal/api/routes";
-import type { AccessScope } from "@aether/core/internal/identity/scope/patterns";
+import type { AccessScope } from "@aether/core/internal/kernel/access-rights";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { RoutePolicy } from "@aether/core/internal/kernel/route";
 import { outsideScope } from "@aether/core/internal/identity/scope/rights";

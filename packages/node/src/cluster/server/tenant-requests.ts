@@ -6,7 +6,7 @@ import type { Writable } from "node:stream";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { Identity } from "@aether/core/internal/kernel/event";
-import type { Rights } from "@aether/core/internal/identity/scope/patterns";
+import type { Rights } from "@aether/core/internal/kernel/access-rights";
 import { rightsTag } from "@aether/core/internal/identity/scope/rights";
 import { defaultRequestsPerSecond } from "@aether/core/internal/workloads/tenant/quotas";
 import { TenantShares } from "../../base/http/tenant-shares.ts";

@@ -4,7 +4,7 @@ import { startDriver, type Driver } from "@aether/raft/internal/driver/driver";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { addition, Counter, emptyCounter, type CounterContent } from "@aether/raft/internal/driver/testing/counter";
 import { makeMemorySnapshots, type MemorySnapshots } from "@aether/raft/internal/driver/testing/memory-snapshots";
-import { firstMembersLog, makeMemoryLog, type MemoryLog } from "@aether/raft/internal/memory-log";
+import { firstMembersLog, makeMemoryLog, type MemoryLog } from "@aether/raft/internal/testing/memory-log";
 import type { NodeId } from "@aether/raft/internal/types";
 import { afterEach, describe, expect, it } from "vitest";
 import { makeLab, until, type LabMember } from "./testing/transport-lab.ts";

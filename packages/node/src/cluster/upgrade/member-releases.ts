@@ -103,7 +103,7 @@ export class MemberReleases {
   activate(
     trial: Omit<Trial, "supervisor">,
     gather: () => Promise<readonly [PeerStatus, ...PeerStatus[]]>,
-    admit?: AdmitRelease,
+    admit: AdmitRelease,
   ): Promise<Rejection | null> {
     return this.#inTurn(async () => {
       if (trial.id === this.running.id) return reject("stale", `${trial.id} runs here already`, "");
@@ -112,7 +112,7 @@ export class MemberReleases {
         return reject("not_found", `${trial.id} is not staged here`, "run the upgrade again: it is sent again");
       // It may have been staged before there were signers. What ran here last stays the way back, signed or not.
       const isWayBack = trial.back && trial.id === this.#selection.previous;
-      if (!isWayBack) await admit?.(this.folder.folderOf(trial.id), trial.id);
+      if (!isWayBack) await admit(this.folder.folderOf(trial.id), trial.id);
       const current = await this.#preserveRunning(release);
       // Set before the other members are asked: if two members activate at once, at least one sees the other's flag.
       this.#upgrading = true;

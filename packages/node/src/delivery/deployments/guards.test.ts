@@ -1,6 +1,6 @@
 /** What releases make of a route's port and guards, and what entrances get of them. */
 import { expect, it } from "vitest";
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { RevertService } from "@aether/core/internal/delivery/application/commands";
 import { showService } from "@aether/core/internal/delivery/application/show";
 import { services } from "@aether/core/internal/delivery/application/state";

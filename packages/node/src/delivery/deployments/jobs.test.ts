@@ -1,10 +1,10 @@
 /** The jobs of a blueprint: before a release, and on a schedule. */
 import { describe, expect, it } from "vitest";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { services } from "@aether/core/internal/delivery/application/state";
 import { isInUse } from "@aether/core/internal/workloads/artifact/state";
 import { DeploymentRequested } from "@aether/core/internal/delivery/deployment/events";
 import { releaseOf as sampleRelease, rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { registry } from "@aether/core/internal/registry";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { byName } from "@aether/core/internal/kernel/world";

@@ -1,11 +1,11 @@
 /** What operators do to services between and during deployments. */
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
 import { findAlias } from "@aether/core/internal/delivery/application/alias";
 import { planService } from "@aether/core/internal/delivery/application/plan";
 import { restoreDeployments, serviceBackup } from "@aether/core/internal/delivery/application/restore";
 import { services } from "@aether/core/internal/delivery/application/state";
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
 import { registry } from "@aether/core/internal/registry";
 import { serviceHint } from "@aether/core/internal/workloads/workload/owned";
 import { instancesToMeasure } from "@aether/core/internal/scheduling/workload/usage";

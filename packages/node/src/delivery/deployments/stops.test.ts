@@ -1,5 +1,5 @@
 /** Stopping, starting and restarting an application, a service and one instance. */
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { findOutage } from "@aether/core/internal/delivery/application/outage";
 import { serviceBackup } from "@aether/core/internal/delivery/application/restore";
 import { showService } from "@aether/core/internal/delivery/application/show";

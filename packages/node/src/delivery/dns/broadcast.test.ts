@@ -2,7 +2,7 @@
 import { EndpointListed, EndpointUnlisted } from "@aether/core/internal/delivery/discovery/events";
 import { endpoint } from "@aether/core/internal/delivery/discovery/nouns";
 import { serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { expect, it } from "vitest";
 import { Directory } from "../../agent/delivery/dns/directory.ts";
 import { EndpointsFile } from "../../agent/delivery/dns/endpoints-file.ts";

@@ -1,9 +1,10 @@
 /** The traffic of a service that has no routes: what the relays of its callers' nodes have counted. */
 import * as Schema from "effect/Schema";
 import { agents } from "@aether/core/internal/cluster/agent/state";
+import { trafficTopic } from "@aether/core/internal/delivery/routing/counters";
 import type { World } from "@aether/core/internal/kernel/world";
 import { isActive, placements } from "@aether/core/internal/workloads/placement/state";
-import { SideReading, trafficTopic, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
+import { SideReading, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
 import { addresses } from "@aether/core/internal/delivery/discovery/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";

@@ -1,9 +1,9 @@
 /** The port {@link ReadTraffic} on a member: it asks the live entrances through the members that serve them. */
 import * as Schema from "effect/Schema";
-import { byClientMark } from "@aether/core/internal/delivery/routing/counters";
+import { byClientMark, trafficTopic } from "@aether/core/internal/delivery/routing/counters";
 import { liveEntrances } from "@aether/core/internal/delivery/ingress/state";
 import type { World } from "@aether/core/internal/kernel/world";
-import { SideReading, trafficTopic, type ReadTraffic } from "@aether/core/internal/delivery/routing/traffic";
+import { SideReading, type ReadTraffic } from "@aether/core/internal/delivery/routing/traffic";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 
 const withinMs = 800;

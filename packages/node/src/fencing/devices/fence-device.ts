@@ -1,5 +1,5 @@
 /** One interface for all that can cut a node's power. */
-import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import type { BootOrder } from "@aether/core/internal/fencing/power/events";
 
 /** How long a management processor may show the old state after an order: what Ironic allows (power_state_change_timeout). */

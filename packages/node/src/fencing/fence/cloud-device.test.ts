@@ -1,9 +1,9 @@
 /** The switch against the vendors' fakes, alone and as the fence before healing. */
 import { describe, expect, it } from "vitest";
 import { agents } from "@aether/core/internal/cluster/agent/state";
+import { isProvided } from "@aether/core/internal/cluster/fence-levels/effective-levels";
 import { FenceProven, FenceRequested } from "@aether/core/internal/fencing/fence/events";
 import { fences } from "@aether/core/internal/fencing/fence/state";
-import { isProvided } from "@aether/core/internal/fencing/levels/state";
 import { windowMs } from "@aether/core/internal/maintenance/provisioning/plan";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { operator } from "@aether/core/internal/testing/rules-bench";

@@ -3,6 +3,7 @@
  * event of a node's fence, such as that it opens or closes. A level is one method of fencing: a switch that cuts the power, or the wait for
  * the end of a lease.
  */
+import { effectiveFenceLevels } from "@aether/core/internal/cluster/fence-levels/effective-levels";
 import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { beatMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { agents } from "@aether/core/internal/cluster/agent/state";
@@ -13,7 +14,7 @@ import { review, nextStartTime } from "@aether/core/internal/fencing/fence/revie
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { Step } from "@aether/core/internal/fencing/fence/steps";
 import { fenceStates } from "@aether/core/internal/fencing/fence/transitions";
-import { fencings, effectiveFenceLevels } from "@aether/core/internal/fencing/levels/state";
+import { fencings } from "@aether/core/internal/fencing/levels/state";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";

@@ -1,7 +1,7 @@
 /** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
+import { deviceName } from "@aether/core/internal/cluster/fence-levels/effective-levels";
 import { dueIds } from "@aether/core/internal/kernel/controller";
-import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
-import { deviceName } from "@aether/core/internal/fencing/levels/state";
+import type { PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import {
   FailPower,
   ForgetPower,

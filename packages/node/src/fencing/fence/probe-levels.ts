@@ -1,7 +1,12 @@
 /** Probes whether each fence level of a node would work now. It only reads, and never changes the power. */
+import {
+  effectiveFenceLevels,
+  deviceName,
+  hasPassedReset,
+  isVerified,
+} from "@aether/core/internal/cluster/fence-levels/effective-levels";
 import { requiredLeaseWait } from "@aether/core/internal/fencing/fence/steps";
-import type { LeaseFenceLevel, PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
-import { deviceName, effectiveFenceLevels, hasPassedReset, isVerified } from "@aether/core/internal/fencing/levels/state";
+import type { LeaseFenceLevel, PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import { verifyCommand } from "@aether/core/internal/fencing/levels/verified";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { World } from "@aether/core/internal/kernel/world";

@@ -3,10 +3,11 @@
  * fence would find out that such a BMC proves nothing (docs/internals/fencing/fences.md).
  */
 import { agents } from "@aether/core/internal/cluster/agent/state";
+import { keyOf, deviceName, isComparedByUuid } from "@aether/core/internal/cluster/fence-levels/effective-levels";
 import { RecordUuidMatch } from "@aether/core/internal/fencing/levels/commands";
 import type { UuidMatch } from "@aether/core/internal/fencing/levels/events";
-import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
-import { deviceName, isComparedByUuid, keyOf, listSecretPaths } from "@aether/core/internal/fencing/levels/state";
+import type { PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
+import { listSecretPaths } from "@aether/core/internal/fencing/levels/state";
 import { powerFenceLevels } from "@aether/core/internal/fencing/power/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { subjectsOf, type Wakeup } from "@aether/core/internal/kernel/controller";

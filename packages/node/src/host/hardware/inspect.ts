@@ -9,7 +9,7 @@ import { findDisks } from "./disks.ts";
 import { bytesAt, factAt, resolveLink } from "./sysfs.ts";
 
 /** `root` holds `sys`, `proc` and `dev`. The NICs have no LLDP neighbours: only the installer listens for them. */
-export async function inspectHardware(root = "/", interfaces: Interfaces = networkInterfaces()): Promise<MachineInventory> {
+export async function inspectHardware(root: string, interfaces: Interfaces = networkInterfaces()): Promise<MachineInventory> {
   const dmi = (name: string): string => factAt(root, "sys/class/dmi/id", name);
   return {
     identity: machineIdentity(root),

@@ -16,8 +16,8 @@ export const chunkBytes = 1 << 20;
 
 type Blobs = Pick<BundleSource, "readBlob">;
 
-export const verifiedBlob = (source: Blobs, blob: BlobRef, signal?: AbortSignal): AsyncIterable<Uint8Array> =>
-  verified(source.readBlob(blob, 0, signal), blob, `the blob ${blob.digest.slice(7, 19)}`);
+export const verifiedBlob = (source: Blobs, blob: BlobRef): AsyncIterable<Uint8Array> =>
+  verified(source.readBlob(blob, 0), blob, `the blob ${blob.digest.slice(7, 19)}`);
 
 export async function* verifiedContent(source: Blobs, file: BundleFile, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
   const stored = verified(source.readBlob(blobOf(file), 0, signal), blobOf(file), file.name);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import type { RotationRow } from "@aether/core/internal/identity/rotation/state";
 import type { Phase } from "@aether/core/internal/identity/rotation/transitions";

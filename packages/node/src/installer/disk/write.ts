@@ -17,7 +17,7 @@ const batchBytes = 4 * mib;
 const syncBytes = 256 * mib;
 
 /** Returns how many bytes it wrote. More than the extent takes is a fault, and nothing is written past it. */
-export async function writeExtent(path: string, extent: Extent, chunks: Chunks, progress?: Progress): Promise<number> {
+export async function writeExtent(path: string, extent: Extent, chunks: Chunks, progress: Progress): Promise<number> {
   const file = await open(path, "r+");
   let written = 0;
   let synced = 0;
@@ -30,7 +30,7 @@ export async function writeExtent(path: string, extent: Extent, chunks: Chunks, 
     batched = 0;
     batch = [];
     if (written - synced >= syncBytes) await file.datasync().then(() => (synced = written));
-    progress?.(written, extent.bytes);
+    progress(written, extent.bytes);
   };
   try {
     for await (const chunk of chunks) {

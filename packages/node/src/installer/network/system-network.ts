@@ -62,7 +62,7 @@ export function resolvConf({ dns, search }: NetworkPlan, leased: string): string
  * `set-name` is missing (wait_for_physdevs), so with netplan the NICs of a bond get no `set-name`. cloud-init's other renderers need it:
  * older ones find a bond's NICs by name.
  */
-export function netplan({ cards, bondMode, vlan, mtu, static: fixed, dns, search }: NetworkPlan, hasNetplan = false): object {
+export function netplan({ cards, bondMode, vlan, mtu, static: fixed, dns, search }: NetworkPlan, hasNetplan: boolean): object {
   const link = mtu === null ? {} : { mtu };
   const gateway = fixed?.gateway ?? null;
   const addresses = {

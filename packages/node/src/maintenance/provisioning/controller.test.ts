@@ -7,7 +7,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import { clusterId, firstMembers, memberOf, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { InstanceGone, InstanceWanted } from "@aether/core/internal/cluster/cloud-instance/events";
 import { tableName } from "@aether/core/internal/kernel/world";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import type { Answer } from "@aether/store/internal/types";
 import { afterAll, describe, expect, it, vi } from "vitest";
 import { MemberConfiguration } from "../../cluster/configuration/member-configuration.ts";

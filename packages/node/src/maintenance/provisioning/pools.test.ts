@@ -1,7 +1,7 @@
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { parseClusterFile, redactConfiguration } from "@aether/core/internal/config/cluster-file";
-import { planProvisioning } from "@aether/core/internal/maintenance/provisioning/plan";
+import { planProvisioning } from "@aether/core/internal/maintenance/provisioning/testing/plan-provisioning";
 import { withChecklistNotes } from "@aether/core/internal/monitoring/health/checklist";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { initialise, memberOf, RulesBench } from "@aether/core/internal/testing/rules-bench";

@@ -10,12 +10,12 @@ import { serveInstalls, type ServeInstall } from "./serve.ts";
 export function startInstalls(
   ports: SessionPorts,
   artifacts: ArtifactService,
-  secrets?: MemberSecrets,
+  secrets: MemberSecrets,
 ): { readonly serve: ServeInstall; stop(): void } {
   const handler = new InstallHandler({
     ...ports,
     drawNonce: () => randomBytes(16).toString("hex"),
-    readSecret: async (path) => (await secrets?.forAgent([{ path }]))?.[0],
+    readSecret: async (path) => (await secrets.forAgent([{ path }]))?.[0],
   });
   const serve = serveInstalls(handler, ports, (digest, request, response) => sendArtifact(artifacts, digest, request, response));
   return { serve, stop: () => handler.stop() };

@@ -22,7 +22,7 @@ import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gat
 import { StrangerLimits } from "../../identity/login/limits.ts";
 import type { LoginTerms } from "../../identity/login/service.ts";
 import { outsideScope, rightsOf } from "@aether/core/internal/identity/scope/rights";
-import type { Rights } from "@aether/core/internal/identity/scope/patterns";
+import type { Rights } from "@aether/core/internal/kernel/access-rights";
 
 /** What a certificate says of its holder. */
 export interface Person {

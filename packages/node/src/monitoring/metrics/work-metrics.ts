@@ -12,7 +12,7 @@ import { liveStates, placements } from "@aether/core/internal/workloads/placemen
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { whole } from "@aether/core/internal/delivery/release/rollout";
 import { listUsages } from "@aether/core/internal/storage/volume/usage";
-import { WorkloadType } from "@aether/core/internal/workloads/spec/spec";
+import { WorkloadType } from "@aether/core/internal/workloads/spec/keys/stored-values";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { gauge, gaugeBy } from "./kinds.ts";
 import type { Metric } from "@aether/core/internal/monitoring/metrics/text-format";

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { samples as serviceEvents } from "@aether/core/internal/delivery/application/testing/samples";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { telemetryRoutes } from "@aether/core/internal/monitoring/telemetry/routes";
 import { registry } from "@aether/core/internal/registry";
 import { placements } from "@aether/core/internal/workloads/placement/state";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { samples as agentEvents } from "@aether/core/internal/cluster/agent/testing/samples";
 import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { afterEach, describe, expect, it } from "vitest";

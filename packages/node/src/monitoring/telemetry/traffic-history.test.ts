@@ -1,7 +1,7 @@
 import { RoutingRemoved, RoutingSet } from "@aether/core/internal/delivery/routing/events";
 import { canary } from "@aether/core/internal/delivery/routing/testing/samples";
 import { latencyBucket, noTraffic, type TrafficReading } from "@aether/core/internal/delivery/routing/traffic";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { expect, it } from "vitest";
 import { TrafficHistory } from "./traffic-history.ts";

@@ -1,8 +1,8 @@
 /** The requests, errors and latency of each service at the entrances, over the last day. Every member keeps its own, in memory. */
+import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/latency";
 import { routings } from "@aether/core/internal/delivery/routing/state";
 import {
   addTraffic,
-  latencyBoundsMs,
   latencyQuantileMs,
   noTraffic,
   TrafficMeter,

@@ -36,7 +36,7 @@ const routine = new Set<string>([AuditSinkReported.type, CheckpointRecorded.type
 
 export const auditShipper = (parts: ShipperParts): NodeController => ({
   name: "audit-sinks",
-  watches: "log",
+  watchesLog: true,
   gapMs: passMs,
   start: (context) => {
     const shipments = new Map<string, Shipment>();

@@ -31,7 +31,7 @@ const firstTries = 3;
 
 export const reporterController = (ports: ReporterPorts): NodeController => ({
   name: "site-reporter",
-  watches: "log",
+  watchesLog: true,
   gapMs: 1_000,
   start: (context) => new Reporter(context, ports),
 });

@@ -1,5 +1,6 @@
 /** Which of the secrets that a person has chosen go with the data, and what a Compose project's next deployment does to them. */
-import { planRestore as planClusterRestore, chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore as planClusterRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { registry } from "@aether/core/internal/registry";
 import { planRestore } from "@aether/core/internal/storage/backup/replaced-data";

@@ -1,6 +1,7 @@
 /** Secrets stay with their data. The controllers are real, and the nodes report what the test says. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { planRestore, chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { findOutage, needsVolume } from "@aether/core/internal/delivery/application/outage";
 import { registry } from "@aether/core/internal/registry";

@@ -1,5 +1,5 @@
 /** What a restore of the cluster and a recovery do with a volume that was deleted after the backup. */
-import { planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { recoveryRemedy } from "@aether/core/internal/cluster/member/recovery-remedy";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { byName } from "@aether/core/internal/kernel/world";

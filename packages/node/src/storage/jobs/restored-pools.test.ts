@@ -1,6 +1,7 @@
 /** A restore of the cluster after a node with a volume has changed its pool. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
-import { chosenBy, planRestore } from "@aether/core/internal/cluster/backup-format/plan";
+import { chosenBy } from "@aether/core/internal/cluster/backup-format/plan";
+import { planRestore } from "@aether/core/internal/cluster/backup-format/testing/plan-restore";
 import { registry } from "@aether/core/internal/registry";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";

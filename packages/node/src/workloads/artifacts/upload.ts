@@ -18,7 +18,7 @@ import { DigestMismatch, NoRoom } from "../../agent/workloads/artifacts/folder.t
 import { readPoint, submitAsMember } from "../../cluster/gateway/operations.ts";
 import type { ArtifactService } from "./service.ts";
 import { scopeOfCaller } from "@aether/core/internal/identity/scope/rights";
-import type { AccessScope } from "@aether/core/internal/identity/scope/patterns";
+import type { AccessScope } from "@aether/core/internal/kernel/access-rights";
 import { ownsArtifactName, uploadNameOf } from "@aether/core/internal/workloads/scope/ownership";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { uploadQuotaRefusal } from "@aether/core/internal/sources/scope/quotas";

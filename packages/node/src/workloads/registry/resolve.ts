@@ -13,7 +13,7 @@ export async function resolveImage(
   secrets: Secrets,
   name: string,
   tenant: string | null | undefined,
-  signal?: AbortSignal,
+  signal: AbortSignal,
 ): Promise<string> {
   const image = parseImageName(name);
   return pinReference(image, loginsFor(secrets, image.host, tenant), signal);

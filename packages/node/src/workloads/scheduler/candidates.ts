@@ -53,11 +53,6 @@ export class Candidates {
     return true;
   }
 
-  /** The nodes that a lost node keeps from work. A change of another agent's row may free them. */
-  get held(): readonly string[] {
-    return [...this.#staleRouters.keys()];
-  }
-
   refreshAll(): void {
     for (const name of new Set([...this.#seen.keys(), ...Array.from(this.#world.all(agents), ({ id }) => id).toSorted()]))
       this.refresh(name);

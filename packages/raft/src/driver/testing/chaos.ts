@@ -1,6 +1,6 @@
 import { ReadFailed } from "../../errors.ts";
 import type { NodeId } from "../../types.ts";
-import { makeManualClock, type ManualClock } from "../manual-clock.ts";
+import { makeManualClock, type ManualClock } from "./manual-clock.ts";
 import { Cluster, type Member, seeded } from "./cluster.ts";
 import { addition } from "./counter.ts";
 

@@ -1,9 +1,9 @@
 import { emptyMembership } from "../../core/confchange.ts";
-import { firstMembersLog, makeMemoryLog, type MemoryLog } from "../../memory-log.ts";
+import { firstMembersLog, makeMemoryLog, type MemoryLog } from "../../testing/memory-log.ts";
 import type { Clock, DriverOptions, Limits, NodeId, Outcome, Transport } from "../../types.ts";
 import { type Driver, startDriver } from "../driver.ts";
 import { defaultDriverOptions, defaultLimits } from "../default-options.ts";
-import { type InProcessNetwork, makeInProcessNetwork } from "../in-process.ts";
+import { type InProcessNetwork, makeInProcessNetwork } from "./in-process.ts";
 import { Counter, type CounterContent, emptyCounter } from "./counter.ts";
 import { GatedLog } from "./gated-log.ts";
 import { PausableClock } from "./pausable-clock.ts";

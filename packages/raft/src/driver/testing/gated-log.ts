@@ -1,4 +1,4 @@
-import type { MemoryLog } from "../../memory-log.ts";
+import type { MemoryLog } from "../../testing/memory-log.ts";
 import type { AppendBatch, Clock, Index, LogStats, LogStorage, LogView } from "../../types.ts";
 
 /** A log whose writes take time, can be held, and can fail. Nothing reaches `inner` before its write completes. */

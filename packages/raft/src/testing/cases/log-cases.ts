@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import { beyond, compacted, RaftLog } from "../../core/log.ts";
 import { checkSlice } from "../../core/slice.ts";
 import { Unstable } from "../../core/unstable.ts";
-import { makeMemoryLog, type MemoryLog, noSnapshot } from "../../memory-log.ts";
+import { makeMemoryLog, type MemoryLog, noSnapshot } from "../memory-log.ts";
 import type { AppendBatch, EntryId, Index, LogSlice, SnapMeta, Term } from "../../types.ts";
 import { Lone } from "./lone.ts";
 import { entriesOf, type Runner, runner, type Terms } from "./suite.ts";

@@ -2,7 +2,7 @@ import { becomeFollower } from "../../core/roles.ts";
 import { collect, hasReady } from "../../core/ready.ts";
 import { RaftState } from "../../core/state.ts";
 import { step } from "../../core/step.ts";
-import { makeMemoryLog, type MemoryLog } from "../../memory-log.ts";
+import { makeMemoryLog, type MemoryLog } from "../memory-log.ts";
 import type {
   CoreOptions,
   Entry,

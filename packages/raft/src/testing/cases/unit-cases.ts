@@ -1,9 +1,10 @@
 import { expect } from "vitest";
-import { emptyMembership, memberIds, sameMembership } from "../../core/confchange.ts";
+import { emptyMembership, memberIds } from "../../core/confchange.ts";
 import { Inflights } from "../../core/inflights.ts";
 import { PeerProgress } from "../../core/progress.ts";
 import { Tracker } from "../../core/tracker.ts";
 import type { Index, Membership, NodeId, Progress } from "../../types.ts";
+import { sameMembership } from "../same-membership.ts";
 import { unlimited } from "./lone.ts";
 import { type Runner, runner } from "./suite.ts";
 

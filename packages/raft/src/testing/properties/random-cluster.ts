@@ -1,6 +1,6 @@
-import { firstMembersLog } from "../../memory-log.ts";
+import { firstMembersLog } from "../memory-log.ts";
 import type { Change, Entry, Envelope, Index, Membership, NodeId, Ready, Term } from "../../types.ts";
-import { sameMembership } from "../../core/confchange.ts";
+import { sameMembership } from "../same-membership.ts";
 import { SimMember, type Witness } from "./sim-member.ts";
 
 /** One thing that happens: a weighted kind, and numbers that choose whom it happens to. */

@@ -1,7 +1,7 @@
 import { decodeConfigChange } from "../../core/config-change.ts";
 import { isMember } from "../../core/confchange.ts";
 import { makeCore } from "../../core/core.ts";
-import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../../memory-log.ts";
+import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../memory-log.ts";
 import {
   type AppendBatch,
   type CoreOptions,

@@ -1,6 +1,6 @@
 import { decodeConfigChange } from "../../core/config-change.ts";
 import { makeCore } from "../../core/core.ts";
-import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../../memory-log.ts";
+import { makeMemoryLog, type MemoryLog, type MemoryLogContent } from "../memory-log.ts";
 import {
   type AppendBatch,
   type ConfigChange,

@@ -1,4 +1,4 @@
-import { firstMembersLog } from "../../memory-log.ts";
+import { firstMembersLog } from "../memory-log.ts";
 import type { Change, ConfigChange, Envelope, Msg, NodeId, Outcome, Progress } from "../../types.ts";
 import { received, StoryMember, type Telling } from "./member.ts";
 

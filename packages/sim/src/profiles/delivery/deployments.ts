@@ -3,8 +3,8 @@ import { RemoveService } from "@aether/core/internal/delivery/application/comman
 import { services } from "@aether/core/internal/delivery/application/state";
 import { PromoteDeployment, ResumeDeployment, RollBackDeployment } from "@aether/core/internal/delivery/deployment/commands";
 import { deployments, deploymentsOf } from "@aether/core/internal/delivery/deployment/state";
+import { trafficTopic } from "@aether/core/internal/delivery/routing/counters";
 import { routings } from "@aether/core/internal/delivery/routing/state";
-import { trafficTopic } from "@aether/core/internal/delivery/routing/traffic";
 import { Entrance } from "@aether/node/internal/agent/delivery/ingress/entrance";
 import type { EntrancePorts } from "@aether/node/internal/agent/delivery/ingress/ports";
 import { byName } from "@aether/core/internal/kernel/world";

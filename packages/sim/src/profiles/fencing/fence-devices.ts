@@ -1,5 +1,5 @@
 /** Simulated fence devices ("switches"), which cut the power of hosts and members. Each session with one has at most one of these faults. */
-import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import type { PowerReading, FenceDevice } from "@aether/node/internal/fencing/devices/fence-device";
 import type { SimHost } from "../cluster/agents/sim-host.ts";
 import type { Scene } from "../cluster/agents/scene.ts";

@@ -3,7 +3,7 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { CancelFence, ConfirmFence, RequestFence } from "@aether/core/internal/fencing/fence/commands";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import { LockFencing, SetFenceLevels, UnlockFencing } from "@aether/core/internal/fencing/levels/commands";
-import type { FenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { FenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import { fencings } from "@aether/core/internal/fencing/levels/state";
 import type { Scene } from "../cluster/agents/scene.ts";
 import type { FencesPlan } from "../../plan/fencing.ts";

@@ -1,11 +1,10 @@
 /** Reads LevelDB's base-128 numbers, low bits first. Every read is bounded by the bytes at hand. */
 export class VarintReader {
   readonly #bytes: Buffer;
-  #at: number;
+  #at = 0;
 
-  constructor(bytes: Buffer, at = 0) {
+  constructor(bytes: Buffer) {
     this.#bytes = bytes;
-    this.#at = at;
   }
 
   get done(): boolean {

@@ -8,7 +8,7 @@ import type { Command, Decision, Rejection } from "../../../kernel/command.ts";
 import type { Controller } from "../../../kernel/controller.ts";
 import { entryBytesMax, type DomainEvent, type Identity } from "../../../kernel/event.ts";
 import { defaultProfile } from "../../../kernel/labels.ts";
-import { makePlainWorld, type PlainWorld } from "../../../kernel/plain-world.ts";
+import { makePlainWorld, type PlainWorld } from "../../../kernel/testing/plain-world.ts";
 import { makeRegistry, type Registry } from "../../../kernel/registry.ts";
 import { operationCatalog, registry } from "../../../registry.ts";
 import { memberOf, operator, readyCluster, type Done } from "../../../testing/rules-bench.ts";

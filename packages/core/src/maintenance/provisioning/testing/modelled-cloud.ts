@@ -4,7 +4,7 @@
  */
 import { isRejection, type Command } from "../../../kernel/command.ts";
 import { fences } from "../../../fencing/fence/state.ts";
-import { makePlainWorld, type PlainWorld } from "../../../kernel/plain-world.ts";
+import { makePlainWorld, type PlainWorld } from "../../../kernel/testing/plain-world.ts";
 import { cloudInstances, type CloudInstanceRow } from "../../../cluster/cloud-instance/state.ts";
 import { members as memberTable, type NodeRow } from "../../../cluster/member/state.ts";
 import { registry } from "../../../registry.ts";

@@ -7,7 +7,7 @@ import { GenerationBegun, GenerationSettled } from "../../../cluster/generation/
 import { currentGeneration, generationId, unreported } from "../../../cluster/generation/state.ts";
 import type { Command, Decision } from "../../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../../kernel/event.ts";
-import { makePlainWorld } from "../../../kernel/plain-world.ts";
+import { makePlainWorld } from "../../../kernel/testing/plain-world.ts";
 import { registry } from "../../../registry.ts";
 import { clusterId, memberOf, operator, readyCluster } from "../../../testing/rules-bench.ts";
 import { bidVersion } from "../../../workloads/bid/protocol.ts";

@@ -7,7 +7,3 @@ import { Launch, type LauncherOptions, type LaunchEnvironment } from "./launch.t
 /** Never rejects: a refusal or a failure is its result. Tests replace parts of `environment`. */
 export const runLauncher = (options: LauncherOptions, environment: Partial<LaunchEnvironment> = {}): Promise<LauncherResult> =>
   new Launch(options, { planners, removers, claims, now: Date.now, ...environment }).run();
-
-/** Returns to the bundle before the installed one, from the store. An upgrade that was cut is undone instead. */
-export const rollBack = (options: Omit<LauncherOptions, "verb" | "source">): Promise<LauncherResult> =>
-  runLauncher({ ...options, verb: "rollback" });

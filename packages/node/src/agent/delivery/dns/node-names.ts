@@ -57,7 +57,7 @@ const waitMsMax = { named: 600_000, instance: 30_000, address: 2_000 };
 const leaseLeftMsMin = 6_000;
 
 /** The entries of a task's /etc/hosts. `addresses`: of each service that it reaches by name. */
-export function hostNames(addresses: Readonly<Record<string, string>>, aliases: Readonly<Record<string, string>> = {}) {
+export function hostNames(addresses: Readonly<Record<string, string>>, aliases: Readonly<Record<string, string>>) {
   const further = Object.entries(aliases).flatMap(([alias, service]) =>
     Object.hasOwn(addresses, service) ? [[alias, addresses[service] ?? ""] as const] : [],
   );

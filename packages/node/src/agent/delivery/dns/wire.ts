@@ -118,9 +118,6 @@ export function readName(bytes: Buffer, start: number): { readonly name: string;
   return { name: labels.join("."), end: end || at + 1 };
 }
 
-/** Whether {@link nameBytes} can write it. */
-export const isName = (name: string): boolean => name.length <= nameBytesMax - 2 && /^[\w-]{1,63}(?:\.[\w-]{1,63})*$/.test(name);
-
 /** Encodes a name without compression. "" is the root. */
 export const nameBytes = (name: string): Buffer =>
   Buffer.from(

@@ -19,7 +19,7 @@ const freshScript = embed(import.meta.url, "./routes-are-fresh.sh");
 export const keepalivedConfiguration = (
   { address, routerId }: VirtualAddress,
   device: string,
-  freshFile = "fresh",
+  freshFile: string,
 ): string => `global_defs {
   vrrp_version 3
   max_auto_priority -1

@@ -1,6 +1,6 @@
 /** The nftables table that keeps ports private, as text: docs/internals/workloads/private-ports.md. */
 import { isIP } from "node:net";
-import type { NetworkMode } from "@aether/core/internal/network/protocol/view-key";
+import type { NetworkMode } from "@aether/core/internal/config/network-settings";
 import { dynamicPorts } from "@aether/core/internal/workloads/spec/needs";
 import { hostInterface } from "../../host-interface.ts";
 

@@ -111,7 +111,7 @@ export class PortClaims {
    * Gives the task a number for each port of its template. It keeps those of `before` that are still free, and holds those that it gives up.
    * A port with `host` is fixed at that number; if it cannot be had, this throws. `user` says whose the ports are.
    */
-  async assign(id: string, template: Template, before: Task["ports"] = {}, user?: PortUser): Promise<Task["ports"]> {
+  async assign(id: string, template: Template, before: Task["ports"], user: PortUser): Promise<Task["ports"]> {
     const { ports, vm } = template;
     // A bridged machine has its ports at its own address.
     if (vm?.network !== undefined) return {};
@@ -120,14 +120,14 @@ export class PortClaims {
     for (const port of ports) {
       const { name, protocol, host } = port;
       const kept = Object.hasOwn(before, name) ? before[name] : undefined;
-      const holdObstacle = host === undefined || host === kept ? null : user && this.#holds?.obstacle(user, host);
+      const holdObstacle = host === undefined || host === kept ? null : this.#holds?.obstacle(user, host);
       const whyUnavailable = holdObstacle ?? (await lackOfFixedPort(template, port));
       if (whyUnavailable !== null) throw new Error(whyUnavailable);
       const isKept = kept !== undefined && this.#claims.get(kept)?.id === id && (await lackOfPort(kept, protocol)) === null;
-      const own = (user && this.#holds?.ownedBy(user, name)) ?? [];
+      const own = this.#holds?.ownedBy(user, name) ?? [];
       assigned[name] = host ?? (isKept ? kept : await this.#pick(id, protocol, own));
     }
-    if (user) await this.hold(user, Object.fromEntries(Object.entries(before).filter(([name, port]) => assigned[name] !== port)));
+    await this.hold(user, Object.fromEntries(Object.entries(before).filter(([name, port]) => assigned[name] !== port)));
     this.#releaseClaims(id, Object.values(assigned));
     return assigned;
   }

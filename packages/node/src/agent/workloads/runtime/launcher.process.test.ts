@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { textIn } from "@aether/system/internal/read-or-empty";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { Launcher } from "./launcher.ts";
+import { logBytesMax } from "./log-format.ts";
 import { bootId, isAlive, processOf, signalGroup, type ProcessId } from "./processes.ts";
 import type { Task } from "./runtime.ts";
-import { logBytesMax } from "./shim.ts";
 import { dataDirOf, disposeTask, taskOf } from "./testing/task.ts";
 
 const limits = { cpuMillis: 1_500, memoryBytes: 2 ** 28 };

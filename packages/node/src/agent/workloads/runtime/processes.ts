@@ -1,6 +1,5 @@
 /** Processes as proc_pid_stat(5) describes them. */
 import { openSync } from "node:fs";
-import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { realTimeNumber, type StopSignal } from "@aether/core/internal/workloads/spec/signals";
 import { namesIn, textIn } from "@aether/system/internal/read-or-empty";
 
@@ -65,6 +64,3 @@ export function maskedDescriptors(): readonly (number | "ignore")[] {
     inherited.includes(String(at + 3)) ? (devNull ??= openSync("/dev/null", "r")) : "ignore",
   );
 }
-
-/** {@link isAlive} for `sh`: `lives PID [START]`. */
-export const livesFunction = embed(import.meta.url, "./lives.sh").trimEnd();

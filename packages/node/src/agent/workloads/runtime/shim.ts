@@ -6,7 +6,7 @@ import { captureFunctions } from "./log-capture.ts";
 
 const startWorkloadSource = embed(import.meta.url, "./start-workload.sh");
 
-export { logBytesMax, logName } from "./log-format.ts";
+export { logName } from "./log-format.ts";
 export const systemPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 export const shimScript = fillScript(embed(import.meta.url, "./shim.sh"), { capture_functions: captureFunctions });

@@ -1,11 +1,11 @@
 /** Two hubs and a leader's controllers on one log in memory, under a manual clock. A test decides who lags and who is cut off. */
 import { reject, type Command } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, EventContext, Identity } from "@aether/core/internal/kernel/event";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { makeRegistry } from "@aether/core/internal/kernel/registry";
 import { registry as shipped } from "@aether/core/internal/registry";
 import { clusterId, operator, readyCluster } from "@aether/core/internal/testing/rules-bench";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import type { Answer } from "@aether/store/internal/types";
 import { makeLog } from "../../../base/process/log.ts";
 import { fromPure } from "../../runner/controller.ts";

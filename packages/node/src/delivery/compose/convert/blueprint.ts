@@ -271,7 +271,7 @@ function classifyPorts(service: Node, ports: readonly Table[], isFromImage: bool
 /** One note for each default, with the services that get it. */
 function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]): void {
   const { place } = child(c.project.root, "services") ?? c.project.root;
-  const fill = (key: string, value: unknown, what: string, remedy: string, except: readonly string[] = []): void => {
+  const fill = (key: string, value: unknown, what: string, remedy: string, except: readonly string[]): void => {
     const lacking = [...tables].filter(([name, table]) => table[key] === undefined && !except.includes(name));
     for (const [, table] of lacking) table[key] = value;
     if (lacking.length > 0) c.note("assumed", place, `${lacking.map(([name]) => name).join(", ")}: ${what}`, remedy);

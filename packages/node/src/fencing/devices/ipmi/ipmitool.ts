@@ -1,6 +1,6 @@
 /** The power of a server by IPMI 2.0 over LAN. Each run of `ipmitool` opens and closes a session of its own. */
 import { type ExecFileException } from "node:child_process";
-import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import { runToEnd } from "@aether/system/internal/run-to-end";
 import { quote } from "../../bmc/quote.ts";
 import { hardwareObeyMs, type PowerReading, type FenceDevice, type ResolveSecret } from "../fence-device.ts";

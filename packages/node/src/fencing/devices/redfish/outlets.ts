@@ -1,5 +1,5 @@
 /** The power of a server, by the switched outlets that feed it. */
-import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import { realPace, Session } from "../../bmc/session.ts";
 import type { PowerReading, FenceDevice, ResolveSecret } from "../fence-device.ts";
 import { PoweredResource, redfish } from "./service.ts";

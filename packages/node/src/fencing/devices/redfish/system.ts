@@ -1,5 +1,5 @@
 /** The power of a server, by its BMC. */
-import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import type { PowerFenceLevel } from "@aether/core/internal/cluster/fence-levels/levels";
 import { at, listAt } from "../../bmc/json.ts";
 import { realPace, Session } from "../../bmc/session.ts";
 import { hardwareObeyMs, type FenceDevice, type ResolveSecret } from "../fence-device.ts";

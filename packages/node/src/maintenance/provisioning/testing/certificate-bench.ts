@@ -19,7 +19,7 @@ import type { HttpRoute, Routing } from "@aether/core/internal/delivery/routing/
 import type { Command } from "@aether/core/internal/kernel/command";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";
 import type { Noun } from "@aether/core/internal/kernel/noun";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import { TenantSet } from "@aether/core/internal/workloads/tenant/events";

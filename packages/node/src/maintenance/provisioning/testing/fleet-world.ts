@@ -10,7 +10,7 @@ import type { VirtualClock } from "@aether/cloud/internal/testing/virtual-clock"
 import type { ProvisioningSettings } from "@aether/core/internal/maintenance/provisioning/plan";
 import { cloudInstances, type CloudInstanceRow } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isRejection, reject, type Command } from "@aether/core/internal/kernel/command";
-import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { members as memberTable, type NodeRow } from "@aether/core/internal/cluster/member/state";
 import { registry } from "@aether/core/internal/registry";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";

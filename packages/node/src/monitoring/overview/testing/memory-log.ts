@@ -1,6 +1,6 @@
 /** A store whose entries the test writes, past any rule. An entry's time is its index in seconds. */
 import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { registry } from "@aether/core/internal/registry";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import type { EntriesPage } from "@aether/store/internal/types";

@@ -16,7 +16,7 @@ import { showWorkload } from "@aether/core/internal/scheduling/workload/show";
 import { clusterId, memberOf, operator, readyCluster } from "@aether/core/internal/testing/rules-bench";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import type { Answer } from "@aether/store/internal/types";
 import { makeLog } from "../../../base/process/log.ts";
 import { replicationController } from "../../../storage/replication/controller.ts";

@@ -5,7 +5,7 @@
 import { BackupFault, pathOf } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import type { BackupCodec } from "@aether/core/internal/kernel/noun";
-import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import type { ListedBackup } from "@aether/store/internal/backup/types";
 import { BackupWriter } from "@aether/store/internal/backup/backup-writer";

@@ -1,7 +1,7 @@
 /** Checks a recovery from a single disk (last-disk.ts) against the history of the run that wrote the disk. */
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
-import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { makePlainWorld, type PlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import { members } from "@aether/core/internal/cluster/member/state";

@@ -47,7 +47,7 @@ export class Visitors {
   }
 
   /** `stripped`: the prefix that the route takes off the path. */
-  of(request: IncomingMessage, stripped = ""): Visitor {
+  of(request: IncomingMessage, stripped: string): Visitor {
     const { socket, headers } = request;
     const peer = peerAddress(socket);
     const isTrusted = this.#trusts(peer);

@@ -132,11 +132,6 @@ export class RuntimeApi {
     for (const line of joinIntoLines(own.map(({ key }) => `clear table failures key ${key}`))) await this.ask(line);
   }
 
-  /** Counts, by key. */
-  async latencies(): Promise<ReadonlyMap<number, number>> {
-    return new Map([...(await this.answers())].map(([key, { count }]) => [key, count]));
-  }
-
   /** By the number in the key, summed over all routes. */
   async answers(): Promise<ReadonlyMap<number, Answers>> {
     return sumByKey(await this.answerRows());

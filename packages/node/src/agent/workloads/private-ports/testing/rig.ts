@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import type { PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
-import { makeManualClock } from "@aether/raft/internal/driver/manual-clock";
+import { makeManualClock } from "@aether/raft/internal/driver/testing/manual-clock";
 import { AgentFolder } from "../../../folder.ts";
 import type { Task } from "../../runtime/runtime.ts";
 import { assignmentOf } from "../../runtime/testing/task.ts";

@@ -39,9 +39,9 @@ type FlashFile = { readonly filename: string; readonly format: string };
 const descriptorFolders = ["/usr/share/qemu/firmware", "/etc/qemu/firmware"];
 
 /** The node's builds of UEFI for q35, the best first. */
-export async function listUefi(isSecure: boolean, folders = descriptorFolders): Promise<readonly Uefi[]> {
+export async function listUefi(isSecure: boolean): Promise<readonly Uefi[]> {
   const files = new Map<string, string>();
-  for (const folder of folders) for (const name of await listFolder(folder)) files.set(name, join(folder, name));
+  for (const folder of descriptorFolders) for (const name of await listFolder(folder)) files.set(name, join(folder, name));
   const found = [...files.keys()].toSorted().flatMap((name): Uefi[] => {
     const parsed = parseJson(textIn(files.get(name) ?? ""));
     const { mapping, targets, features = [], "interface-types": types }: Descriptor = isRecord(parsed) ? parsed : {};

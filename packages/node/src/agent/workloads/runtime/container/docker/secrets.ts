@@ -10,7 +10,7 @@ import { lentCommand } from "./lent-shell.ts";
 /** In the container. */
 export const secretsPath = "/.aether-secrets";
 
-export const withSecrets = (command: readonly string[], hasLentShell = false): readonly string[] => [
+export const withSecrets = (command: readonly string[], hasLentShell: boolean): readonly string[] => [
   ...(hasLentShell ? lentCommand("sh") : ["/bin/sh"]),
   "-c",
   `. ${secretsPath} && exec "$@"`,
@@ -21,7 +21,7 @@ export const withSecrets = (command: readonly string[], hasLentShell = false): r
 const isShellName = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name);
 
 /** `plain`: NAME=VALUE of all other variables, also the image's. dash drops those whose names it cannot use, so `env` sets them again. */
-export function renderSecrets(task: Task, { environment }: Inputs, plain: readonly string[], hasLentShell = false): string {
+export function renderSecrets(task: Task, { environment }: Inputs, plain: readonly string[], hasLentShell: boolean): string {
   const secrets = Object.entries(environment).filter(([name]) => isSecret(task, name));
   const exports = secrets.flatMap(([name, value]) => (isShellName(name) ? `export ${name}=${quoted(value)}\n` : []));
   const all = [...plain, ...secrets.map(([name, value]) => `${name}=${value}`)];

@@ -1,5 +1,5 @@
 /** What a grant says besides its role and tenant. It loads no Schema, so that any client can load it. */
-import { exactSizeText } from "../../kernel/text/parse-amount.ts";
+import { exactSizeText } from "./text/parse-amount.ts";
 
 /** What the applications of a scope may reserve together. A missing key has its default. */
 export interface ResourceQuota {

@@ -1,4 +1,4 @@
-import type { Clock, Envelope, NodeId, Peer, SnapMeta, SnapshotStore, Term, Transport } from "../types.ts";
+import type { Clock, Envelope, NodeId, Peer, SnapMeta, SnapshotStore, Term, Transport } from "../../types.ts";
 
 /** Messages under way on one link; a longer backlog drops the newest, as a socket's queue would. */
 const maxOnLink = 4096;

@@ -1,7 +1,7 @@
 /** A log in memory, and the content with which the log of a new cluster begins. "A1" and the like are rules of packages/raft/README.md. */
-import { encodeConfigChange } from "./core/config-change.ts";
-import { emptyMembership } from "./core/confchange.ts";
-import { Broken } from "./errors.ts";
+import { encodeConfigChange } from "../core/config-change.ts";
+import { emptyMembership } from "../core/confchange.ts";
+import { Broken } from "../errors.ts";
 import {
   type AppendBatch,
   type Boot,
@@ -15,7 +15,7 @@ import {
   type LogView,
   type NodeId,
   type SnapMeta,
-} from "./types.ts";
+} from "../types.ts";
 
 /** What a {@link MemoryLog} begins with. Everything left out is empty; `entries` follow `snap`. */
 export interface MemoryLogContent {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { decodeConfigChange } from "./core/config-change.ts";
+import { decodeConfigChange } from "../core/config-change.ts";
 import { firstMembersLog, makeMemoryLog } from "./memory-log.ts";
-import { type AppendBatch, type Entry, Kind } from "./types.ts";
+import { type AppendBatch, type Entry, Kind } from "../types.ts";
 
 const entry = (index: number, term: number): Entry => ({ index, term, kind: Kind.normal, data: new Uint8Array(2) });
 const batch = (part: Partial<AppendBatch>): AppendBatch => ({

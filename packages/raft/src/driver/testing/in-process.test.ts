@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { emptyMembership } from "../core/confchange.ts";
-import type { Envelope, Transport } from "../types.ts";
+import { emptyMembership } from "../../core/confchange.ts";
+import type { Envelope, Transport } from "../../types.ts";
 import { type InProcessNetwork, makeInProcessNetwork } from "./in-process.ts";
 import { makeManualClock, type ManualClock } from "./manual-clock.ts";
-import { makeMemorySnapshots, type MemorySnapshots } from "./testing/memory-snapshots.ts";
-import { seeded } from "./testing/cluster.ts";
+import { makeMemorySnapshots, type MemorySnapshots } from "./memory-snapshots.ts";
+import { seeded } from "./cluster.ts";
 
 interface Ends {
   readonly clock: ManualClock;

@@ -1,10 +1,10 @@
 /** A World over Maps with nothing behind it: for tests of rules, controllers and whatever reads rows. */
-import type { DomainEvent, EventContext } from "./event.ts";
-import { MemoryWorld } from "./memory-world.ts";
-import { rewrittenRows } from "./migration.ts";
-import type { Noun } from "./noun.ts";
-import type { Registry } from "./registry.ts";
-import { forwardingWorld, type World } from "./world.ts";
+import type { DomainEvent, EventContext } from "../event.ts";
+import { MemoryWorld } from "../memory-world.ts";
+import { rewrittenRows } from "../migration.ts";
+import type { Noun } from "../noun.ts";
+import type { Registry } from "../registry.ts";
+import { forwardingWorld, type World } from "../world.ts";
 
 export interface PlainWorld extends World {
   /** Evolves the rows by one entry's events and what these stand for, as the store would. Throws on an event that no noun has. */
