@@ -50,7 +50,7 @@ const floorsRule = {
     if (allowed === undefined) return {};
     return onImports((node, specifier) => {
       const ours = /^@aether\/([a-z-]+)(\/|$)/.exec(specifier)?.[1];
-      const isShared = room === "store" && specifier === outboundClient;
+      const isShared = room === "store" && [outboundClient, "@aether/cloud/internal/aws/s3-bucket"].includes(specifier);
       if (ours !== undefined && !allowed.includes(ours) && !isShared) {
         const may = allowed.length === 0 ? "nothing of ours" : allowed.join(", ");
         context.report({ node, message: `packages/${room} may not import packages/${ours}: its floor allows ${may}` });

@@ -1,12 +1,14 @@
-/** The default cluster on this computer goes through the production checklist, loses a node, and then everything. The tests build on each other. */
+/**
+ * The default cluster on this computer goes through the production checklist with one bucket, loses a node, and then everything.
+ * The tests build on each other.
+ */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
-import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
+import { canRunS3, pathOf, startS3, type Server } from "@aether/node/internal/agent/storage/backup/testing/servers";
 import { exit } from "../base/terminal/failure.ts";
 import { Operator } from "../testing/operator.ts";
 import { followChecklist, recoveryFileOf } from "./testing/checklist.ts";
@@ -28,7 +30,17 @@ async function aether(line: string, code: number = exit.done): Promise<string> {
   return ended.stdout + ended.stderr;
 }
 
-const git = (...words: string[]): string => execFileSync("git", ["-C", at("backup.git"), ...words], { encoding: "utf8" }).trim();
+const inBucket = (name: string): string => at(`s3/backups/${name}`);
+const bundles = inBucket("cluster.production");
+const listBundles = () => readdirSync(bundles, { recursive: true });
+
+/** Replaces the cluster's backups in the bucket by those in the folder `held`, and the other way round. */
+function swapBundles(): void {
+  renameSync(bundles, at("swapped"));
+  renameSync(at("held"), bundles);
+  renameSync(at("swapped"), at("held"));
+}
+
 const readVolume = (id: string): Promise<VolumeShown> => operator.json("volume", "show", id);
 
 /** With a row, the visitor writes it. A dead node's entrance is still listed, and another test's cluster may have taken its port. */
@@ -50,18 +62,16 @@ async function ruinAndRestore(): Promise<void> {
   await aether(`app restore notes --backup ${id} --yes`);
 }
 
-describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 }, () => {
-  let remote: GitServer;
+describe.skipIf(pathOf("restic") === undefined || !canRunS3())("a cluster", { timeout: 400_000 }, () => {
+  let server: Server;
   let born = "";
   let dead = "";
   let oldClusterId = "";
 
   beforeAll(async () => {
     operator.env["TMPDIR"] = operator.folder;
-    execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", at("backup.git")]);
-    remote = await serveGit(operator.folder, { user: "git", token: "t0ken", tls: true });
-    writeFileSync(at("ca.pem"), remote.ca);
-    mkdirSync(at("volumes"));
+    mkdirSync(inBucket(""), { recursive: true });
+    server = await startS3(at("s3"), "planted-id", "planted-key");
     rmSync(operator.file);
     await aether(`cluster init ${operator.file} --name production`);
     await aether(`cluster bootstrap ${operator.file}`);
@@ -76,27 +86,27 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     born = await aether("exec tally -- cat data/born");
     expect(await visit("first")).toBe("rows: /first");
   }, 300_000);
-  afterAll(() => operator.dispose().then(() => remote.close()));
+  afterAll(() => operator.dispose().then(() => server.stop()));
 
   it("has all volumes backed up and drilled after five commands", async () => {
-    const backup = `remote = "${remote.url}backup.git"\nremote_token = "\${secrets:backup/token}"\nremote_ca = "${at("ca.pem")}"`;
     const env = {
-      AETHER_SECRET_BACKUP_TOKEN: "t0ken",
-      AETHER_SECRET_ALERTS_SLACK: remote.url,
-      AETHER_SECRET_ALERTS_PING: remote.url,
+      AETHER_SECRET_BACKUP_ACCESS_KEY: "planted-id",
+      AETHER_SECRET_BACKUP_SECRET_KEY: "planted-key",
+      AETHER_SECRET_ALERTS_SLACK: `https://127.0.0.1:${server.port}/`,
+      AETHER_SECRET_ALERTS_PING: `https://127.0.0.1:${server.port}/`,
     };
-    expect(await followChecklist(operator, { backup, repository: at("volumes"), env })).toMatch(
-      /ok: .* and 3 volumes .*; recorded/,
-    );
-    expect(readdirSync(at("volumes")).toSorted()).toEqual(["app.notes", "workload.tally"]);
+    const repository = `s3:http://127.0.0.1:${server.port}/backups`;
+    expect(await followChecklist(operator, { repository, env })).toMatch(/ok: .* and 3 volumes .*; recorded/);
+    expect(readdirSync(inBucket("")).toSorted()).toEqual(["app.notes", "cluster.production", "workload.tally"]);
+    expect(readdirSync(bundles).map((name) => name.split("-")[0])).toEqual(["artifacts", "history", "key"]);
     expect(readdirSync(operator.folder).filter((name) => name.startsWith("aether-drill-"))).toEqual([]);
     expect(await aether("secret list")).toContain("alerts/ping");
   });
 
   it("fails its drill when the volumes' repository is gone", async () => {
-    renameSync(at("volumes"), at("moved"));
+    renameSync(inBucket("app.notes"), at("moved"));
     const printed = await aether(`backup drill --recovery-file ${recoveryFileOf(operator)}`, exit.failed).finally(() =>
-      renameSync(at("moved"), at("volumes")),
+      renameSync(at("moved"), inBucket("app.notes")),
     );
     expect(printed).toMatch(/FAILED: .*notes\/uploads: there is no repository/);
   });
@@ -127,11 +137,13 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     await ruinAndRestore();
     await aether("volume backup create web.0.data");
     oldClusterId = operator.journal().identity?.clusterId ?? "";
-    for (const line of ["backup create", "setting set late 1", "backup create", "backup push"]) await aether(line);
+    for (const line of ["backup create", "backup push"]) await aether(line);
+    cpSync(bundles, at("held"), { recursive: true });
+    for (const line of ["setting set late 1", "backup create", "backup push"]) await aether(line);
     for (const node of ["n1", "n2", "n3"]) if (node !== dead) await operator.killNode(node);
     // The last push is held back, and arrives as that of an old cluster which runs out of reach.
-    const latePush = git("rev-parse", "main");
-    git("update-ref", "refs/heads/main", "main~");
+    const withLatePush = listBundles();
+    swapBundles();
     const killed = operator.begin(rebuild.split(" "));
     await killed.sees("notes/web.0.data has a newer backup");
     await killed.sees("tally.0.data: from backup");
@@ -141,10 +153,10 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
 
     const overtaken = operator.begin(rebuild.split(" "));
     await overtaken.sees("validate configuration");
-    git("update-ref", "refs/heads/main", latePush);
+    swapBundles();
     expect.soft(await overtaken.ended).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("may still run") });
     const [consent] = /--ignore-backup \w+/.exec(await aether(rebuild, exit.rejected)) ?? [];
-    expect.soft(git("rev-parse", "main")).toBe(latePush);
+    expect.soft(listBundles()).toEqual(withLatePush);
 
     expect(await aether(`${rebuild} ${consent}`)).toContain("and all serves");
     expect(await visit()).toBe("rows: /first/second/third");
@@ -155,13 +167,18 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     await aether("backup push");
   });
 
+  it("is downloaded from the bucket with the same recovery file, as a repository that git accepts", async () => {
+    expect(await aether(`backup download ${at("copy")} --recovery-file ${recoveryFileOf(operator)}`)).toContain("and 1 artifact");
+    execFileSync("git", ["-C", at("copy/backup.git"), "fsck", "--strict"]);
+  });
+
   it("has not got back a volume that was deleted", async () => {
     await expect.poll(() => aether("volume list"), patiently).not.toContain("draft.0.data");
   });
 
   it("ignores the backups that the old cluster makes after the rebuild", async () => {
     const words = ["backup", "--no-cache", "--host", "tally.0.data", "--tag", `cluster=${oldClusterId}`, at("tally.toml")];
-    const env = { ...process.env, RESTIC_REPOSITORY: at("volumes/workload.tally"), RESTIC_PASSWORD: repositoryPassword };
+    const env = { ...process.env, RESTIC_REPOSITORY: inBucket("workload.tally"), RESTIC_PASSWORD: repositoryPassword };
     const [, late = ""] = /snapshot (\w+) saved/.exec(execFileSync("restic", words, { env, encoding: "utf8" })) ?? [];
     expect(await aether("volume backup list tally.0.data --refresh")).not.toContain(late);
     await aether("setting remove backup/replaced-clusters");
@@ -174,6 +191,15 @@ describe.skipIf(pathOf("restic") === undefined)("a cluster", { timeout: 400_000 
     expect(await aether("app restore notes --yes", exit.rejected)).toContain("would undo a restore");
     await aether("volume restore web.0.data --yes");
     expect(await visit()).toBe("rows: /first/second/third");
+  });
+
+  it("has its backups and artifacts in the bucket under a rotated secret, and says so to the old recovery file", async () => {
+    await aether("cluster rotate-secret --overlap 0 --yes");
+    await aether(`backup recovery-file ${at("rotated.recovery")}`);
+    expect(await aether(`backup download ${at("rotated")} --recovery-file ${at("rotated.recovery")}`)).toContain(
+      "and 1 artifact",
+    );
+    expect(await aether(`${rebuild} --dry-run`, exit.rejected)).toContain("as after a rotation");
   });
 
   it("says at its end where the rebuild has put the cluster secret", async () => {

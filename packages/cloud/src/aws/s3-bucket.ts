@@ -17,8 +17,6 @@ export interface BucketAccess {
   readonly secretKey: string;
   /** Default: the server is asked. */
   readonly region?: string | null | undefined;
-  /** PEM, trusted in place of the system's authorities. */
-  readonly ca?: string | undefined;
   /** Names the proxies. Default: the process's. */
   readonly env?: Environment;
   readonly signal?: AbortSignal | undefined;
@@ -144,7 +142,7 @@ export class Bucket {
 
   /** `bytesMax` is given for the download of an object. */
   async #send(method: string, url: URL, region: string, content: Content, bytesMax?: number): Promise<OpenAnswer> {
-    const { accessKey, secretKey, ca, env = process.env, signal, silenceMs = silenceMsDefault } = this.#access;
+    const { accessKey, secretKey, env = process.env, signal, silenceMs = silenceMsDefault } = this.#access;
     const isStreamed = typeof content !== "string" && "stream" in content;
     const unsigned = {
       host: url.host,
@@ -157,7 +155,7 @@ export class Bucket {
     // An object takes as long as the line needs, so only silence ends its transfer.
     const withinMs = typeof content === "string" && bytesMax === undefined ? shortRequestMs : Infinity;
     const body = isStreamed ? content.stream : content;
-    return open(url, { method, headers, body, withinMs, silenceMs, bytesMax: bytesMax ?? answerBytesMax, ca, env, signal });
+    return open(url, { method, headers, body, withinMs, silenceMs, bytesMax: bytesMax ?? answerBytesMax, env, signal });
   }
 }
 

@@ -220,7 +220,7 @@ const backup = struct({
     // `unshown` keeps a wrong value out of error messages, because it may hold a password.
     { ...is.optionalText(remoteGrammar.pattern, remoteGrammar.expected), path: true, unshown: true },
     '"https://git.example.com/fleet/backup.git"',
-    "nothing is pushed",
+    "the bucket of `[volume_backup]`, if that is one",
     "A git repository that every backup is pushed to. Nothing else may write to its branch main: Aether never force-pushes by itself.",
   ),
   remote_user: key(

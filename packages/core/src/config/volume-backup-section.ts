@@ -24,7 +24,8 @@ export const volumeBackup = is.struct({
     { ...line, unshown: true },
     '"s3:https://s3.example.com/backups"',
     "there is no default policy",
-    "Each application gets a restic repository below it: S3, SFTP, or a folder that every node mounts from elsewhere.",
+    "Each application gets a restic repository below it: S3, SFTP, or a folder that every node mounts from elsewhere. " +
+      "Without `[backup] remote`, an S3 bucket also takes the cluster's own backups.",
   ),
   password: secret("password", "It opens all of them."),
   access_key: secret("access-key", "For S3."),

@@ -4,6 +4,7 @@
  */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
+import { backupBucketOf } from "@aether/core/internal/cluster/backup-job/remote";
 import type { EventStore } from "@aether/store/internal/types";
 import { type ChangingBackups } from "./backup/changing-service.ts";
 import type { PeerTransport } from "./transport/peer-transport.ts";
@@ -107,7 +108,7 @@ export function followMemberRoles(d: Daemon, store: EventStore, gateway: Gateway
 }
 
 /**
- * Adopts the configuration in the cluster's row as soon as it is applied, and restarts the backups when their settings or token change.
+ * Adopts the configuration in the cluster's row as soon as it is applied, and restarts the backups when their settings, token or bucket change.
  * Raft's timing waits for the next start.
  */
 export function followConfiguration(
@@ -116,16 +117,20 @@ export function followConfiguration(
   backups: ChangingBackups,
 ): () => void {
   const thing = `cluster/${configuration.cluster.name}`;
-  const unsubscribe = store.onApplied((changed) => {
-    if (changed === null || changed.has(thing)) settings.take(store.world);
-  });
-  const backupSettingsText = () => JSON.stringify([settings.settings.backup, settings.tokenVersion]);
+  const backupSettingsText = () => JSON.stringify([settings.settings.backup, settings.tokenVersion, backupBucketOf(store.world)]);
   let before = backupSettingsText();
-  const unfollow = settings.onChange(() => {
+  const restartIfChanged = (): void => {
     const now = backupSettingsText();
     if (now !== before) backups.restart();
     before = now;
+  };
+  const unsubscribe = store.onApplied((changed) => {
+    if (changed !== null && !changed.has(thing)) return;
+    settings.take(store.world);
+    // The bucket also comes into use when the feature level rises.
+    restartIfChanged();
   });
+  const unfollow = settings.onChange(restartIfChanged);
   return () => {
     unsubscribe();
     unfollow();

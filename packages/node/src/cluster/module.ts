@@ -6,6 +6,9 @@
 import { asError } from "@aether/core/internal/kernel/text/error-text";
 import { randomUUID } from "node:crypto";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { backupBucketOf } from "@aether/core/internal/cluster/backup-job/remote";
+import type { BackupBucket } from "@aether/core/internal/config/backup-bucket";
+import type { BucketKeys } from "@aether/store/internal/git/sealed-bucket";
 import { registry } from "@aether/core/internal/registry";
 import type { EventStore } from "@aether/store/internal/types";
 import { signerOf } from "../base/pki/signing.ts";
@@ -45,9 +48,12 @@ export interface ClusterServices extends MemberBase {
   readonly onRound: (listener: (statuses: readonly PeerStatus[]) => void) => void;
 }
 
-/** What `start` needs of other modules. `artifacts` is read only in a callback, so a later module may give it. */
+type ReadBucketKeys = (bucket: BackupBucket) => Promise<BucketKeys>;
+
+/** What `start` needs of other modules. These are read only in callbacks, so a later module may give them. */
 interface Needs extends MemberBase {
   readonly artifacts: { heldAnywhere(): Promise<ReadonlySet<string>> };
+  readonly readBucketKeys: ReadBucketKeys;
 }
 
 /** What the controllers need. The daemon and the simulator both give these. */
@@ -67,7 +73,7 @@ export const clusterModule = defineModule({
     const listeners: Parameters<ClusterServices["onRound"]>[0][] = [(statuses) => (heard = statuses)];
     member.transport.respond(apiPaths.peers.status, s.ownStatus);
     const stopRounds = followPeers(d, member, (statuses) => listeners.forEach((listener) => listener(statuses)));
-    const backups = createBackupService(d, store, gateway);
+    const backups = createBackupService(d, store, gateway, (bucket) => s.readBucketKeys(bucket));
     const followed = [
       followConfiguration(d, store, backups),
       followAddresses(d, member, gateway),
@@ -170,12 +176,18 @@ export const upgradeParts = (
 });
 
 /** A backup service that can be restarted with new settings. If they name another folder, the repository is moved there. */
-export function createBackupService(d: Daemon, store: EventStore, gateway: Gateway): ChangingBackups {
+function createBackupService(d: Daemon, store: EventStore, gateway: Gateway, readBucketKeys: ReadBucketKeys): ChangingBackups {
   const { cluster, node, dataDir } = d.configuration;
   const place = () => ({ settings: d.settings.settings.backup, dataDir, node: node.name });
+  const inBucket = () => {
+    // A drill's cluster has the real one's name, secret and bucket, and must not write there.
+    const bucket = d.configuration.drill === undefined ? backupBucketOf(store.world) : null;
+    return bucket && { settings: { ...place().settings, remote: bucket.url }, bucketKeys: () => readBucketKeys(bucket) };
+  };
   const start = () =>
     openBackups({
       ...place(),
+      ...inBucket(),
       cluster,
       token: d.settings.token,
       store,

@@ -1,10 +1,10 @@
 /** The scheduler, artifacts, secrets and `exec` on a member. */
+import type { BackupBucket } from "@aether/core/internal/config/backup-bucket";
 import { registry } from "@aether/core/internal/registry";
 import type { EventStore } from "@aether/store/internal/types";
 import { clientTls } from "../base/pki/tls.ts";
 import { AgentService } from "../cluster/agent-sessions/service.ts";
 import type { ChangingBackups } from "../cluster/backup/changing-service.ts";
-import { buildRemote } from "../cluster/backup/service.ts";
 import type { Gateway } from "../cluster/gateway/gateway.ts";
 import { defineModule, type Daemon } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
@@ -25,6 +25,7 @@ import { migrationAuctionController } from "./scheduler/migration-auctions.ts";
 import { auctionHandlers } from "./scheduler/handlers.ts";
 import { rebalanceController } from "./scheduler/self-rebalance.ts";
 import { usageHandlers } from "./scheduler/usage-handlers.ts";
+import { readBucketKeys } from "./secrets/bucket-keys.ts";
 import { secretHandlers } from "./secrets/handlers.ts";
 import { resealController } from "./secrets/reseal.ts";
 import { rotationHandlers } from "./secrets/rotation-handlers.ts";
@@ -61,7 +62,7 @@ export const workloadsModule = defineModule({
       versionCheckController({ versionOf: secrets.versionOf, now: () => s.timers.now() }),
     ];
     return {
-      gives: { artifacts, access },
+      gives: { artifacts, access, readBucketKeys: (bucket: BackupBucket) => readBucketKeys(secrets, bucket) },
       controllers: [
         ...artifactControllers(artifacts),
         resealController(secrets.keyring),
@@ -108,9 +109,6 @@ export function createArtifactService(d: Daemon, store: EventStore, gateway: Gat
     log: d.log,
     clock: d.clock.now,
     addressOf: (id) => d.dialAddressOf(store, id),
-    backups: () => {
-      const { settings, home } = backups.current;
-      return { dir: home.dir, remote: settings.remote === null ? null : buildRemote({ settings, token: d.settings.token }) };
-    },
+    backups: () => ({ dir: backups.current.home.dir, remote: backups.current.remote }),
   });
 }

@@ -1,15 +1,16 @@
-/** A large file at a git server: chunk N is a commit without parents under `REF/N` (docs/internals/workloads/artifacts.md). */
+/** A large file at a remote. At a git server, chunk N is a commit without parents under `REF/N` (docs/internals/workloads/artifacts.md). */
 import { createHash } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { promisify } from "node:util";
 import { deflate } from "node:zlib";
+import { pushBucketChunks, readBucketChunk } from "./bucket-chunks.ts";
 import { encodeCommit, parseTree, hashObject, encodeTree, type GitObject, type Oid, type TreeEntry } from "./object.ts";
 import { kindCodes, objectHead, packHead } from "./pack-format.ts";
 import { Refused } from "./remote-faults.ts";
 import { fetchCommit } from "./remote-fetch.ts";
 import { openLocal } from "./remote-local.ts";
 import { createRef } from "./remote-push.ts";
-import { atRemote, type Remote } from "./remote.ts";
+import { atRemote, isBucket, type Remote } from "./remote.ts";
 import { Repository } from "./repository.ts";
 import { askForRefs } from "./smart-http.ts";
 
@@ -24,7 +25,7 @@ const chunkBytes = 16 * 2 ** 20;
 const refsMax = 20_000;
 const compress = promisify(deflate);
 
-/** Sends the chunks that the server lacks. `read` gives parts of 1 MiB. */
+/** Sends the chunks that the remote lacks. `read` gives parts of 1 MiB. */
 export function pushChunks(
   to: Remote,
   { ref, bytes, signal }: ChunkedFile,
@@ -32,16 +33,18 @@ export function pushChunks(
 ): Promise<void> {
   return atRemote(to, { signal }, async (place) => {
     if (typeof place === "string") throw new Refused(`${place} is no git server`);
-    const { remote, advertised } = await askForRefs(place, "git-receive-pack");
     const all = Array.from({ length: Math.ceil(bytes / chunkBytes) }, (_, n) => n);
+    const readChunk = (n: number) => firstChunk(read(n * chunkBytes));
+    if (isBucket(place)) return pushBucketChunks(place, ref, all, readChunk);
+    const { remote, advertised } = await askForRefs(place, "git-receive-pack");
     const lacking = all.filter((n) => !advertised.refs.has(`${ref}/${n}`));
     if (lacking.length > 0 && advertised.refs.size + lacking.length > refsMax)
       throw new Refused(`the remote would have more than ${refsMax} refs`);
-    for (const n of lacking) await createRef(remote, advertised, `${ref}/${n}`, await buildPack(read(n * chunkBytes)));
+    for (const n of lacking) await createRef(remote, advertised, `${ref}/${n}`, await buildPack(readChunk(n)));
   });
 }
 
-/** The bytes from `offset` on, from a server or a mirror of it. The folder `scratch` holds one chunk at a time. */
+/** The bytes from `offset` on, from a bucket, a server or a mirror of it. The folder `scratch` holds one chunk at a time. */
 export async function* readChunks(
   from: Remote,
   { ref, bytes, signal }: ChunkedFile,
@@ -50,24 +53,23 @@ export async function* readChunks(
 ): AsyncGenerator<Uint8Array> {
   const clear = () => rm(scratch, { recursive: true, force: true });
   let server: Awaited<ReturnType<typeof askForRefs>> | undefined;
-  const openChunk = (name: string) =>
-    atRemote(from, { signal }, async (place, transfer) => {
+  const openChunk = (n: number) =>
+    atRemote<Iterable<Uint8Array> | AsyncIterable<Uint8Array>>(from, { signal }, async (place, transfer) => {
+      if (isBucket(place)) return [await readBucketChunk(place, ref, n)];
       if (typeof place === "string") {
         const repository = await openLocal(place);
-        return { repository, commit: present(await repository.ref(name)) };
+        return readParts(repository, present(await repository.ref(`${ref}/${n}`)));
       }
       server ??= await askForRefs(place, "git-upload-pack");
-      const commit = present(server.advertised.refs.get(name) ?? null);
+      const commit = present(server.advertised.refs.get(`${ref}/${n}`) ?? null);
       await clear();
       const repository = await Repository.create(scratch);
       await fetchCommit(server.remote, server.advertised, commit, repository, transfer);
-      return { repository, commit };
+      return readParts(repository, commit);
     });
   try {
     for (let n = Math.floor(offset / chunkBytes), skip = offset % chunkBytes; n * chunkBytes < bytes; n++) {
-      const { repository, commit } = await openChunk(`${ref}/${n}`);
-      for (const { oid } of parseTree(await repository.read((await repository.commit(commit)).tree))) {
-        const part = (await repository.read(oid)).bytes;
+      for await (const part of await openChunk(n)) {
         if (skip < part.length) yield part.subarray(skip);
         skip = Math.max(0, skip - part.length);
       }
@@ -77,12 +79,26 @@ export async function* readChunks(
   }
 }
 
+async function* readParts(repository: Repository, commit: Oid): AsyncIterable<Uint8Array> {
+  for (const { oid } of parseTree(await repository.read((await repository.commit(commit)).tree)))
+    yield (await repository.read(oid)).bytes;
+}
+
+async function* firstChunk(parts: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  let taken = 0;
+  for await (const part of parts) {
+    // The reader uses its buffer again, and encryption reads ahead.
+    yield Buffer.from(part);
+    if ((taken += part.length) >= chunkBytes) return;
+  }
+}
+
 function present(commit: Oid | null): Oid {
   if (commit === null) throw new Refused("it has no whole copy");
   return commit;
 }
 
-/** Builds a pack with one commit, whose files are the parts that make up the next chunk. */
+/** Builds a pack with one commit, whose files are the parts of a chunk. */
 async function buildPack(parts: AsyncIterable<Uint8Array>): Promise<{ readonly commit: Oid; readonly pack: readonly Buffer[] }> {
   const objects = new Map<Oid, Buffer[]>();
   const add = async (object: GitObject): Promise<Oid> => {
@@ -92,11 +108,8 @@ async function buildPack(parts: AsyncIterable<Uint8Array>): Promise<{ readonly c
     return oid;
   };
   const entries: TreeEntry[] = [];
-  let taken = 0;
-  for await (const bytes of parts) {
+  for await (const bytes of parts)
     entries.push({ name: String(entries.length).padStart(2, "0"), kind: "blob", oid: await add({ kind: "blob", bytes }) });
-    if ((taken += bytes.length) >= chunkBytes) break;
-  }
   const tree = await add(encodeTree(entries));
   const commit = await add(
     encodeCommit({ tree, parents: [], by: "Aether <aether@localhost>", at: 0, message: "Chunk of an artifact" }),

@@ -45,16 +45,17 @@ export async function fetchCommit(
 ): Promise<void> {
   const body = Buffer.from(`${pktLine(`want ${commit} ${negotiate(advertised, wanted)}\n`)}${flush}${pktLine("done\n")}`);
   const request = { body: Readable.from([body]), length: body.length };
-  await callService(remote, service, request, (_, answer) => receive(repository, answer, transfer));
+  await callService(remote, service, request, (_, answer) => storePack(repository, packIn(answer), transfer));
 }
 
-async function receive({ packFolder }: Repository, answer: AsyncIterable<Uint8Array>, transfer: Transfer): Promise<void> {
+/** Adds a pack to the repository, and indexes it. */
+export async function storePack({ packFolder }: Repository, pack: AsyncIterable<Buffer>, transfer: Transfer): Promise<void> {
   const name = `making-${making("clone")}`;
   try {
     const sum = await withFile(packFolder, `${name}.pack`, "write", async (file) => {
       const tail = new Tail();
       let done = 0;
-      for await (const bytes of packIn(answer)) {
+      for await (const bytes of pack) {
         tail.add(bytes);
         await file.write(bytes);
         done += bytes.length;

@@ -1,5 +1,5 @@
 /**
- * Repositories elsewhere: a folder that this machine reaches, or a git server over HTTPS. The server's protocol is spoken here and not by
+ * Repositories elsewhere: a folder that this machine reaches, a bucket, or a git server over HTTPS. The server's protocol is spoken here and not by
  * isomorphic-git, which holds whole packs in memory, blocks while it makes and reads them, and follows redirects with the credentials.
  */
 import type { Environment } from "@aether/cloud/internal/http/outbound";
@@ -8,6 +8,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { value as reveal } from "effect/Redacted";
 import { noPace, type Pace } from "../pace.ts";
+import { cloneBucket } from "./bucket-fetch.ts";
+import { pushBucket } from "./bucket-push.ts";
 import { ObjectDamaged, type Oid } from "./object.ts";
 import { ProtocolFault } from "./pkt-line.ts";
 import { cloneHttp } from "./remote-fetch.ts";
@@ -16,6 +18,7 @@ import type { PushedBefore } from "./push-line.ts";
 import { Contested, Diverged, Refused, Unreachable } from "./remote-faults.ts";
 import { type HowToPush, pushHttp } from "./remote-push.ts";
 import { BranchMoved, NoSuchCommit, type Repository } from "./repository.ts";
+import type { BucketKeys, SealedBucket } from "./sealed-bucket.ts";
 import { type Credentials, type HttpRemote, remoteUrl, shown, unreachable } from "./smart-http.ts";
 import { Steps } from "./steps.ts";
 import type { Progress, Sent, Transfer } from "./transfer.ts";
@@ -26,12 +29,19 @@ const workMsDefault = 600_000;
 const contestedPausesMs = [100, 600, 2_500];
 
 export interface Remote {
-  /** `https://…`, `file://…`, or an absolute path. */
+  /** `https://…`, `s3:https://…`, `file://…`, or an absolute path. */
   readonly url: string;
   readonly credentials: Credentials | null;
   /** Certificates of authorities to trust in place of the system's, PEM. */
   readonly ca?: string | null;
+  /** For a bucket. It is called at each use, because keys change, and rejects with {@link Refused} where one is missing. */
+  readonly bucketKeys?: () => Promise<BucketKeys>;
 }
+
+/** A folder, a git server or a bucket. */
+type Place = string | HttpRemote | SealedBucket;
+
+export const isBucket = (place: Place): place is SealedBucket => typeof place !== "string" && "keyId" in place;
 
 export interface RemoteOptions {
   readonly signal?: AbortSignal;
@@ -101,16 +111,17 @@ export async function push(repository: Repository, remote: Remote, options: Push
   return !done.ok && done.cause instanceof ObjectDamaged ? { ...done, kind: "here" } : done;
 }
 
-async function pushOnce(repository: Repository, place: string | HttpRemote, how: HowToPush, transfer: Transfer): Promise<Sent> {
+async function pushOnce(repository: Repository, place: Place, how: HowToPush, transfer: Transfer): Promise<Sent> {
   await repository.refresh();
   const head = await repository.head();
   if (head === null) throw new Refused("there is no backup yet that could be pushed");
+  if (isBucket(place)) return pushBucket({ repository, bucket: place, head, transfer }, how);
   if (typeof place !== "string") return pushHttp(repository, place, head, how.force, transfer, how.before, how.append);
   return inFolder(place, () => pushLocal(repository, place, head, how.force, transfer, how.before, how.append), repository.dir);
 }
 
 /**
- * The remote's repository for reading. A folder is read where it is, and nothing is written; from a server it comes into `dir`, which is
+ * The remote's repository for reading. A folder is read where it is, and nothing is written; from elsewhere it comes into `dir`, which is
  * made. `commit`: as a person names it, the newest if left out.
  */
 export async function clone(
@@ -120,6 +131,7 @@ export async function clone(
 ): Promise<Cloned> {
   const done = await outcome(remote, options, async (place, transfer) => {
     const wanted = options.commit ?? "HEAD";
+    if (isBucket(place)) return { ok: true as const, ...(await cloneBucket(place, dir, wanted, transfer)) };
     if (typeof place === "string")
       return inFolder(place, async () => {
         const repository = await openLocal(place);
@@ -136,7 +148,7 @@ export async function clone(
 export async function atRemote<T>(
   remote: Remote,
   options: RemoteOptions,
-  run: (place: string | HttpRemote, transfer: Transfer) => Promise<T>,
+  run: (place: Place, transfer: Transfer) => Promise<T>,
 ): Promise<T> {
   const done = await outcome(remote, options, async (place, transfer) => ({
     ok: true as const,
@@ -165,11 +177,11 @@ interface Failure<K> {
 }
 type Failed = Failure<"refused"> | Failure<"diverged"> | Failure<"unreachable"> | Failure<"missing"> | Failure<"here">;
 
-/** Runs `run` on the remote's folder or server, within the deadline. An expected failure becomes a result whose text has no credentials. */
+/** Runs `run` on the remote's place, within the deadline. An expected failure becomes a result whose text has no credentials. */
 async function outcome<T extends { readonly ok: true }>(
   remote: Remote,
   options: RemoteOptions,
-  run: (place: string | HttpRemote, transfer: Transfer) => Promise<T>,
+  run: (place: Place, transfer: Transfer) => Promise<T>,
 ): Promise<T | Failed> {
   const { deadlineMs, idleMs = idleMsDefault, workMs = workMsDefault, env = process.env } = options;
   const { onProgress = () => undefined, pace = noPace } = options;
@@ -179,7 +191,7 @@ async function outcome<T extends { readonly ok: true }>(
   ];
   const signal = AbortSignal.any(ends);
   try {
-    const place = resolveRemote(remote, { idleMs, workMs, env, signal });
+    const place = await resolveRemote(remote, { idleMs, workMs, env, signal });
     return await run(place, { steps: new Steps(pace, signal), signal, onProgress });
   } catch (error) {
     const failed = toFailure(error, signal, remote);
@@ -189,8 +201,9 @@ async function outcome<T extends { readonly ok: true }>(
 
 type Waits = Pick<HttpRemote, "idleMs" | "workMs" | "env" | "signal">;
 
-function resolveRemote({ url, credentials, ca }: Remote, waits: Waits): string | HttpRemote {
+async function resolveRemote({ url, credentials, ca, bucketKeys }: Remote, waits: Waits): Promise<Place> {
   if (isAbsolute(url)) return url;
+  if (bucketKeys !== undefined) return new (await import("./sealed-bucket.ts")).SealedBucket(url, await bucketKeys(), waits);
   if (!url.startsWith("file:")) return { url: remoteUrl(url), credentials, ca: ca ?? null, ...waits };
   try {
     return fileURLToPath(url);
@@ -208,7 +221,7 @@ function toFailure(error: unknown, signal: AbortSignal, { url }: Remote): Failed
   if (error instanceof ObjectDamaged)
     return { ok: false, kind: "refused", why: `not all of it is intact: ${error.message}`, cause: error };
   if (error instanceof Unreachable) return { ok: false, kind: "unreachable", why: error.message, cause: error };
-  const where = URL.canParse(url) ? shown(new URL(url)) : url;
+  const where = url.startsWith("http") && URL.canParse(url) ? shown(new URL(url)) : url;
   if (signal.aborted) return { ok: false, kind: "unreachable", why: unreachable({ where, signal }, error).message };
   // Errors of the server and the network were classified above, so a system error here is local.
   if (isSystemError(error)) return { ok: false, kind: "here", why: error.message, cause: error };

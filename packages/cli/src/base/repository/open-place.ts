@@ -2,6 +2,7 @@
 import { access, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { isBucketUrl } from "@aether/core/internal/config/backup-bucket";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { registry } from "@aether/core/internal/registry";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
@@ -63,10 +64,15 @@ async function openRemote(url: string, commit: string, o: OpenOptions): Promise<
   o.inform(`copying ${url}`);
   const opened = await reading(() => clone({ url, ...o.access }, o.copyTo, { commit, onProgress: copyProgress(url, o.inform) }));
   if (opened.ok) return { reader: new BackupReader(opened.repository, registry), commit: opened.commit };
-  throw new Failure(codes[opened.kind], `${url}: ${opened.why}`, chooseHint(opened.kind, opened.cause));
+  throw new Failure(codes[opened.kind], `${url}: ${opened.why}`, chooseHint(url, opened.kind, opened.cause));
 }
 
-function chooseHint(kind: keyof typeof codes, cause: Error | undefined): string {
+const bucketHint =
+  "AETHER_BACKUP_USER and AETHER_BACKUP_TOKEN give another access key and secret key; " +
+  "--from-backup names an older commit, as the bundles' names have them";
+
+function chooseHint(url: string, kind: keyof typeof codes, cause: Error | undefined): string {
+  if (isBucketUrl(url)) return kind === "refused" ? bucketHint : "";
   if (cause instanceof Untrusted) return "AETHER_BACKUP_CA names a file with the certificate of the authority that signed it";
   return kind === "refused" ? "AETHER_BACKUP_TOKEN (and AETHER_BACKUP_USER) are what it is asked with" : "";
 }

@@ -4,10 +4,11 @@ import { join } from "node:path";
 import { make as redact, value as reveal } from "effect/Redacted";
 import { afterAll, describe, expect, it } from "vitest";
 import { exit, Failure } from "../terminal/failure.ts";
-import { credentialsFor, parsePlace } from "./place.ts";
+import { accessTo, credentialsFor, parsePlace } from "./place.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-place-"));
 afterAll(() => rmSync(folder, { recursive: true }));
+const bucket = "s3:https://s3.example/backups/cluster.shop";
 const failureOf = (text: string): Failure => {
   try {
     parsePlace(text);
@@ -26,6 +27,7 @@ describe("REPO[@COMMIT]", () => {
     const url = "https://git.example/fleet/backup.git";
     expect(parsePlace(url)).toEqual({ repository: url, commit: null });
     expect(parsePlace(`${url}@main`)).toEqual({ repository: url, commit: "main" });
+    expect(parsePlace(`${bucket}@4f1c`)).toEqual({ repository: bucket, commit: "4f1c" });
   });
 
   it("takes a folder that is there by its whole name, and for a data folder the repository in it", () => {
@@ -42,6 +44,8 @@ describe("REPO[@COMMIT]", () => {
     "ssh://git.example/x",
     "/mnt/backup.git@yesterday",
     "https://a:secret@git.example/x",
+    "s3:https://a:secret@s3.example/backups/cluster.shop",
+    "s3:https://s3.example/backups",
   ])("cannot be %j, and no secret of it is repeated", (text) => {
     const failure = failureOf(text);
     expect(failure.code).toBe(exit.usage);
@@ -68,4 +72,19 @@ describe("the credentials of a remote", () => {
   it("are none for a path", () => {
     expect(credentialsFor(parsePlace("/mnt/x.git"), { env: { AETHER_BACKUP_TOKEN: "t" } }, null)).toBeNull();
   });
+});
+
+it("a bucket is opened with the cluster secret, and with keys that belong to it", async () => {
+  const cluster = { name: "shop", secret: redact("s".repeat(32)) };
+  const known = { remote: bucket, remoteUser: "id", remoteToken: redact("key"), remoteCa: null, cluster };
+  const open = async (url: string, env: Record<string, string>) =>
+    (await accessTo(parsePlace(url), { env }, known)).bucketKeys?.();
+  expect(await open(bucket, { AETHER_BACKUP_TOKEN: "of git" })).toMatchObject({ accessKey: "id", secretKey: "key" });
+  const copy = "s3:https://elsewhere.example/backups/cluster.shop";
+  await expect(open(copy, {})).rejects.toThrow("keys are missing");
+  expect(await open(copy, { AETHER_BACKUP_USER: "a", AETHER_BACKUP_TOKEN: "b" })).toMatchObject({
+    accessKey: "a",
+    secretKey: "b",
+  });
+  await expect(accessTo(parsePlace(bucket), { env: {} }, null)).rejects.toThrow("encrypted with the cluster secret");
 });

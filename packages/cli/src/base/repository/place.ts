@@ -2,7 +2,8 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { make as redact, type Redacted } from "effect/Redacted";
+import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
+import { isBucketUrl } from "@aether/core/internal/config/backup-bucket";
 import type { Remote } from "@aether/store/internal/git/remote";
 import { readAuthorities } from "../pki/authority-file.ts";
 import { usage } from "../terminal/failure.ts";
@@ -11,7 +12,7 @@ import type { Shell } from "../terminal/shell.ts";
 import { commitName } from "./commit-text.ts";
 
 export interface BackupPlace {
-  /** An absolute path of a bare repository, or an https URL (http on this computer only). */
+  /** An absolute path of a bare repository, an https URL (http on this computer only), or a bucket's `s3:https://…`. */
   readonly repository: string;
   /** 4 to 40 hex digits, HEAD or main; null: the newest. */
   readonly commit: string | null;
@@ -26,6 +27,7 @@ export function parsePlace(text: string): BackupPlace {
   const where = splits ? text.slice(0, at) : text;
   const commit = splits ? commitName(end) : null;
   if (where === "") throw usage("a repository is expected: REPO or REPO@COMMIT", "a path, or an https URL");
+  if (isBucketUrl(where)) return { repository: checkedBucketUrl(where), commit };
   if (!isPath(where)) return { repository: checkedUrl(where), commit };
   const path = resolveLocalPath(where);
   const inside = join(path, "backup.git");
@@ -35,6 +37,14 @@ export function parsePlace(text: string): BackupPlace {
 const isPath = (text: string): boolean => text.startsWith("file://") || !/^[a-z][a-z0-9+.-]*:\/\//i.test(text);
 const resolveLocalPath = (text: string): string => (text.startsWith("file://") ? fileURLToPath(text) : resolve(homePath(text)));
 export const isRemote = (repository: string): boolean => !repository.startsWith("/");
+
+function checkedBucketUrl(text: string): string {
+  if (/^s3:https?:\/\/[^/@]+\/\w[\w./-]*\/cluster\.[\w-]+$/.test(text) && URL.canParse(text.slice("s3:".length))) return text;
+  throw usage(
+    "that is no address of a cluster's backups in a bucket",
+    "the repository of [volume_backup], followed by /cluster.NAME",
+  );
+}
 
 function checkedUrl(text: string): string {
   const url = URL.parse(text);
@@ -49,26 +59,51 @@ function checkedUrl(text: string): string {
   return text;
 }
 
-/** What the cluster file says of its own remote. */
+/** What a cluster file or a recovery file says of its own remote. For a bucket, user and token are the access key and the secret key. */
 export interface KnownRemote {
   readonly remote: string | null;
   readonly remoteUser: string;
   readonly remoteToken: Redacted | null;
   readonly remoteCa: string | null;
+  readonly remoteRegion?: string | undefined;
+  /** Its secret decrypts the backups in a bucket. */
+  readonly cluster?: { readonly name: string; readonly secret: Redacted };
 }
 
 /** How a repository on the network is asked. */
-export type Access = Pick<Remote, "credentials" | "ca">;
+export type Access = Pick<Remote, "credentials" | "ca" | "bucketKeys">;
 
 /**
  * The credentials and CA for a remote. AETHER_BACKUP_CA names a file of CA certificates; without it, the cluster file's CA serves for the
  * same remote.
  */
 export async function accessTo(place: BackupPlace, shell: Pick<Shell, "env">, known: KnownRemote | null): Promise<Access> {
+  if (isBucketUrl(place.repository)) return accessToBucket(place, shell, known);
   const file = shell.env["AETHER_BACKUP_CA"] ?? "";
   const ca = file === "" ? null : await readAuthorities(file, "AETHER_BACKUP_CA");
   const ours = known?.remote === place.repository ? known.remoteCa : null;
   return { credentials: credentialsFor(place, shell, known), ca: isRemote(place.repository) ? (ca ?? ours) : null };
+}
+
+async function accessToBucket(place: BackupPlace, shell: Pick<Shell, "env">, known: KnownRemote | null): Promise<Access> {
+  if (known?.cluster === undefined)
+    throw usage("the backups in a bucket are encrypted with the cluster secret", "give the recovery file: --recovery-file FILE");
+  // A token without a user is that of a git server.
+  const credentials = credentialsFor(place, shell.env["AETHER_BACKUP_USER"] === undefined ? { env: {} } : shell, known);
+  if (credentials === null)
+    throw usage(
+      "the bucket's keys are missing",
+      "set AETHER_BACKUP_USER to the access key, and AETHER_BACKUP_TOKEN to the secret key",
+    );
+  const { deriveCaKey } = await import("@aether/node/internal/base/pki/cluster-ca");
+  const { bucketEncryptionOf, deriveSealingKey } = await import("@aether/node/internal/workloads/secrets/seal");
+  const keys = {
+    accessKey: credentials.user,
+    secretKey: reveal(credentials.token),
+    region: known.remote === place.repository ? (known.remoteRegion ?? null) : null,
+    encryption: bucketEncryptionOf(deriveSealingKey(deriveCaKey(reveal(known.cluster.secret), known.cluster.name))),
+  };
+  return { credentials: null, bucketKeys: async () => keys };
 }
 
 /**

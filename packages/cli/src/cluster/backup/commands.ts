@@ -111,7 +111,7 @@ const actionCommands: readonly CommandSpec[] = [
   },
   {
     path: ["backup", "push"],
-    summary: "Push the commits to the remote of [backup] now",
+    summary: "Push the commits to the bucket or the git remote now",
     examples: [
       { line: "aether backup push", about: "after the remote could not be reached, for instance" },
       { line: "aether backup push --append", about: "go on after a lost cluster's commits" },
@@ -137,9 +137,12 @@ const actionCommands: readonly CommandSpec[] = [
       "Takes the newest backup that a member has, with its history, and verifies it.\n" +
       "Uploaded artifacts and images come too; the data of volumes does not. Exits with\n" +
       "1 if no member that answers has one of the artifacts.",
-    examples: [{ line: "aether backup download ~/prod-backup", about: "for cluster bootstrap --from-backup" }],
+    examples: [
+      { line: "aether backup download ~/prod-backup", about: "for cluster bootstrap --from-backup" },
+      { line: "aether backup download copy --recovery-file prod.recovery", about: "from the bucket" },
+    ],
     args: [{ name: "folder", about: "a new or empty folder", completion: "file" }],
-    flags: [],
+    flags: [file("recovery-file", "FILE", "copy from this file's remote, and ask no member")],
     outputs: tableAndJson,
     load: () => import("./download.ts"),
   },
@@ -147,7 +150,7 @@ const actionCommands: readonly CommandSpec[] = [
     path: ["backup", "recovery-file"],
     summary: "Write an encrypted file from which the cluster can be rebuilt",
     about:
-      "The file has the cluster secret, and the address and token of [backup] remote.\n" +
+      "The file has the cluster secret, and the address and keys of the backups' remote.\n" +
       "Write a new one when one of these changes. The command asks for a passphrase, or\n" +
       "takes AETHER_RECOVERY_PASSPHRASE. It also backs up the cluster's state, and each\n" +
       "volume that still waits for its first scheduled backup. If one of these fails,\n" +

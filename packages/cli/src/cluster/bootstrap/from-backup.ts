@@ -4,6 +4,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { clusters, type ClusterRow } from "@aether/core/internal/cluster/cluster/state";
 import type { Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
+import { findBackupBucket } from "@aether/core/internal/config/backup-bucket";
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
 import { isHarmlessToRepeat } from "@aether/core/internal/cluster/restoration/commands";
@@ -73,7 +74,7 @@ export async function verifyBackup(
   if (begun !== undefined && begun.restored !== null) {
     return { result: null, detail: `already there: restored from commit ${shortCommit(begun.commit)}` };
   }
-  const access = await accessTo(place, b.shell, remote ?? (await resolveRemote(b.plan, b.folder, b.shell)));
+  const access = await accessTo(place, b.shell, remote ?? (await describeOwnRemote(b)));
   const opened = await openPlace(begun === undefined ? place : { ...place, commit: begun.commit }, {
     access,
     copyTo: copyOf(b),
@@ -121,6 +122,13 @@ export async function verifyBackup(
     },
     detail,
   };
+}
+
+async function describeOwnRemote({ plan, folder, shell, secret }: Bootstrap): Promise<KnownRemote | null> {
+  const known = await resolveRemote(plan, folder, shell);
+  const bucket = findBackupBucket(plan.name, plan.configuration);
+  const ofBucket = bucket && { remote: bucket.url, remoteToken: null, remoteRegion: bucket.region ?? undefined };
+  return known && { ...known, ...ofBucket, cluster: { name: plan.name, secret } };
 }
 
 /** Where the file does not say, the new cluster is as open or closed as the old one, whose workloads may rely on that. */

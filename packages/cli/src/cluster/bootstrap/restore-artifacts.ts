@@ -41,7 +41,7 @@ export async function restoreArtifacts(
       .catch(({ message }: Error) => missing.push(`\n  ${name}: ${printable(message)}`));
   }
   if (missing.length === 0) return;
-  const next = "Members fetch them from [backup] remote if it has them. Or: aether artifact upload FILE";
+  const next = "Members fetch them from the backups' remote if it has them. Or: aether artifact upload FILE";
   steps.warn(
     `${counted(missing.length, "artifact")} ${notCopiedText} ${from.url}:${missing.slice(0, missingShown).join("")}\n${next}`,
   );

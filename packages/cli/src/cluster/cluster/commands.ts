@@ -31,7 +31,7 @@ export const clusterCommands: readonly CommandSpec[] = [
       "state of that commit and its own identity, and refuses nodes of the old cluster.\n" +
       "The repository is only read. For https, set AETHER_BACKUP_TOKEN and, if needed,\n" +
       "AETHER_BACKUP_USER and AETHER_BACKUP_CA (a file with a private CA's\n" +
-      "certificate).",
+      "certificate). For a bucket, the user and the token are its two keys.",
     examples: [
       { line: "aether cluster bootstrap", about: "three members on this computer, or what cluster.toml here says" },
       { line: "aether cluster bootstrap cluster.toml", about: "create it, or resume" },
@@ -49,7 +49,11 @@ export const clusterCommands: readonly CommandSpec[] = [
     ],
     flags: [
       file("config", "FILE", "the cluster's file, in place of the argument"),
-      file("from-backup", "REPO[@COMMIT]", "begin with this backup's state: a path or https URL; by default its newest commit"),
+      file(
+        "from-backup",
+        "REPO[@COMMIT]",
+        "begin with this backup's state: a path, https or s3: URL; by default its newest commit",
+      ),
       { name: "without-secrets", kind: "switch", about: "with --from-backup: go on although its secrets cannot be read" },
       { name: "dry-run", kind: "switch", about: "show what would be created and billed; create nothing" },
       {

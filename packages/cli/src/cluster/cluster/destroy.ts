@@ -1,3 +1,4 @@
+import { findBackupBucket } from "@aether/core/internal/config/backup-bucket";
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
@@ -43,7 +44,8 @@ export const run: Run = async (call, shell) => {
   const journal = await readJournalUnlessDamaged(journalFile);
   const folder = clusterFolder(shell.home, name, journal?.settings.dataDir ?? null);
   const agents = Math.max(journal?.agents ?? 0, await countDoomedAgents(shell, name, journal));
-  if ((journal?.settings.backup?.remote ?? journal?.settings.backup?.path) != null)
+  const { remote, path } = journal?.settings.backup ?? {};
+  if ((remote ?? path ?? findBackupBucket(name, journal?.configuration)) !== null)
     shell.err(await doomedChanges(shell.home, name));
   // Once the journal has the cluster's identity, hosts may have been installed by its settings. Before that the cluster file is newer.
   const hosts = (journal?.identity == null ? (plan ?? journal) : journal)?.hosts;

@@ -1,6 +1,7 @@
 /** The cluster file of a rebuilt cluster: the old one from the backup, with the new place. */
 import { join } from "node:path";
 import type { ClusterRow } from "@aether/core/internal/cluster/cluster/state";
+import { isBucketUrl } from "@aether/core/internal/config/backup-bucket";
 import { cloudNames } from "@aether/core/internal/config/cloud-settings";
 import { renderClusterFile } from "@aether/core/internal/config/write-cluster-file";
 import { writeDurably } from "@aether/system/internal/durable-file";
@@ -62,20 +63,26 @@ export function moveToHosts(old: Sections, hosts: readonly string[]): Sections {
 const tokenPathOf = ({ name }: Recovery): string => `${name}/backup-token`;
 
 export async function saveSecrets(recovery: Recovery, home: string): Promise<void> {
-  const { name, clusterSecret, remoteToken } = recovery;
+  const { name, clusterSecret, remote, remoteToken } = recovery;
   await keepRotatedSecret(home, name, clusterSecret);
-  if (remoteToken !== null) await writeDurably(join(secretsFolder(home), tokenPathOf(recovery)), `${remoteToken}\n`, 0o600);
+  if (remoteToken !== null && !isBucketUrl(remote))
+    await writeDurably(join(secretsFolder(home), tokenPathOf(recovery)), `${remoteToken}\n`, 0o600);
 }
 
 /** The text of a file that names what {@link saveSecrets} saves. */
 export async function renderWithSecrets(sections: Sections, recovery: Recovery): Promise<string> {
-  const backup = {
-    ...sections.backup,
-    // A backup from elsewhere may name another remote, which must not get this token.
+  // A backup from elsewhere may name another remote, which must not get this token.
+  const backup = { ...sections.backup, ...describeRemote(recovery) };
+  return stringify({ ...sections, security: await buildSecuritySection(recovery), backup });
+}
+
+function describeRemote(recovery: Recovery): object {
+  // The new cluster finds a bucket by `[volume_backup]`, and its keys among the restored secrets.
+  if (isBucketUrl(recovery.remote)) return { remote: undefined };
+  return {
     remote: recovery.remote,
     remote_user: recovery.remoteUser,
     remote_ca: recovery.remoteCa ?? undefined,
     remote_token: recovery.remoteToken === null ? undefined : `\${secrets:${tokenPathOf(recovery)}}`,
   };
-  return stringify({ ...sections, security: await buildSecuritySection(recovery), backup });
 }

@@ -33,7 +33,7 @@ import { releaseLaterVolumes } from "../bootstrap/later-volumes.ts";
 import { noteInheritedAgents } from "../node/inherited-agents.ts";
 import { Steps } from "../provision/steps.ts";
 import type { Recovery } from "../recovery-file/format.ts";
-import { choosePlace, fetchBackedUpCluster, readRecoveryFile, type BackedUpCluster } from "../recovery-file/read.ts";
+import { choosePlace, fetchBackedUpCluster, readRecoveryFile, remoteOf, type BackedUpCluster } from "../recovery-file/read.ts";
 import { chooseSections, renderWithSecrets, saveSecrets, type Sections } from "./new-file.ts";
 import { findLivingMembers, isResumable, refuseLivingCluster, setOldFolderAside } from "./old-cluster.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -71,7 +71,7 @@ export const run: Run = async (call, shell) => {
   const isOnOldHosts = sections.hosts !== undefined && call.texts("host").length === 0 && call.text("cluster-file") === undefined;
   const isPolicyFromBackup = volumeBackupIn(old.row.configuration) !== undefined;
   const ofBackup = { isPolicyFromBackup, restored: old.row.configuration, withoutSecrets: call.switched("without-secrets") };
-  await bootstrapCluster({ ...asked, ...ofBackup }, shell, steps).catch((error: unknown) => {
+  await bootstrapCluster({ ...asked, ...ofBackup, remote: remoteOf(recovery) }, shell, steps).catch((error: unknown) => {
     throw isOnOldHosts && error instanceof Failure ? suggestNewHosts(error) : error;
   });
   for (const warning of steps.warnings) shell.err(`warning: ${warning}\n`);

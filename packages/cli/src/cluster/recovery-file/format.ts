@@ -13,11 +13,14 @@ const Recovery = Schema.Struct({
   /** Where the members were reached when the file was written. */
   endpoints: Schema.Array(Schema.String),
   remote: Schema.String,
+  /** For a bucket, these two are the access key and the secret key. */
   remoteUser: Schema.String,
   remoteToken: Schema.NullOr(Schema.String),
   remoteCa: Schema.NullOr(Schema.String),
+  remoteRegion: Schema.optionalKey(Schema.String),
 });
 export type Recovery = typeof Recovery.Type;
+export type RecoveryRemote = Omit<Recovery, "name" | "clusterSecret" | "endpoints">;
 
 const label = "AETHER RECOVERY FILE";
 const armour = new RegExp(`-----BEGIN ${label}-----([^-]*)-----END ${label}-----`);

@@ -47,6 +47,7 @@ export function choosePlace({ remote }: Recovery, given?: string): BackupPlace {
 export const remoteOf = (recovery: Recovery): KnownRemote => ({
   ...recovery,
   remoteToken: recovery.remoteToken === null ? null : redact(recovery.remoteToken),
+  cluster: { name: recovery.name, secret: redact(recovery.clusterSecret) },
 });
 
 export async function fetchBackedUpCluster(recovery: Recovery, place: BackupPlace, shell: Shell): Promise<BackedUpCluster> {

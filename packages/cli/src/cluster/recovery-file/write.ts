@@ -2,11 +2,13 @@
 import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
+import { findBackupBucket, isBucketUrl } from "@aether/core/internal/config/backup-bucket";
 import { parseMemberSettings } from "@aether/core/internal/config/member-settings";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { writeDurably } from "@aether/system/internal/durable-file";
 import { value as reveal } from "effect/Redacted";
-import { clientOf } from "../../base/context/api.ts";
+import { clientOf, type ClusterAnswer } from "../../base/context/api.ts";
+import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { findSecret } from "../../base/pki/cluster-secret.ts";
 import { isSecretOf } from "../../base/pki/pki.ts";
@@ -17,7 +19,8 @@ import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { makeFirstBackups, type VolumeWithoutBackup } from "../../storage/recovery/first-backups.ts";
 import { withBackups, type Session } from "../../storage/backup/api.ts";
-import { sealRecovery, type Recovery } from "./format.ts";
+import { describeBucket, storeKeyFile } from "./bucket.ts";
+import { sealRecovery, type Recovery, type RecoveryRemote } from "./format.ts";
 import { choosePassphrase } from "./passphrase.ts";
 import { choosePlace, fetchBackedUpCluster } from "./read.ts";
 import { findToken } from "./token.ts";
@@ -43,6 +46,7 @@ export const run = withBackups(async (session) => {
   if (isRemote(recovery.remote)) await fetchBackedUpCluster(recovery, choosePlace(recovery), { ...shell, env: {} });
   else
     shell.err(`note: a rebuild needs the folder ${printable(recovery.remote)}, or a copy of it, on the computer that runs it\n`);
+  if (isBucketUrl(recovery.remote)) await storeKeyFile(recovery, shell);
   await writeDurably(file, sealRecovery(recovery, passphrase), 0o600);
 
   const uncovered = await makeFirstBackups(session);
@@ -67,16 +71,11 @@ function requireFirstBackups(file: string, uncovered: readonly VolumeWithoutBack
   );
 }
 
-async function gatherRecovery({ api, context, shell }: Session): Promise<Recovery> {
+async function gatherRecovery(session: Session): Promise<Recovery> {
+  const { api, context, shell } = session;
   const cluster = await clientOf(api).cluster.get();
   const { name, configuration } = cluster;
-  const backup = parseMemberSettings(configuration)?.backup;
-  if (backup?.remote == null)
-    throw new Failure(
-      exit.rejected,
-      "the cluster's backups are pushed to no remote, so they would be lost with it",
-      "write remote under [backup] in the cluster file, then: aether cluster apply FILE",
-    );
+  const remote = await describeRemote(session, cluster);
   const clusterSecret = reveal(await findSecret({ name, configuration }, clusterFolder(shell.home, name), shell));
   if (!(await isSecretOf(await readFile(context.ca, "utf8"), name, clusterSecret)))
     throw new Failure(
@@ -84,16 +83,24 @@ async function gatherRecovery({ api, context, shell }: Session): Promise<Recover
       `this computer does not have the present secret of ${name}`,
       "run this where the secret was rotated",
     );
+  return { name, clusterSecret, endpoints: context.endpoints, ...remote };
+}
+
+async function describeRemote({ api, shell }: Session, cluster: ClusterAnswer): Promise<RecoveryRemote> {
+  const bucket = findBackupBucket(cluster.name, cluster.configuration);
+  if (bucket !== null) {
+    await requireFeature(api, "backupsInBucket", "a recovery file without [backup] remote");
+    return describeBucket(api, bucket, shell);
+  }
+  const backup = parseMemberSettings(cluster.configuration)?.backup;
+  if (backup?.remote == null)
+    throw new Failure(
+      exit.rejected,
+      "the cluster's backups are pushed to no remote, so they would be lost with it",
+      "give [volume_backup] an S3 bucket, or [backup] a remote, in the cluster file; then: aether cluster apply FILE",
+    );
   const { remote, remoteUser, remoteCa } = backup;
-  return {
-    name,
-    clusterSecret,
-    endpoints: context.endpoints,
-    remote,
-    remoteUser,
-    remoteCa,
-    remoteToken: await findToken(cluster, remote, shell),
-  };
+  return { remote, remoteUser, remoteCa, remoteToken: await findToken(cluster, remote, shell) };
 }
 
 /** The leader copies uploaded programs and images to the remote only after the first push. */

@@ -42,6 +42,7 @@ const ofCluster = [
   "a git source sends no log lines to its forge; to get them back after --finalize, run aether git set NAME --forge-logs on",
   "backups of volumes to S3 use their agent's HTTPS_PROXY; if a node with a proxy reaches the store directly, add the store to NO_PROXY",
   "a restore cancels a backup of its instance that only waits for a slot, a lock or its store, also one that a person has requested",
+  "without [backup] remote, the cluster's own backups go into the S3 bucket of [volume_backup] too, encrypted with the cluster secret",
   "a script gets exit code 4 wherever a terminal is asked, and the name of the flag that agrees",
   "aether node drain moves the node's volumes with their instances; to leave them in place, add --keep-volumes",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",

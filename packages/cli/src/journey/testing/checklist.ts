@@ -6,8 +6,8 @@ import type { Operator } from "../../testing/operator.ts";
 import { repositoryPassword } from "./lost-cluster.ts";
 
 export interface OffSite {
-  /** The lines of `[backup]`, and the repository of `[volume_backup]`. */
-  readonly backup: string;
+  /** The lines of `[backup]`, which a bucket does without, and the repository of `[volume_backup]`. */
+  readonly backup?: string;
   readonly repository: string;
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -15,11 +15,12 @@ export interface OffSite {
 export const recoveryFileOf = ({ folder }: Operator): string => join(folder, "production.recovery");
 
 /** Resolves with what the last command, the drill, prints. Only the passphrase stays in the operator's environment. */
-export async function followChecklist(operator: Operator, { backup, repository, env }: OffSite): Promise<string> {
+export async function followChecklist(operator: Operator, { backup = "", repository, env }: OffSite): Promise<string> {
   const page = readFileSync(join(import.meta.dirname, "../../../../../docs/handbook/production.md"), "utf8");
   const lines = page.match(/^aether .*/gm) ?? [];
   expect(lines).toHaveLength(5);
-  const policy = `repository = "${repository}"\npassword = "\${secrets:backup/password}"\nschedule = "30 2 29 2 *"`;
+  const keys = page.match(repository.startsWith("s3:") ? /^(password|\w+_key) = .*/gm : /^password = .*/gm) ?? [];
+  const policy = [`repository = "${repository}"`, ...keys, 'schedule = "30 2 29 2 *"'].join("\n");
   const edited = readFileSync(operator.file, "utf8")
     .replace(/^\[backup\]$/m, (header) => `${header}\n${backup}`)
     .replace(/^\[volume_backup\]$/m, (header) => `${header}\n${policy}`);

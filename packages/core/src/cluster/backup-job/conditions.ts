@@ -1,6 +1,7 @@
 /** The alert conditions of the cluster's backups. */
 import { post, type Condition, type Finding } from "../../kernel/condition.ts";
 import { theCluster } from "../cluster/state.ts";
+import { hasBackupRemote } from "./remote.ts";
 import type { BackupRow } from "./state.ts";
 
 const reason = ({ why, hint }: { readonly why: string; readonly hint: string }): string =>
@@ -46,8 +47,7 @@ export const backupConditions: readonly Condition<BackupRow>[] = [
     check({ pushFailed }, _name, world) {
       const cluster = theCluster(world)?.row;
       // The failure stays in the row when the remote is taken out of the configuration.
-      const { backup } = (cluster?.configuration ?? {}) as { readonly backup?: { readonly remote?: unknown } };
-      if (pushFailed === null || ((cluster?.configurationIndex ?? 0) > pushFailed.index && backup?.remote == null)) return null;
+      if (pushFailed === null || ((cluster?.configurationIndex ?? 0) > pushFailed.index && !hasBackupRemote(world))) return null;
       if (pushFailed.diverged)
         return { summary: `backups are not pushed: ${pushFailed.why}`, ...divergedRemedies, needsPerson: true };
       return {

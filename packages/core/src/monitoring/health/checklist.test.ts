@@ -52,7 +52,7 @@ it("a new cluster on hosts gets a note for each item, after its other notes, and
   const { notes, ...verdict } = verdictOf(bench);
   expect(notes).toEqual([
     expect.stringContaining("no signers"),
-    "the cluster's backups are pushed to no remote; see: docs/handbook/production.md#backups-of-the-cluster",
+    "the cluster's backups are pushed to no bucket or git remote; see: docs/handbook/production.md#backups-of-the-cluster",
     "no drill has tested the cluster's backups; see: docs/handbook/production.md#the-drill",
     "no receiver gets the alerts; see: docs/handbook/production.md#alerts",
   ]);
@@ -66,6 +66,16 @@ it("a cluster that has gone through the checklist gets none, and neither does a 
   setReceiver(bench, "ops", slack);
   setReceiver(bench, "alive", heartbeat);
   for (const each of [bench, readyCluster(3)]) expect(verdictOf(each)).toEqual(evaluateHealth(each.world, 1));
+});
+
+it("a bucket for the volumes takes the cluster's backups too, and a folder does not", () => {
+  const withRepository = (repository: string, keys: readonly string[]) => {
+    const secrets = keys.map((key) => `${key} = "\${secrets:backup/${key}}"\n`).join("");
+    return clusterOnHosts(`${clusterFile}[volume_backup]\nrepository = "${repository}"\n${secrets}`);
+  };
+  const bucket = withRepository("s3:https://s3.example.com/backups", ["password", "access_key", "secret_key"]);
+  expect(lacks(bucket, "backups-of-the-cluster")).toEqual([]);
+  expect(lacks(withRepository("/mnt/backups", ["password"]), "backups-of-the-cluster")).toHaveLength(1);
 });
 
 it("a heartbeat and a receiver of alerts do not stand in for each other, and a paused one does not count", () => {

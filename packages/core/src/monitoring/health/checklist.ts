@@ -2,6 +2,7 @@
  * The items of the production checklist that a cluster lacks, as notes of `aether health`. Like the lists of workloads and volumes, they
  * read whole tables. So they are made only for a request, and are no part of the verdict that the dashboard gets after each change.
  */
+import { hasBackupRemote } from "../../cluster/backup-job/remote.ts";
 import { backupsOf } from "../../cluster/backup-job/state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { declaredFenceLevels, effectiveFenceLevels } from "../../cluster/fence-levels/effective-levels.ts";
@@ -45,8 +46,7 @@ export function withChecklistNotes(world: World, verdict: Verdict): Verdict {
 
 /** A remote that refuses pushes has an alert of its own. */
 function findLocalBackups(world: World): string | null {
-  const { backup } = (theCluster(world)?.row.configuration ?? {}) as { readonly backup?: { readonly remote?: unknown } };
-  return backup?.remote == null ? "the cluster's backups are pushed to no remote" : null;
+  return hasBackupRemote(world) ? null : "the cluster's backups are pushed to no bucket or git remote";
 }
 
 /** A backup policy stands in a workload's file, so only the volumes that a workload owns or mounts count. */

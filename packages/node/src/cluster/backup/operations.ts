@@ -251,7 +251,12 @@ export async function pushBackup(d: BackupDeps, force: boolean, append = false):
   if (force && append)
     return reject("invalid", "a push cannot both replace the remote's commits and keep them", "choose force or append");
   const { remote } = d.backups.settings;
-  if (remote === null) return reject("conflict", "there is no remote to push to", "give [backup] remote in cluster.toml");
+  if (remote === null)
+    return reject(
+      "conflict",
+      "there is no remote to push to",
+      "give [volume_backup] an S3 bucket, or [backup] a remote, in cluster.toml",
+    );
   const behind = await d.backups.newest(fetchMs);
   // Pushing an outdated repository is harmless, but forcing it could replace newer commits at the remote, and appending bury them.
   if (behind !== null && force) return lacking("a forced push", behind);

@@ -1,6 +1,7 @@
-/** Pushes the last recorded backup to the git remote. It retries until the remote accepts, and overwrites others' commits only if forced. */
+/** Pushes the last recorded backup to the remote. It retries until the remote accepts, and overwrites others' commits only if forced. */
 import { FailPush, RecordPush } from "@aether/core/internal/cluster/backup-job/commands";
 import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
+import { isBucketUrl } from "@aether/core/internal/config/backup-bucket";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Pushed, PushOptions } from "@aether/store/internal/git/remote";
 import { Untrusted } from "@aether/store/internal/git/remote-faults";
@@ -29,6 +30,7 @@ const hints = {
   diverged:
     "the remote has commits that are not of this line: look at it; aether backup push --force replaces them, and --append keeps them",
   refused: "look at [backup] remote, remote_user and remote_token; it is tried again by itself",
+  bucket: "look at [volume_backup] repository and region, and at what its keys may do; it is tried again by itself",
   unreachable: "it is tried again by itself",
   untrusted: "[backup] remote_ca names a file with the certificate of the authority that signed it; it is tried again by itself",
   bitbucket:
@@ -133,6 +135,7 @@ export function pushFault(failed: NotPushed, dir: string, remote: string): Backu
 }
 
 function chooseHint({ kind, why, cause }: Exclude<NotPushed, { readonly kind: "here" }>, remote: string): string {
+  if (isBucketUrl(remote)) return kind === "refused" ? hints.bucket : pushHint(kind);
   if (cause instanceof Untrusted) return hints.untrusted;
   const isUnknownUser = why.includes("(401)") && remote.startsWith("https://bitbucket.org/");
   return isUnknownUser ? hints.bitbucket : pushHint(kind);

@@ -14,6 +14,7 @@ import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
 import { consolidate } from "@aether/store/internal/git/consolidate";
 import { push, type Pushed, type Remote } from "@aether/store/internal/git/remote";
+import type { BucketKeys } from "@aether/store/internal/git/sealed-bucket";
 import { ownPace } from "@aether/store/internal/pace";
 import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Redacted } from "effect/Redacted";
@@ -39,6 +40,8 @@ export interface BackupServiceParts {
   readonly settings: BackupSettings;
   /** The access token of the git remote. */
   readonly token: Redacted | null;
+  /** Given if the remote is a bucket. */
+  readonly bucketKeys?: () => Promise<BucketKeys>;
   readonly store: EventStore;
   readonly gateway: Gateway;
   readonly peers: PeerRepositories;
@@ -48,6 +51,7 @@ export interface BackupServiceParts {
 export interface BackupService {
   readonly settings: BackupSettings;
   readonly home: RepositoryHome;
+  readonly remote: Remote | null;
   /** The work that a controller runner calls: `write` makes or mirrors backups, and `push` sends them to the remote. */
   readonly passes: BackupPasses;
   readonly damageCheck?: DamageCheck;
@@ -120,6 +124,7 @@ export function openBackups(p: BackupServiceParts): BackupService {
     damageCheck,
     settings,
     home,
+    remote: settings.remote === null ? null : buildRemote(p),
     get writes() {
       return controller.writes;
     },
@@ -218,7 +223,8 @@ function listPeerCopies({ node, store, peers }: BackupServiceParts): readonly Pe
 }
 
 /** The remote of these settings, with its credentials. */
-export function buildRemote({ settings, token }: Pick<BackupServiceParts, "settings" | "token">): Remote {
+function buildRemote({ settings, token, bucketKeys }: BackupServiceParts): Remote {
+  if (bucketKeys !== undefined) return { url: settings.remote ?? "", credentials: null, bucketKeys };
   const credentials = token === null ? null : { user: settings.remoteUser, token };
   return { url: settings.remote ?? "", credentials, ca: settings.remoteCa };
 }

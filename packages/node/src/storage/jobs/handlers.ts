@@ -4,7 +4,7 @@ import { backendOf } from "@aether/core/internal/workloads/spec/backup";
 import { defaultPolicyOf } from "@aether/core/internal/workloads/spec/default-backup";
 import { readPoint, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
-import { readSecretText } from "../../workloads/secrets/read-text.ts";
+import { readBucketKey } from "../../workloads/secrets/bucket-keys.ts";
 import type { MemberSecrets } from "../../workloads/secrets/service.ts";
 
 interface Deps extends OperationDeps {
@@ -18,8 +18,8 @@ export const volumeBackupHandlers: readonly Handler<Deps>[] = [
     const untried = { checkedBy: null, fault: null };
     const repository = defaultPolicyOf(deps.store.world)?.repository;
     if (repository === undefined || backendOf(repository) !== "s3") return untried;
-    const accessKey = await readKey(deps.secrets, repository.accessKey);
-    const secretKey = await readKey(deps.secrets, repository.secretKey);
+    const accessKey = await readBucketKey(deps.secrets, repository.accessKey).catch(() => undefined);
+    const secretKey = await readBucketKey(deps.secrets, repository.secretKey).catch(() => undefined);
     // The keys may be files that only the agents' nodes have.
     if (accessKey === undefined || secretKey === undefined) return untried;
     const { checkBucket } = await import("./bucket-check.ts");
@@ -27,9 +27,3 @@ export const volumeBackupHandlers: readonly Handler<Deps>[] = [
     return { checkedBy: deps.node, fault: await checkBucket({ location, region, accessKey, secretKey }) };
   }),
 ];
-
-/** As an agent reads it, which drops the last line break. */
-async function readKey(secrets: MemberSecrets, reference = ""): Promise<string | undefined> {
-  const value = await readSecretText((references) => secrets.forAgent(references), reference.slice("${secrets:".length, -1));
-  return value?.replace(/\r?\n$/, "");
-}

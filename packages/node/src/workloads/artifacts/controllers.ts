@@ -6,6 +6,7 @@ import { RecordArtifactCopies } from "@aether/core/internal/cluster/backup-job/c
 import { whyCharsMax } from "@aether/core/internal/cluster/backup-job/events";
 import { backupsOf } from "@aether/core/internal/cluster/backup-job/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { lastRotation } from "@aether/core/internal/identity/rotation/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { Repository } from "@aether/store/internal/git/repository";
@@ -124,20 +125,22 @@ function mayLackAtRemote({ parts, remoteCopy }: Collector, digest: string): bool
   return pushed?.remote !== remote.url || artifactsFault !== undefined;
 }
 
-/** On the leader: copies the artifacts to the backups' git remote, once a backup has been pushed there. */
+/** On the leader: copies the artifacts to the backups' remote, once a backup has been pushed there. */
 const remoteCopies = (service: ArtifactService): NodeController => ({
   name: "artifact-remote",
   gapMs: 500,
   start: (context) => {
     const attempts = new Attempts(service, context, "artifact-not-at-remote");
     const stopping = new AbortController();
-    /** By digest, the remote that has it. */
+    /** By digest, the destination that has it. */
     const copied = new Map<string, string>();
+    // A bucket's copies are encrypted with the cluster secret, so each step of a rotation checks them again.
+    const destinationOf = (url: string): string => `${url} ${lastRotation(context.world)?.since}`;
     const isPushedTo = (url: string): boolean => backupsOf(context.world).pushed?.remote === url;
     service.remoteCopy = (digest) => {
       const { remote } = service.parts.backups();
       if (remote === null || !context.isActive()) return undefined;
-      if (copied.get(digest) === remote.url) return { state: "held" };
+      if (copied.get(digest) === destinationOf(remote.url)) return { state: "held" };
       const why = isPushedTo(remote.url) ? attempts.faultOf(digest) : "no backup has been pushed yet";
       return why === undefined ? { state: "copying" } : { state: "missing", why };
     };
@@ -145,11 +148,12 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
       reconcile: async () => {
         const { remote } = service.parts.backups();
         if (remote === null || !isPushedTo(remote.url)) return planReports(context.world, "");
-        const lacking = listWantedArtifacts(context.world, service).filter(({ digest }) => copied.get(digest) !== remote.url);
+        const destination = destinationOf(remote.url);
+        const lacking = listWantedArtifacts(context.world, service).filter(({ digest }) => copied.get(digest) !== destination);
         await attempts.each(lacking, async ({ digest, bytes }) => {
           await service.obtain(digest, bytes);
           await copyToRemote(remote, { digest, bytes }, service.folder, stopping.signal);
-          copied.set(digest, remote.url);
+          copied.set(digest, destination);
         });
         const [fault = ""] = lacking.flatMap(({ digest }) => {
           const why = attempts.faultOf(digest);

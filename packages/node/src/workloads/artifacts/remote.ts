@@ -1,4 +1,4 @@
-/** Artifacts at the backups' remote: plain files in a folder, chunks under refs at a git server. */
+/** Artifacts at the backups' remote: plain files in a folder, and chunks at a git server or in a bucket. */
 import { fileURLToPath } from "node:url";
 import { hexOf } from "@aether/core/internal/workloads/artifact/names";
 import { pushChunks, readChunks } from "@aether/store/internal/git/chunks";

@@ -24,6 +24,12 @@ export function deriveSealingKey(caKey: string): SealingKey {
   return { id: derive("id", 8).toString("hex"), cipher: derive("cipher", 32), nonce: derive("nonce", 32) };
 }
 
+/** The key of the cluster's backups in a bucket. It changes with the cluster secret. */
+export const bucketEncryptionOf = ({ id, cipher }: SealingKey) => ({
+  id,
+  key: Buffer.from(hkdfSync("sha256", cipher, "aether/secrets/v1", "bucket", 32)),
+});
+
 export const keyIdOf = (caKey: string): string => deriveSealingKey(caKey).id;
 
 /** The nonce is a keyed hash of path and value. So a repeated request is the same command, and an unchanged value restarts nothing. */

@@ -52,6 +52,9 @@ export async function startSshd(folder: string, command = "internal-sftp"): Prom
   return { port: (server.address() as AddressInfo).port, stop: () => void server.close() };
 }
 
+/** After this time the server sees what a test has changed in its folder. With 0, rclone would keep a core busy. */
+export const s3CacheMs = 100;
+
 /** Its buckets are the folders of `folder`. */
 export async function startS3(folder: string, accessKey: string, secretKey: string): Promise<Server> {
   mkdirSync(folder, { recursive: true });
@@ -62,6 +65,8 @@ export async function startS3(folder: string, accessKey: string, secretKey: stri
     "/dev/null",
     "--addr",
     "127.0.0.1:0",
+    "--dir-cache-time",
+    `${s3CacheMs}ms`,
     "--auth-key",
     `${accessKey},${secretKey}`,
     folder,
