@@ -180,7 +180,7 @@ async function examine(
 const checkBundle = (path: string): PreflightCheck =>
   existsSync(path) ? passed("bundle", path) : refused("bundle", `there is no ${path}`, "`aether cloud bundle FILE` makes one");
 
-const mountByHand = "mount the disk at /var/lib/aether yourself, and leave `data_disk` out";
+const mountByHand = "leave `data_disk` out, and mount the disk yourself at /var/lib/aether";
 
 async function checkDataDisk({ options }: HostInstances, host: Host, disk: string): Promise<PreflightCheck> {
   const state = await inspectDataDisk(options.logins, host, disk).catch(asAnswer);

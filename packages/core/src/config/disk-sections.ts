@@ -49,7 +49,7 @@ export const volumes = is.struct({
     is.optional(is.truth),
     "true",
     is.inNewCluster("true"),
-    "Whether an instance is stopped before its folder volume, grown beyond its size, fills the node's disk. " +
+    "Whether an instance is stopped before a folder volume without a limit fills the node's disk. " +
       "False protects only a disk that also holds a member or another instance's volume.",
   ),
 });

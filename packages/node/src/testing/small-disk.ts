@@ -19,7 +19,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 /** Only "ext4" can hang; it also gives back space and syncs as a real disk does. */
-export type DiskKind = "tmpfs" | "ext4";
+export type DiskKind = "tmpfs" | "ext4" | "btrfs";
 
 export interface SmallDisk {
   /** Takes all space but about `leaving` bytes (default none). */
@@ -33,6 +33,7 @@ export interface SmallDisk {
   unmount(): void;
 }
 
+const leastMegabytes = { tmpfs: 1, ext4: 16, btrfs: 128 };
 const ballastFile = "ballast";
 const pageBytes = 4_096;
 
@@ -43,7 +44,7 @@ export function whyNoSmallDisk(kind: DiskKind = "tmpfs"): string | null {
   const folder = mkdtempSync(join(tmpdir(), "aether-mount-"));
   const path = join(folder, "disk");
   try {
-    const disk = mountSmallDisk(path, kind === "tmpfs" ? 1 : 16, kind);
+    const disk = mountSmallDisk(path, leastMegabytes[kind], kind);
     try {
       if (kind === "ext4") disk.freeze();
     } finally {
@@ -64,7 +65,7 @@ export function mountSmallDisk(path: string, megabytes: number, kind: DiskKind =
   mkdirSync(path, { recursive: true });
   const image = `${path}.image`;
   if (kind === "tmpfs") run("mount", "-t", "tmpfs", "-o", `size=${megabytes}m,mode=700`, "tmpfs", path);
-  else mountImage(image, path, megabytes);
+  else mountImage(image, path, megabytes, kind);
   const ballast = join(path, ballastFile);
   const unmount = (): void => {
     process.off("exit", unmount);
@@ -82,14 +83,15 @@ export function mountSmallDisk(path: string, megabytes: number, kind: DiskKind =
   };
 }
 
-function mountImage(image: string, path: string, megabytes: number): void {
+function mountImage(image: string, path: string, megabytes: number, kind: DiskKind): void {
   try {
     writeFileSync(image, "");
     truncateSync(image, megabytes * 2 ** 20);
     // No blocks for root alone: a daemon that is root would find them when the disk is full.
-    run("mkfs.ext4", "-q", "-F", "-m", "0", image);
+    if (kind === "ext4") run("mkfs.ext4", "-q", "-F", "-m", "0", image);
+    else run("mkfs.btrfs", "-q", image);
     run("mount", "-o", "loop", image, path);
-    rmSync(join(path, "lost+found"), { recursive: true });
+    rmSync(join(path, "lost+found"), { recursive: true, force: true });
   } catch (error) {
     rmSync(image, { force: true });
     throw error;

@@ -28,7 +28,7 @@ const effects: Readonly<Record<string, string>> = {
   private_ports:
     "strangers and other tenants no longer reach the ports that nodes have chosen for workloads; " +
     "if a load balancer or a monitoring server of yours connects to these, first list it in [network] allow_from",
-  protect_disk: "an instance is stopped before its volume, grown beyond its size, fills a node's disk",
+  protect_disk: "an instance is stopped before a volume without a limit fills a node's disk",
 };
 
 const waitMs = 300_000;

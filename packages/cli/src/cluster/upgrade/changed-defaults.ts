@@ -47,6 +47,9 @@ const ofCluster = [
   "aether node drain moves the node's volumes with their instances; to leave them in place, add --keep-volumes",
   "a restore ends with a backup, and takes back the passwords that the restored data holds",
   "a container keeps its own files over a restart, and its next update is refused if a VOLUME of its image has no mount",
+  "the size of a new folder volume is a limit; a volume that exists gets one only when you raise its size. " +
+    "Hosts need xfsprogs for that: aether node check --fix",
+  "a new volume of a Compose project has no size, and so reserves nothing, unless it is a tenant's",
   "a service's next instance restarts only when the one before has been ready for healthy_for",
   'from its next update or move a process has its own user and /tmp; if it needs the host\'s files of nobody, write user = "nobody"',
 ];

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Is stored on the host. Each line of /etc/aether/installed names a `path` to delete, a folder whose `content` to delete, or a `user`.
 # /etc/aether goes last and by a rename, so that a removal that was cut short can be run again.
-## Removes this machine's node with its data and keys: all that /etc/aether/installed lists.
+## Removes this node and its data.
 set -eu
 PATH="$PATH:/usr/sbin:/sbin"
 # The command asks for each volume, and then passes the flag. `cluster host command` has no room here for the list of list-volumes.sh.

@@ -189,6 +189,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       when: (application) =>
         isWebUp(application) || (isSettled(application) && application.stopped === "all" && !application.followsGit),
     },
+    unsized: { ...deployWithoutGit, run: (scene) => operator.deploy(scene, { isUnsized: true }) },
     proposed: { ...deployWithoutGit, run: deployByProposal },
     assistant: { ...deployWithoutGit, site: "local", run: deployByAssistant },
     pipeline: { ...deployWithoutGit, site: "local", run: deployByPipeline },

@@ -10,6 +10,8 @@ export interface Variation {
   /** The service or job that ends with an error. */
   readonly fault?: "web" | "migrate";
   readonly isCanary?: boolean;
+  /** The file gives the worker's own volume no size. */
+  readonly isUnsized?: boolean;
 }
 
 const readProgram = (name: string): string =>
@@ -22,7 +24,11 @@ export function volumeOf({ settings }: Application, store: Store): string {
   return `${settings.name}/${volumes[store]}`;
 }
 
-export function formatBlueprint(application: Application, site: Site, { fault, isCanary = false }: Variation = {}): string {
+export function formatBlueprint(
+  application: Application,
+  site: Site,
+  { fault, isCanary = false, isUnsized = false }: Variation = {},
+): string {
   const { owner, copyOf, settings } = application;
   const { databaseName } = settings;
   const repository = join(site.sharedFolder.onNodes, "backups");
@@ -81,7 +87,7 @@ export function formatBlueprint(application: Application, site: Site, { fault, i
         stop: { signal: "SIGINT" },
       },
       { ...server("web", client), instances: settings.instances, uses: [databaseName], ...(isCanary && { deployment: canary }) },
-      { ...server("worker", {}), volumes: [ownVolume("state"), mount("uploads")] },
+      { ...server("worker", {}), volumes: [isUnsized ? mount("state") : ownVolume("state"), mount("uploads")] },
     ],
     jobs: [
       { ...workload("migrate", client), before: ["web"], uses: [databaseName], timeout: "2m" },

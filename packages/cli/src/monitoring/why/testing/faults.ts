@@ -125,7 +125,7 @@ export function definitionFaults(scene: Scene): readonly Fault[] {
       files: {
         filler: workload(
           "filler",
-          `until [ -e ${scene.folder}/fill ]; do sleep 1; done; head -c 3000000 /dev/zero >data/big; ${idle}`,
+          `until [ -e ${scene.folder}/fill ]; do sleep 1; done; head -c 1030000 /dev/zero >data/big; ${idle}`,
           'volumes = [{ name = "data", path = "data", size = "1MiB" }]',
         ),
       },

@@ -6,6 +6,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { sumParts, type ContentKind } from "@aether/core/internal/monitoring/disk-contents/protocol";
 import type { DiskContents, Measurement, Part } from "@aether/core/internal/monitoring/disk-contents/routes";
 import { measureFolders } from "../../workloads/bid/meter.ts";
+import { isMountPoint } from "@aether/system/internal/mounts";
 
 /** A file or a folder. It is walked unless its `bytes` are given. */
 export interface Content {
@@ -82,6 +83,7 @@ async function measureContents({ contents, faults, disks: measured = [] }: Listi
 async function locate(path: string): Promise<{ readonly device: number; readonly folder: string }> {
   const own = await stat(path);
   const parent = await stat(dirname(path));
-  if (own.isDirectory() && own.dev !== parent.dev) return { device: own.dev, folder: path };
+  // A subvolume of btrfs has a device of its own too.
+  if (own.isDirectory() && own.dev !== parent.dev && (await isMountPoint(path))) return { device: own.dev, folder: path };
   return { device: parent.dev, folder: dirname(path) };
 }

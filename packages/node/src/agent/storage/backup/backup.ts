@@ -24,6 +24,7 @@ import type { Restic } from "./restic.ts";
 import { listed } from "./retention-and-verify.ts";
 import { takeSnapshot } from "./snapshots.ts";
 import { describeSource, explainOmission, forgetAttempts, runBackup, tagsOf } from "./upload.ts";
+import { canSnapshot } from "../drivers/btrfs.ts";
 
 /** The dot keeps this name apart from operators' snapshots. It is fixed, because at the same path restic reads only the files that have changed. */
 export const backupSnapshot = "aether.backup";
@@ -85,8 +86,9 @@ async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promi
   const mayReadLive = job.order.policy.method !== "snapshot" && writer?.template.kind !== "vm";
   const isInStep = job.order.set?.inStep === true;
   if (isFolderDriver && !isInStep && (writer === undefined || mayReadLive)) return storeInPlace(job, driver, restic);
+  if (isFolderDriver && (await canSnapshot(await job.place()))) return storeSnapshot(job, driver, restic, !job.order.machine);
   if (isFolderDriver && job.order.inPasses === true && (await canReadInPasses(job))) return backUpInPasses(job);
-  return storeSnapshot(job, driver, restic);
+  return storeSnapshot(job, driver, restic, sharesFileTimes(job));
 }
 
 async function storeInPlace(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
@@ -111,7 +113,8 @@ async function storeInPlace(job: Job, driver: DiskDriver, restic: Restic): Promi
   }
 }
 
-async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
+/** `keepsTimes`: the snapshot has the volume's own inodes and times. */
+async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic, keepsTimes: boolean): Promise<void> {
   const { volume } = job.order;
   const storeOne = async (rereadsAll: boolean): Promise<void> => {
     const consistency = await takeSnapshot(job, backupSnapshot);
@@ -125,7 +128,7 @@ async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Prom
     }
   };
   try {
-    await (sharesFileTimes(job) ? whileTimesAreWatched(job, storeOne) : storeOne(true));
+    await (keepsTimes ? whileTimesAreWatched(job, storeOne) : storeOne(true));
   } finally {
     await driver.deleteSnapshot(volume, backupSnapshot);
   }

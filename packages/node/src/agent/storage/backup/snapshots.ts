@@ -12,6 +12,7 @@ import { flushVolume, sharesFileTimes } from "./mapped-files.ts";
 import { captureMoment, refuseSecondMoment } from "./moment.ts";
 import { canReadInPasses, endCapture, entranceOf, withCapture } from "./passes.ts";
 import { keepReplacedData } from "./replaced-data.ts";
+import { canSnapshot, snapshotSubvolume } from "../drivers/btrfs.ts";
 
 export async function snapshot(job: Job, name = snapshotName(job)): Promise<void> {
   const { volume, expired } = job.order;
@@ -49,14 +50,23 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
     });
   let consistency: Consistency = "stopped";
   await driver.fillSnapshot(volume, name, async (data, scratch) => {
-    const isInPasses = job.writer() !== undefined && (await canReadInPasses(job));
-    if (!isInPasses) consistency = await copyAtOnce(job, data);
+    if (await canSnapshot(await job.place())) consistency = await snapshotByFileSystem(job, data);
+    else if (job.writer() === undefined || !(await canReadInPasses(job))) consistency = await copyAtOnce(job, data);
     else
       await withCapture(job, scratch, [], async (guarded, begin) => {
         consistency = await copyInPasses(guarded, await begin(), data, scratch);
       });
   });
   return consistency;
+}
+
+/** btrfs flushes file by file before its snapshot, so only a pause makes that one moment. The flush before keeps the pause short. */
+async function snapshotByFileSystem(job: Job, data: string): Promise<Consistency> {
+  const place = await job.place();
+  return captureMoment(job, {
+    prepare: () => flushVolume(job),
+    take: (pauseEnded) => snapshotSubvolume(place, data, pauseEnded),
+  });
 }
 
 async function copyInPasses(job: Job, capture: FolderCapture, data: string, scratch: string): Promise<Consistency> {

@@ -11,6 +11,7 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { noAside, checkedName, isSnapshotName, noData, noSnapshot, oldestFirst, slow } from "./content.ts";
 import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./content.ts";
 import { syncPaths, unlessMissing } from "../../workloads/runtime/host-files.ts";
+import { dropSubvolume, isSubvolume, turnIntoSubvolume } from "./btrfs.ts";
 
 export const snapshotsFolder = (place: string): string => `${place}@snapshots`;
 /** Holds only what may be thrown away: unfinished copies, and what is being deleted. */
@@ -89,17 +90,27 @@ export abstract class FolderContent implements VolumeContent {
 
   async deleteSnapshot(id: string, name: string): Promise<void> {
     const place = await this.locate(id);
-    await discard(place, join(snapshotsFolder(place), checkedName(name)));
+    const discarded = await discard(place, join(snapshotsFolder(place), checkedName(name)));
+    if (discarded !== undefined) await dropSubvolume(join(discarded, "data"));
     await clearScratch(place);
   }
 
   async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
-    const { path } = await this.openSnapshot(id, name);
-    await replaceFolder(await this.locate(id), (temporary) => hold((over) => copyTree(path, temporary, over)));
+    // A machine's folder must not become a subvolume.
+    const type = (await isSubvolume(await this.locate(id))) ? "folder" : "device";
+    const snapshot = await this.openSnapshot(id, name);
+    try {
+      await this.replace(id, 0, type, (stage) => hold((over) => copyTree(snapshot.path, stage.path, over)));
+    } finally {
+      await snapshot.close();
+    }
   }
 
-  async replace(id: string, _sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
-    await replaceFolder(await this.locate(id), (path) => fill({ type: "folder", path }));
+  async replace(id: string, _sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    await replaceFolder(await this.locate(id), async (path) => {
+      if (type === "folder") await turnIntoSubvolume(path);
+      await fill({ type: "folder", path });
+    });
   }
 
   async refuseMounts(id: string): Promise<void> {
@@ -195,10 +206,12 @@ export async function clearScratch(place: string): Promise<void> {
 }
 
 /** Moves the folder into the scratch folder, so that it vanishes in one step. `clearScratch` deletes it later. */
-async function discard(place: string, path: string): Promise<void> {
-  if (!(await isFolder(path))) return;
+async function discard(place: string, path: string): Promise<string | undefined> {
+  if (!(await isFolder(path))) return undefined;
+  const discarded = join(scratchFolder(place), `${basename(path)}-${randomUUID()}`);
   await makeFolder(scratchFolder(place));
-  await move(path, join(scratchFolder(place), `${basename(path)}-${randomUUID()}`));
+  await move(path, discarded);
+  return discarded;
 }
 
 /** With owners, modes, links, holes and extended attributes. Blocks are shared where the file system can. */

@@ -1,18 +1,22 @@
 /**
- * Volumes as folders in the agent's data folder. An agent that is installed on a host gives a new volume with a limit a disk of its own
- * (limited-folder.ts). Any other is a plain folder, whose limit only a stop of its instance enforces (volumes/limits.ts).
+ * Volumes as folders in the agent's data folder. A new volume takes the first of these forms that fits, and keeps it until its data is replaced:
+ * 1. on btrfs a subvolume (btrfs.ts), whose limit is a quota group if the file system has quotas;
+ * 2. with a limit, under an agent that is installed on a host, a disk of its own (limited-folder.ts);
+ * 3. a plain folder.
+ * Where no file system enforces a limit, a stop of the instance does (../volumes/limits.ts).
  */
 import { existsSync } from "node:fs";
-import { mkdir } from "node:fs/promises";
+import { mkdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
-import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
-import { checkedName, timeText, type Hold, type OpenSnapshot } from "./content.ts";
+import { checkedName, timeText, type OpenSnapshot } from "./content.ts";
 import { measureFileSystem } from "./file-system.ts";
-import { copyTree, finishRestore, FolderContent, restoredFolder, snapshotsFolder } from "./folder-content.ts";
+import { finishRestore, FolderContent, restoredFolder, snapshotsFolder } from "./folder-content.ts";
 import * as limited from "./limited-folder.ts";
 import { contentOf, measureFreeBytes, mountDisk, readSize, unmountDisk } from "./xfs-file.ts";
+import { ifMissing } from "@aether/system/internal/durable-file";
+import * as btrfs from "./btrfs.ts";
 
 export const volumesFolder = (dataDir: string): string => join(dataDir, "volumes");
 export const volumeFolder = (dataDir: string, id: string): string => join(volumesFolder(dataDir), id);
@@ -32,12 +36,14 @@ export const folderDriver = (dataDir: string, options?: FolderOptions): FolderDr
 
 export class FolderDriver extends FolderContent implements DiskDriver {
   readonly #dataDir: string;
-  readonly #makesDisks: boolean;
+  readonly #isLimited: boolean;
+  readonly #ownsHost: boolean;
 
   constructor(dataDir: string, { isLimited = false, ownsHost = isInstalledAsRoot(dataDir) }: FolderOptions = {}) {
     super();
     this.#dataDir = dataDir;
-    this.#makesDisks = isLimited && ownsHost;
+    this.#isLimited = isLimited;
+    this.#ownsHost = ownsHost;
   }
 
   probe(): Promise<string | null> {
@@ -54,13 +60,23 @@ export class FolderDriver extends FolderContent implements DiskDriver {
   async attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk> {
     const path = volumeFolder(this.#dataDir, id);
     if (existsSync(restoredFolder(path))) await finishRestore(path);
-    const wantsDisk = this.#makesDisks && prefer === "folder" && sizeBytes > 0;
-    if (wantsDisk && !(await this.has(id))) await limited.replaceDisk(path, sizeBytes, () => Promise.resolve());
+    if (!(await this.has(id))) await this.#make(path, sizeBytes, prefer);
     await limited.openDisk(path);
-    // A volume must also start on a full disk. `maintain` tries again, and reports why it fails.
+    // A volume must also start on a full disk. The agent's upkeep tries again, and reports why it fails.
     await succeeds(this.maintain(id, sizeBytes));
-    if (!limited.hasDisk(path)) await mkdir(path, { recursive: true, mode: 0o700 });
     return { type: "folder", path };
+  }
+
+  async #make(place: string, sizeBytes: number, type: Disk["type"]): Promise<void> {
+    if ((await this.#wantsDisk(sizeBytes, type)) && (await limited.replaceDisk(place, sizeBytes, () => Promise.resolve())))
+      return;
+    await mkdir(place, { recursive: true, mode: 0o700 });
+    if (type === "folder") await btrfs.turnIntoSubvolume(place);
+  }
+
+  async #wantsDisk(sizeBytes: number, type: Disk["type"]): Promise<boolean> {
+    const isWanted = this.#isLimited && this.#ownsHost && type === "folder" && sizeBytes > 0;
+    return isWanted && !(await btrfs.offersSubvolumes(this.#dataDir));
   }
 
   override async attachReader(id: string): Promise<Disk> {
@@ -72,13 +88,14 @@ export class FolderDriver extends FolderContent implements DiskDriver {
     const place = volumeFolder(this.#dataDir, id);
     await limited.openDisk(place, sizeBytes);
     await limited.reserveDisk(place);
+    if (this.#isLimited && sizeBytes > 0) await limitByQuotaGroup(place, sizeBytes);
   }
 
   override async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const place = await this.locate(id);
     const presentBytes = limited.hasDisk(place) ? await readSize(limited.diskOf(place)) : 0;
     const limitBytes = Math.max(presentBytes, sizeBytes);
-    const wantsDisk = limited.hasDisk(place) || (this.#makesDisks && type === "folder" && limitBytes > 0);
+    const wantsDisk = limited.hasDisk(place) || (await this.#wantsDisk(limitBytes, type));
     const isReplaced = wantsDisk && (await limited.replaceDisk(place, limitBytes, (path) => fill({ type: "folder", path })));
     if (isReplaced) await succeeds(limited.reserveDisk(place));
     else await super.replace(id, sizeBytes, type, fill);
@@ -89,18 +106,9 @@ export class FolderDriver extends FolderContent implements DiskDriver {
     try {
       await this.replace(id, sizeBytes, "folder", ({ path }) => fill(path));
     } catch (error) {
-      if (!/ENOSPC|no room/.test(errorText(error))) throw error;
+      if (!(error instanceof limited.DataTooLarge)) throw error;
       await this.setAside(id, timeText());
       await super.replace(id, sizeBytes, "folder", ({ path }) => fill(path));
-    }
-  }
-
-  override async rollBack(id: string, name: string, hold: Hold = (work) => work()): Promise<void> {
-    const snapshot = await this.openSnapshot(id, name);
-    try {
-      await this.replace(id, 0, "folder", (stage) => hold((over) => copyTree(snapshot.path, stage.path, over)));
-    } finally {
-      await snapshot.close();
     }
   }
 
@@ -138,6 +146,18 @@ export class FolderDriver extends FolderContent implements DiskDriver {
   }
 }
 
+/** What this process has last asked for, by place. A restore brings a subvolume with another time of birth. */
+const quotaGroupLimits = new Map<string, string>();
+
+async function limitByQuotaGroup(place: string, sizeBytes: number): Promise<void> {
+  const found = await stat(place).catch(ifMissing(undefined));
+  if (found?.ino !== btrfs.subvolumeInode) return;
+  const limit = `${found.birthtimeMs} ${sizeBytes}`;
+  if (quotaGroupLimits.get(place) === limit) return;
+  quotaGroupLimits.set(place, limit);
+  await btrfs.limitSubvolume(place, sizeBytes);
+}
+
 /** The folder whose blocks the volume's reservation pays for. */
 export const reservedFolderOf = (place: string): string => (limited.hasDisk(place) ? limited.diskOf(place) : place);
 
@@ -146,6 +166,6 @@ export async function correctUsedBytes(place: string, countedBytes: number): Pro
   if (!limited.hasDisk(place)) return countedBytes;
   const disk = limited.diskOf(place);
   const [sizeBytes, freeBytes] = await Promise.all([readSize(disk), measureFreeBytes(disk)]).catch(() => []);
-  if (sizeBytes === undefined || freeBytes === undefined) return 0;
+  if (sizeBytes === undefined || freeBytes === undefined) return countedBytes;
   return Math.min(sizeBytes, Math.max(countedBytes, sizeBytes - freeBytes));
 }

@@ -37,7 +37,7 @@ function setUp(diskMiB?: number) {
 }
 
 describe.skipIf(!isInstalled("mkfs.xfs") || whyNoSmallDisk("ext4") !== null)("a folder with a limit", { timeout: 60_000 }, () => {
-  it("begins empty, holds its size and no more, and grows while it is open", async () => {
+  it("begins empty, holds its size and no more, and grows while it is mounted", async () => {
     const { driver, place, attach, allocate } = setUp();
     await attach();
     expect(readdirSync(place)).toEqual([]);
@@ -45,7 +45,10 @@ describe.skipIf(!isInstalled("mkfs.xfs") || whyNoSmallDisk("ext4") !== null)("a 
       await driver.maintain(id, mebibytes * MiB);
       await allocate(mebibytes);
       expect(await correctUsedBytes(place, 0)).toBeGreaterThan((0.97 * mebibytes - 2) * MiB);
-      await expect(allocate(Math.ceil(1.03 * mebibytes) + 2)).rejects.toThrow("No space left");
+      await expect(
+        runTool("fallocate", ["--length", `${Math.ceil(0.03 * mebibytes) + 2}MiB`, join(place, "more")]),
+      ).rejects.toThrow("No space left");
+      for (const name of ["big", "more"]) rmSync(join(place, name));
     }
   });
 

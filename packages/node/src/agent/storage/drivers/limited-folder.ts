@@ -17,8 +17,16 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "./content.ts";
 import * as folders from "./folder-content.ts";
 import * as xfs from "./xfs-file.ts";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { errnoOf } from "@aether/system/internal/durable-file";
 
 export type Fill = (folder: string) => Promise<void>;
+
+export class DataTooLarge extends Error {
+  constructor(sizeBytes: number, cause: unknown) {
+    super(`the data does not fit the volume's size of ${bytesText(sizeBytes)}; raise the size`, { cause });
+  }
+}
 
 export const diskOf = (folder: string): string => `${folder}@disk`;
 /** A restore that is committed, as `restoredFolder` is for a plain folder. */
@@ -87,7 +95,10 @@ export async function replaceDisk(place: string, sizeBytes: number, fill: Fill):
       const making = xfs.makeDisk(draft, sizeBytes);
       isMade = await (hasDisk(place) ? making.then(() => true) : succeeds(making));
       if (!isMade) return;
-      await fill(xfs.contentOf(draft));
+      await fill(xfs.contentOf(draft)).catch(async (error: unknown) => {
+        const isFull = errnoOf(error) === "ENOSPC" || (await xfs.measureFreeBytes(draft)) < 2 ** 20;
+        throw isFull ? new DataTooLarge(sizeBytes, error) : error;
+      });
       await xfs.syncDisk(draft);
     } finally {
       await xfs.unmountDisk(draft);
@@ -168,7 +179,7 @@ async function discardDisk(place: string): Promise<void> {
 
 /** Call it when the agent starts, before anything reads a volume. A volume that cannot be mounted fails when it is used. */
 export async function mountVolumes(volumesFolder: string): Promise<void> {
-  // A job that the last agent did not finish has left its stage or snapshot mounted.
+  // A job that the last agent did not finish has left its stage or snapshot mounted, or its capture in the disk.
   for (const disk of await listMountedDisks(volumesFolder))
     if (dirname(disk) !== volumesFolder) await succeeds(xfs.unmountDisk(disk));
   for (const place of listPlaces(volumesFolder))

@@ -7,13 +7,13 @@ import { folderDriver } from "./folder.ts";
 export type DriverChoice = Storage & { readonly isLimited?: true | undefined };
 
 export async function loadDriver(dataDir: string, { driver, location, options, isLimited }: DriverChoice): Promise<DiskDriver> {
-  const folders = async (makesLimits = false) =>
+  const folders = async () =>
     location === undefined
-      ? folderDriver(dataDir, { isLimited: makesLimits })
+      ? folderDriver(dataDir, { isLimited: isLimited === true })
       : new (await import("./shared-folder.ts")).LocatedDriver(location);
   switch (driver) {
     case "folder":
-      return folders(isLimited);
+      return folders();
     case "qcow2":
       return new (await import("./qcow2.ts")).Qcow2Driver(await folders());
     case "shared":

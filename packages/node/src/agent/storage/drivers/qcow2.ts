@@ -76,7 +76,7 @@ export class Qcow2Driver implements DiskDriver {
   setAside = (id: string, time: string): Promise<void> => this.#folders.setAside(id, time);
 
   async attach(id: string, sizeBytes: number): Promise<Disk> {
-    const disk = await this.#folders.attach(id, sizeBytes, "folder");
+    const disk = await this.#folders.attach(id, sizeBytes, "device");
     await finishRestore(disk.path);
     return disk;
   }
@@ -147,7 +147,7 @@ export class Qcow2Driver implements DiskDriver {
   /** The file system counts the links to the base, so it stays for as long as any clone does, whatever happens to the source. */
   async linkClone(id: string, name: string, clone: string, meet: () => Promise<void>): Promise<void> {
     const base = baseIn(await this.#folderOf(id), name);
-    await this.#folders.replace(clone, 0, "folder", async ({ path }) => {
+    await this.#folders.replace(clone, 0, "device", async ({ path }) => {
       await runTool("ln", ["--", base, join(path, baseName)]);
       await qemuImg("create", "-f", "qcow2", "-F", "qcow2", "-b", baseName, imageIn(path));
       await meet();
@@ -164,7 +164,7 @@ export class Qcow2Driver implements DiskDriver {
   async replace(id: string, sizeBytes: number, _type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const isNew = !(await this.has(id));
     // A new volume gets its folder only with the staged data in it. After a failure, an empty folder would count as the volume's data.
-    if (isNew) await this.#folders.replace(id, sizeBytes, "folder", ({ path }) => stageRawImage(path, path, fill));
+    if (isNew) await this.#folders.replace(id, sizeBytes, "device", ({ path }) => stageRawImage(path, path, fill));
     const { path: folder } = await this.attach(id, sizeBytes);
     if (!isNew) await withScratch(folder, (temporary) => stageRawImage(temporary, folder, fill));
     await finishRestore(folder);

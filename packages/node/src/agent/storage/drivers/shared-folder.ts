@@ -7,6 +7,7 @@ import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { measureFileSystem } from "./file-system.ts";
 import { finishRestore, FolderContent, isFolder, makeFolder, restoredFolder } from "./folder-content.ts";
+import { turnIntoSubvolume } from "./btrfs.ts";
 
 export class SharedDriver extends FolderContent implements DiskDriver {
   readonly #root: string;
@@ -47,12 +48,14 @@ export class SharedDriver extends FolderContent implements DiskDriver {
 export class LocatedDriver extends SharedDriver {
   measurePool = async () => measureFileSystem(await this.placeOf(""));
 
-  override async attach(id: string, sizeBytes: number): Promise<Disk> {
+  override async attach(id: string, sizeBytes: number, prefer?: Disk["type"]): Promise<Disk> {
     if (!(await this.has(id))) {
       const root = await this.placeOf("");
       const [blocks = 0, blockBytes = 0] = (await runTool("stat", ["-f", "-c", "%a %S", "--", root])).split(" ").map(Number);
       if (blocks * blockBytes < sizeBytes)
         throw new Error(`${root} has ${Math.floor((blocks * blockBytes) / 2 ** 20)} MiB free, which is too little for ${id}`);
+      await makeFolder(await this.placeOf(id));
+      if (prefer === "folder") await turnIntoSubvolume(await this.placeOf(id));
     }
     return super.attach(id, sizeBytes);
   }

@@ -193,8 +193,8 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   };
   // For existing data a failed note is ignored: a volume that an older release made without notes must also start on a full disk.
   await (hasData ? note().catch(() => undefined) : note());
-  // An entry without a size leaves a volume the one that it has.
-  const sizeBytes = entry.sizeBytes > 0 ? entry.sizeBytes : (order?.sizeBytes ?? 0);
+  // An entry may have no size, and a task keeps its template when its volume grows.
+  const sizeBytes = order?.isLimited === true ? order.sizeBytes : entry.sizeBytes;
   const attached = await disks.attach(id, sizeBytes, template.kind === "vm" ? "device" : "folder");
   const originals = template.kind === "process" ? await findOriginals(sources.view(), assignment, notes, attached.path) : [];
   const disk = { ...attached, ...(originals.length > 0 && { originals }) };
