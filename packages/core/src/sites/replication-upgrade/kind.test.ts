@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { MigrationBench, nodeNames } from "../../migration/vm/testing/migration-bench.ts";
 import { newTarget } from "../../maintenance/operation/state.ts";
-import { request } from "../../storage/backup/review.ts";
+import { request } from "../../storage/backup/request.ts";
 import { DrbdCopyAdopted, DrbdCopyMarked, DrbdCopyReported } from "../../storage/drbd/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { memberOf } from "../../testing/rules-bench.ts";

@@ -5,7 +5,7 @@
 import { dayText } from "../../kernel/text/day-text.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Backup } from "../job/shapes.ts";
-import { catalogOf, catalogs } from "./state.ts";
+import { catalogOf, catalogs, isMadeHere } from "./state.ts";
 
 /** Another cluster's clock, or a node's, may be this far ahead without being wrong. */
 const toleranceMs = 600_000;
@@ -19,7 +19,7 @@ export function inOrderOfAge(listed: readonly Backup[], known: readonly Backup[]
   const madeAt = new Map<string, number>();
   let latest = now;
   // Only the job that makes a backup tells its size.
-  for (const { id, at } of known.filter(({ bytes }) => bytes !== null).toReversed()) {
+  for (const { id, at } of known.filter(isMadeHere).toReversed()) {
     latest = Math.min(at, latest - 1);
     madeAt.set(id, latest);
   }

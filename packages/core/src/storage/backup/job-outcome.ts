@@ -56,7 +56,7 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
   const known = withFailedDump(withUnopenedBackups(world, job, fromNode));
-  const reported = supports(world, "volumeTimelines") ? known : withoutTimeline(known);
+  const reported = supports(world, "volumeTimelines") ? known : withoutNewFields(known);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
   const leaderFault = job.task.kind === "snapshot" ? machineFault(world, job) : null;
@@ -72,9 +72,15 @@ const withFailedDump = (outcome: Outcome): Outcome =>
   outcome.hookWarning === undefined ? outcome : { fault: outcome.hookWarning, ...outcome };
 
 /** The repository may hold backups of a newer cluster, and members below level 9 do not know these fields. */
-function withoutTimeline(outcome: Outcome): Outcome {
-  const backups = outcome.backups?.map(({ isAfterRestore: _isAfterRestore, isLeftBehind: _isLeftBehind, ...backup }) => backup);
-  return { ...outcome, ...(backups && { backups }) };
+function withoutNewFields(outcome: Outcome): Outcome {
+  const strip = ({
+    isAfterRestore: _isAfterRestore,
+    isLeftBehind: _isLeftBehind,
+    listedBytes: _listedBytes,
+    ...backup
+  }: Backup) => backup;
+  const { backups, foreign } = outcome;
+  return { ...outcome, ...(backups && { backups: backups.map(strip) }), ...(foreign && { foreign: foreign.map(strip) }) };
 }
 
 /** Only a `list` job keeps the lists of backups and snapshots in its own row, because they are its answer. */

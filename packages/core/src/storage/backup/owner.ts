@@ -14,7 +14,7 @@ import { backupsListedMax, isAllDisks, ownerListMax } from "../job/limits.ts";
 import { parentOf, usesRepository, type VolumeJobRow } from "../job/state.ts";
 import { keptBackups, keptBackupsId } from "../kept-backups/state.ts";
 import { volumes } from "../volume/state.ts";
-import { catalogOf, ownerNamesOf } from "./state.ts";
+import { catalogOf, ownerNamesOf, isMadeHere } from "./state.ts";
 import { settings } from "../../cluster/setting/state.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 
@@ -27,7 +27,7 @@ export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow)
   if (application === undefined) return {};
   const formerNames = listDataOwnerNames(world, application, tenant).filter((name) => name !== application);
   // Only the job that makes a backup tells its size.
-  const firstBackup = catalogOf(world, source).backups.find(({ bytes }) => bytes !== null)?.id;
+  const firstBackup = catalogOf(world, source).backups.find(isMadeHere)?.id;
   const formerFullNames = listFormerFullNames(world, source);
   const names = [...formerFullNames.map(({ name }) => name), fullNameOfPart(world, source) ?? source];
   const kept = new Set(names.flatMap((name) => world.get(keptBackups, keptBackupsId(name, tenant))?.row.backups ?? []));

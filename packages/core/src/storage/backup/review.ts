@@ -434,8 +434,6 @@ export const jobId = (volume: string, bits: string): string => `${volume}.${bits
 export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
   world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
 
-export { request };
-
 export const failure = (id: string, fault: string): JobEnd =>
   VolumeJobEnded.of(id, { state: "failed", outcome: { fault: fault.slice(0, faultCharsMax) } });
 

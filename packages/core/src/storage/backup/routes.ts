@@ -9,7 +9,7 @@ import { noJob } from "./decide.ts";
 import { findNewest } from "./newest.ts";
 import { planRestore } from "./replaced-data.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
-import { showCatalog, showJob } from "./show.ts";
+import { showBackup, showCatalog, showJob } from "./show.ts";
 import { catalogOf, catalogs } from "./state.ts";
 import { declarationOf, maySeeVolume } from "./target.ts";
 import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
@@ -54,7 +54,7 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
       return {
         ...showCatalog(world, id),
         setAside: listSetAside(world, id),
-        ...(foreign.length > 0 && { foreign }),
+        ...(foreign.length > 0 && { foreign: foreign.map(showBackup) }),
         ...(undo && { undo }),
         ...(restorePlan && { restorePlan }),
       };

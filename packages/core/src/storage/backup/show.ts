@@ -18,9 +18,21 @@ import { findFailure } from "./newest-backup.ts";
 import { findRestoreAfterBackup, listBackups } from "./timeline.ts";
 import { isDataGone } from "./gone-data.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
+import type { Backup } from "../job/shapes.ts";
+
+export const showBackup = ({ listedBytes, ...backup }: Backup): Backup => ({
+  ...backup,
+  bytes: backup.bytes ?? listedBytes ?? null,
+});
 
 export function showJob(world: World, job: VolumeJob): JobShown {
-  const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
+  const { volume, task, state, cancelling, node, report, dueAt, requested, startedAt, endedAt } = job.row;
+  const { backups, foreign } = job.row.outcome;
+  const outcome = {
+    ...job.row.outcome,
+    ...(backups && { backups: backups.map(showBackup) }),
+    ...(foreign && { foreign: foreign.map(showBackup) }),
+  };
   const wait = showWait(world, job);
   const progress = report?.progress ?? null;
   const times = { dueAt, requestedAt: requested.at, startedAt, endedAt };
@@ -69,7 +81,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
   return {
     volume,
     repository,
-    backups: location === repository ? listBackups(world, volume) : [],
+    backups: location === repository ? listBackups(world, volume).map(showBackup) : [],
     snapshots: listSnapshots(world, volume),
     verified: location === repository ? verified : null,
     nextBackupAt: next.backup?.at ?? null,

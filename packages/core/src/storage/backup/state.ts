@@ -86,6 +86,9 @@ export function catalogOf(world: World, volume: string): CatalogRow {
   return row !== undefined && isOfWorkload(world, volume, row.created) ? row : emptyCatalog;
 }
 
+/** Whether a job of this cluster has made the catalog's backup. Any other was only found in the repository. */
+export const isMadeHere = ({ bytes }: Backup): boolean => bytes !== null;
+
 /** The ids of the backups that an agent has made although their dump had failed. Only their jobs say so. */
 export function listIncompleteBackups(world: World, volume: string): ReadonlySet<string> {
   // The backup of a machine is one job, which only its first disk lists.

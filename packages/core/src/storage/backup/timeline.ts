@@ -24,7 +24,7 @@ import { volumes } from "../volume/state.ts";
 import { findNewest } from "./newest.ts";
 import { parseReplacedClusters, replacedClustersKey } from "./replaced-clusters.ts";
 import { findEndOfService } from "./set-aside.ts";
-import { catalogOf, isOfWorkload, listIncompleteBackups } from "./state.ts";
+import { catalogOf, isOfWorkload, listIncompleteBackups, isMadeHere } from "./state.ts";
 import { resolveBackupPolicy } from "./target.ts";
 
 const decisiveRestoresMax = 12;
@@ -90,8 +90,7 @@ export function continuesBackups(world: World, volume: string): boolean {
   const { location, backups } = catalogOf(world, volume);
   if (!supports(world, "volumeTimelines") || location !== resolveBackupPolicy(world, volume).repository?.location) return false;
   const isRebuilt = parseReplacedClusters(world.get(settings, replacedClustersKey)?.row.value).length > 0;
-  // Only the job that makes a backup tells its size.
-  return isRebuilt || backups.some(({ bytes }) => bytes !== null);
+  return isRebuilt || backups.some(isMadeHere);
 }
 
 /** What the node of a restore notes in the repository, for a rebuild that comes before the next backup. */

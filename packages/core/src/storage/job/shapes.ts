@@ -156,11 +156,14 @@ export type CaptureStep = typeof CaptureStep.Type;
 export const SetStep = Schema.Literals([...CaptureStep.literals, "staged", "stopped", "ended"]);
 export type SetStep = typeof SetStep.Type;
 
-/** `id` is restic's short one. restic 0.14 tells the size only while it makes the backup. */
+/** `id` is restic's short one. */
 export const Backup = Schema.Struct({
   id: BackupId,
   at: Timestamp,
+  /** In a catalog it is null unless a job of this cluster has made the backup. An answer then has `listedBytes` in its place. */
   bytes: Schema.NullOr(Index),
+  /** Its size as the repository records it. Never in answers. Feature level 9. */
+  listedBytes: optional(Index),
   consistency: Consistency,
   root: optional(Root),
   set: optional(SetLabel),

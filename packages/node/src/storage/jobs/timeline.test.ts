@@ -105,7 +105,7 @@ describe("a restore", () => {
   it("writes nothing into the repository of a cluster whose backups it only tries", async () => {
     const market = await running();
     raise(market, 9);
-    const backups = [good, ruined].map((backup, at) => ({ id: backup, at, bytes: null, consistency: "frozen" }));
+    const backups = [good, ruined].map((backup, at) => ({ id: backup, at, bytes: null, listedBytes: 7, consistency: "frozen" }));
     await report(market, await ask(market, { kind: "list", from: id }), { outcome: { backups } });
     const job = await ask(market, { ...restore, backup: good });
     expect(market.world.get(volumeJobs, job)?.row.order).not.toHaveProperty("timeline");
@@ -113,6 +113,19 @@ describe("a restore", () => {
     await report(market, job, { outcome: { fault: "it was cancelled" } });
     await restoreFrom(market, good);
     expect([recoverySource(market), openTasks(market)]).toEqual([good, []]);
+  });
+
+  it.for([
+    [9, 7],
+    [8, null],
+  ] as const)("at level %i shows %s as the size of a backup that it has only found", async ([level, bytes]) => {
+    const market = await running();
+    raise(market, level);
+    const found = { id: good, at: 1, consistency: "frozen" };
+    await report(market, await ask(market, { kind: "list", from: id }), {
+      outcome: { backups: [{ ...found, bytes: null, listedBytes: 7 }] },
+    });
+    expect(showCatalog(market.world, id).backups).toMatchObject([{ ...found, bytes }]);
   });
 
   it("of a snapshot has its node note the newest backup in the repository", async () => {

@@ -1,4 +1,4 @@
-/** docs/guides/storage/volume-backups.md#see-whether-backups-are-made and the machine's page of the dashboard, on a real cluster with a Linux guest. */
+/** docs/guides/storage/volume-backups.md#run-a-drill and the machine's page of the dashboard, on a real cluster with a Linux guest. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildImage, canRunGuests, has, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";

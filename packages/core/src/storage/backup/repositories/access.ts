@@ -18,7 +18,7 @@ import { workloadOf } from "../../../workloads/placement/state.ts";
 import type { BackupPolicy } from "../../../workloads/spec/backup.ts";
 import { listUnkept } from "../keep-rules.ts";
 import { findNewest } from "../newest.ts";
-import { catalogOf, catalogs } from "../state.ts";
+import { catalogOf, catalogs, isMadeHere } from "../state.ts";
 import { findPolicySpec } from "../target.ts";
 import type { Terms } from "../../job/events.ts";
 import { allDisksOf, isAllDisks, jobRepositoriesMax } from "../../job/limits.ts";
@@ -106,9 +106,9 @@ export function chooseRepositories(
 
 /** The node decides what goes. The catalog only tells whether anything is due, so that no key is given out in vain. */
 function listDue(world: World, job: VolumeJobRow, rules: BackupPolicy["keep"], keptSets: readonly string[]) {
-  // Only the job that makes a backup tells its size, and the rules remove only what this cluster has made.
+  // The rules remove only what this cluster has made.
   const counted = listCatalogued(world, job, job.volume).filter(
-    ({ bytes, machine, isAfterRestore }) => bytes !== null && machine === job.vm?.instance && isAfterRestore !== true,
+    (backup) => isMadeHere(backup) && backup.machine === job.vm?.instance && backup.isAfterRestore !== true,
   );
   return listUnkept(counted, rules, counted.at(-1)?.at ?? 0).filter(({ set }) => !keptSets.includes(set?.id ?? ""));
 }

@@ -24,7 +24,7 @@ import { slotOf } from "../../../workloads/spec/storage.ts";
 import { VolumeJobEnded, VolumeJobPassed, VolumeJobRequested } from "../../job/events.ts";
 import { faultCharsMax, followedFault } from "../../job/limits.ts";
 import { CaptureStep, type SetStep } from "../../job/shapes.ts";
-import { isHolding, isOpen, jobsOfSet, replacesData, volumeJobs, type VolumeJob } from "../../job/state.ts";
+import { isHolding, isInStep, isOpen, jobsOfSet, replacesData, volumeJobs, type VolumeJob } from "../../job/state.ts";
 import { volumes } from "../../volume/state.ts";
 import { listInStep } from "./jobs.ts";
 import { explainLapse } from "../absent-node.ts";
@@ -41,7 +41,7 @@ export interface Swaps {
 export function advanceSet(world: World, job: VolumeJob, swaps: Swaps, newId: string): Events {
   if (isHolding(job.row)) return advanceRestore(world, jobsOfSet(world, job), swaps);
   const { set, task } = job.row;
-  const isCapturing = set?.inStep === true && !replacesData(task) && isOpen(job.row) && set.passed !== "captured";
+  const isCapturing = isInStep(job.row) && !replacesData(task) && isOpen(job.row) && set?.passed !== "captured";
   return isCapturing ? advanceBackup(world, listInStep(world, job), newId) : [];
 }
 

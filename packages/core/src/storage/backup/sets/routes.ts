@@ -8,7 +8,7 @@ import { jobsOfSet, volumeJobs } from "../../job/state.ts";
 import { noJob } from "../decide.ts";
 import { planRestore } from "../replaced-data.ts";
 import { JobShown } from "../shapes.ts";
-import { showJob } from "../show.ts";
+import { showBackup, showJob } from "../show.ts";
 import { listReplacedBackups } from "../timeline.ts";
 import {
   AcceptPartialRestore,
@@ -146,7 +146,7 @@ function showSet(
 ): SetShown {
   const replaced = [...known.backups].flatMap(([volume, backup]) => (replacedBackups.has(backup.id) ? volume : []));
   const { id, at, missing } = known;
-  const backups = [...known.backups.values()];
+  const backups = Array.from(known.backups.values(), showBackup);
   const isAlone = backups.length === 1 && backups.every((backup) => !["hook", "none"].includes(backup.consistency));
   const madeFor = backups.map(({ set }) => set?.application).find((name) => name !== undefined && !ownNames.includes(name));
   return {

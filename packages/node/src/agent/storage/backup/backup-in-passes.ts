@@ -65,7 +65,8 @@ async function storeParts(job: Job, begin: () => Promise<FolderCapture>, rereads
   const { folder, isUnchanged, grownBytes, consistency } = await endCapture(job, capture, firstPass);
 
   const root = await readRoot(join(folder, changesName));
-  const tags = [`cluster=${cluster}`, `job=${job.id}`, pairTag, `consistency=${consistency}`, `root=${root}`];
+  const bytes = Math.max(0, (isEmpty ? 0 : first.bytes) + grownBytes);
+  const tags = [`cluster=${cluster}`, `job=${job.id}`, pairTag, `consistency=${consistency}`, `root=${root}`, `bytes=${bytes}`];
   if (isUnchanged) tags.push(`${unchangedTag}=true`);
   await job.inSlot(async () => {
     const second = await runBackup(job, restic, {
@@ -81,7 +82,7 @@ async function storeParts(job: Job, begin: () => Promise<FolderCapture>, rereads
     await job.refuseIfMoved();
     job.outcome.backup = {
       id: isUnchanged ? first.id : second.id,
-      bytes: Math.max(0, (isEmpty ? 0 : first.bytes) + grownBytes),
+      bytes,
       addedBytes: first.addedBytes + second.addedBytes,
       consistency,
       // With `root` in the catalog a restore would not read the tags, and so learn of no other part.

@@ -182,7 +182,10 @@ describe.skipIf(!canRun)("a folder that is read in passes", { timeout: 120_000 }
     lost.runner.close();
     await lost.outcome;
     expect(node.countSnapshots()).toBe(5);
-    expect((await node.run({ kind: "list", from: volume }, { tenant })).backups).toMatchObject([{ id: whole }, { id: dumped }]);
+    expect((await node.run({ kind: "list", from: volume }, { tenant })).backups).toMatchObject([
+      { id: whole, listedBytes: 4 },
+      { id: dumped, listedBytes: 11 },
+    ]);
     expect([await upkeep(), node.countSnapshots()]).toMatchObject([[{ id: dumped, consistency: "frozen" }], 2]);
     expect(sh("cat dump file", await restoreCopy(node, dumped, { tenant }))).toBe("dumped\nold\n");
   });

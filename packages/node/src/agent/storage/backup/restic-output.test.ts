@@ -2,7 +2,7 @@ import { Backup } from "@aether/core/internal/storage/job/shapes";
 import * as Schema from "effect/Schema";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { consistencyOf, faultIn, isMissing, setLabelOf, setTags, storedIn } from "./restic-output.ts";
+import { consistencyOf, faultIn, isMissing, setLabelOf, setTags, sizeOf, storedIn } from "./restic-output.ts";
 
 const id = "b359aec7".repeat(8);
 
@@ -10,6 +10,15 @@ it("a set's label comes back from the repository with the volumes of nodes that 
   const set = { id: "0000000c", instances: 0, inStep: true, application: "shop", nodeVolumes: ["0123abcd", "4567cdef"] };
   const stored = storedIn(JSON.stringify([{ id, time: "2026-12-25T10:00:00Z", hostname: "db.0.data", tags: setTags(set) }]));
   expect(stored.map(setLabelOf)).toEqual([{ set }]);
+});
+
+it("a backup's size is that of its tag, or else that of restic's summary", () => {
+  const summary = { total_bytes_processed: 7 };
+  const entries = [{ summary, tags: ["bytes=9"] }, { summary }, { summary, tags: ["empty=true"] }, {}];
+  const stored = storedIn(
+    JSON.stringify(entries.map((entry) => ({ id, time: "2026-12-25T10:00:00Z", hostname: "db", ...entry }))),
+  );
+  expect(stored.map(sizeOf)).toEqual([9, 7, 0, undefined]);
 });
 
 it("orders backups by their moments, whatever zones their nodes had", () => {

@@ -14,6 +14,8 @@ export interface Stored {
   readonly host: string;
   /** Of the tags `KEY=VALUE`. */
   readonly tags: ReadonlyMap<string, string>;
+  /** The size of its files, which restic records from 0.17 on. */
+  readonly bytes?: number;
   /** Its repository, if that is below the address. */
   readonly repository?: string;
   /** Of a backup in passes: the ids of both its snapshots (two-parts.ts). */
@@ -44,14 +46,23 @@ export const shortId = (value: unknown): string | undefined =>
 export function storedIn(text: string): readonly Stored[] {
   const list = parseJson(text);
   if (list !== null && !Array.isArray(list)) throw new Error("restic has printed no list of backups");
-  const all = ((list ?? []) as readonly unknown[]).map(asFields).flatMap(({ id, time, hostname: host, tags }): Stored[] => {
-    const at = typeof time === "string" ? Date.parse(time) : Number.NaN;
-    if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || !(at >= 0 && at <= timeMax))
-      return [];
-    const pairs = (Array.isArray(tags) ? tags : []).flatMap((tag) => (typeof tag === "string" ? [tag.split("=")] : []));
-    return [{ id, at, host, tags: new Map(pairs.map(([key = "", value = ""]) => [key, value])) }];
-  });
+  const all = ((list ?? []) as readonly unknown[])
+    .map(asFields)
+    .flatMap(({ id, time, hostname: host, tags, summary }): Stored[] => {
+      const at = typeof time === "string" ? Date.parse(time) : Number.NaN;
+      if (typeof id !== "string" || !/^[0-9a-f]{64}$/.test(id) || typeof host !== "string" || !(at >= 0 && at <= timeMax))
+        return [];
+      const pairs = (Array.isArray(tags) ? tags : []).flatMap((tag) => (typeof tag === "string" ? [tag.split("=")] : []));
+      const size = summary === undefined ? {} : { bytes: asCount(asFields(summary)["total_bytes_processed"]) };
+      return [{ id, at, host, tags: new Map(pairs.map(([key = "", value = ""]) => [key, value])), ...size }];
+    });
   return all.toSorted((a, b) => a.at - b.at);
+}
+
+/** The second of two parts has the size of the whole backup in a tag. An empty volume's only file is a placeholder. */
+export function sizeOf({ tags, bytes }: Stored): number | undefined {
+  if (tags.has("bytes")) return asCount(Number(tags.get("bytes")));
+  return tags.has("empty") ? 0 : bytes;
 }
 
 export const consistencyOf = ({ tags }: Stored): Consistency =>

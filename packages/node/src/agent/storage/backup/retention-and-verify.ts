@@ -7,7 +7,7 @@ import { isAfterRestore, listSpentBackups } from "./after-restore.ts";
 import { hostOf, type Job } from "./job.ts";
 import { machineOf, volumesOf } from "./machine-tags.ts";
 import { applicationOf, backupsFor, claimBackups, isRemovable, listMissedSets, type Claimed } from "./ownership.ts";
-import { consistencyOf, setLabelOf, type Stored } from "./restic-output.ts";
+import { consistencyOf, setLabelOf, sizeOf, type Stored } from "./restic-output.ts";
 import { listSpentNotes, markLeftBehind } from "./restore-notes.ts";
 import { listLoneParts, partsOf } from "./two-parts.ts";
 
@@ -152,7 +152,9 @@ export const listed = (stored: readonly Claimed[]) =>
   stored.slice(-backupsListedMax).map((each) => {
     const machine = machineOf(each);
     const { set } = setLabelOf(each);
+    const listedBytes = sizeOf(each);
     const labels = {
+      ...(listedBytes !== undefined && { listedBytes }),
       ...(set && { set: each.keptFor === undefined ? set : { ...set, application: each.keptFor } }),
       ...(machine && { machine }),
       ...(each.repository !== undefined && { repository: each.repository }),
