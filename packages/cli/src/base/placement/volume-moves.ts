@@ -64,5 +64,5 @@ const describeFailure = (node: string, { volumes, detail, operation }: DrainMove
   new Failure(
     exit.failed,
     printable(`the migration of ${volumes.join(", ")} has failed, and ${node} is not drained: ${detail}`),
-    `see: aether operation show ${operation}; then run this again. To stop the instances instead: aether node drain ${node} --keep-volumes`,
+    `see: aether operation show ${operation}; then run this again, or give the drain up: aether node undrain ${node}`,
   );

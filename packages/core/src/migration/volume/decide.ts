@@ -40,7 +40,7 @@ import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { isSamePlace, isShared } from "../../workloads/spec/storage.ts";
 import { operations, targetId, targets } from "../../maintenance/operation/state.ts";
 import { decideMove, decideTarget } from "./choose.ts";
-import { decideDrainStep, whyStopIsHeld } from "./drain.ts";
+import { decideDrainStep, findStopHold } from "./drain.ts";
 import { whyDrainEnded, type MoveSpec } from "./kind.ts";
 import { findOwner, findUsers, volumeRefusal, whyNotTarget } from "./plan.ts";
 
@@ -135,7 +135,7 @@ function reviewUndecided(world: World, id: string, row: VolumeMigrationRow, now:
   if (obstacle !== null) return abort(world, id, row, obstacle);
   if (row.phase === "sealing") return compareSeals(world, id, row);
   const isStillCopying = row.phase === "copying" && row.source.report?.state !== "copied";
-  return isStillCopying || whyStopIsHeld(world, id, row, now) !== null ? [] : stopWritersThenSeal(world, id, row);
+  return isStillCopying || findStopHold(world, id, row, now) !== null ? [] : stopWritersThenSeal(world, id, row);
 }
 
 /** The seal is ordered when no placement has the volumes any more. A mirrored machine is not stopped: its QEMU switches to the copy. */

@@ -1,10 +1,10 @@
 /**
  * Decides how a drain moves its node's volumes (docs/internals/storage/volume-migration.md#in-a-drain). It starts ordinary migrations, one
- * at a time, while the planner lets their instances run on (`awaitsVolumeMove`). Each set of volumes has one of these outcomes:
+ * at a time, while the planner lets their instances run on (`listAwaitedVolumes`). Each set of volumes has one of these outcomes:
  * - It moves. The drain waits until the node has deleted its copy, since a drained node may be switched off or erased.
  * - It is known not to move before anything is copied: the rows refuse it, or no node bids. That is recorded, and its instances then stop
  *   like any that can run nowhere else.
- * - Its migration fails or is cancelled. No plan has warned of that, so its instances run on, and the drain waits for a person.
+ * - Its migration fails or is cancelled. No plan has warned of that, so the drain stops no instance of it, and waits for a person.
  */
 import * as Schema from "effect/Schema";
 import { hash } from "node:crypto";
@@ -18,6 +18,7 @@ import { cutWhy } from "../../maintenance/operation/move-target.ts";
 import { holderOfThing, operations, targetId, targets } from "../../maintenance/operation/state.ts";
 import { holdRefusal } from "../../maintenance/operation/wave-plan.ts";
 import { AvailabilityBudget } from "../../scheduling/plan/availability-budget.ts";
+import { hasInputs } from "../../scheduling/plan/succession.ts";
 import { riskClassOf } from "../../sites/profile/state.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import { usersOfVolume } from "../../storage/failover/volume-failover.ts";
@@ -27,6 +28,7 @@ import { listInstances } from "../../workloads/placement/instances.ts";
 import { instanceOf, isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findDataFolder, hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
+import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { migrations } from "../vm/state.ts";
 import { specOfMove, startMove } from "./choose.ts";
@@ -95,11 +97,25 @@ export function planDrainMove(world: World, volume: Volume, cold = false): { req
   return reject("conflict", `its instance ${tie}`, byHand);
 }
 
-/** Why a drain's migration that has copied most of the data may not stop the instances yet, or null. */
-export function whyStopIsHeld(world: World, id: string, row: VolumeMigrationRow, now: number): string | null {
+/** Why a drain's migration that has copied most of the data may not stop the instances yet, or null. A `moving` one goes on by itself. */
+export function findStopHold(
+  world: World,
+  id: string,
+  row: VolumeMigrationRow,
+  now: number,
+): Pick<DrainMove, "state" | "detail"> | null {
   const spec = world.get(operations, id)?.row.spec as MoveSpec | undefined;
   if (spec?.isOfDrain !== true || row.phase !== "copying") return null;
-  return whyUsersRunOn(world, findUsers(world, row.volumes), now);
+  const users = findUsers(world, row.volumes).filter((user) => isActive(user.row));
+  const chosen = users.flatMap((user) => world.get(successors, instanceOf(user.id)) ?? []);
+  const loading = chosen.find((successor) => !hasInputs(successor.row));
+  if (loading !== undefined) {
+    const { node, report } = loading.row;
+    if (report === null) return { state: "moving", detail: `${node} loads what ${loading.id} needs` };
+    return { state: "waiting", detail: `${node} cannot load what ${loading.id} needs: ${report.fault}` };
+  }
+  const why = whyUsersRunOn(world, users, now);
+  return why === null ? null : { state: "waiting", detail: `the switch waits: ${why}` };
 }
 
 export const findMachine = (world: World, volume: Volume): Placement | undefined =>
@@ -135,7 +151,7 @@ function* listBegunMoves(world: World, node: string, now: number): Iterable<Drai
     const move = { volumes: spec.volumes, operation: id };
     if (row === undefined) yield { ...move, state: "moving", detail: whyWait(world, spec) ?? "the nodes are asked for bids" };
     else if (row.commit !== null) yield { ...move, state: "moved", detail: "both sides read all the data again" };
-    else yield { ...move, state: "moving", detail: describeCopy(world, id, row, now) };
+    else yield { ...move, ...describeCopy(world, id, row, now) };
   }
   const deleting = { state: "moved", detail: `${node} deletes its copy` } as const;
   for (const { id, row } of world.by(volumeMigrations, "node", node)) {
@@ -149,9 +165,9 @@ function* listBegunMoves(world: World, node: string, now: number): Iterable<Drai
       yield { volumes: row.volumes.map((volume) => volume.id), operation: id, ...deleting };
 }
 
-function describeCopy(world: World, id: string, row: VolumeMigrationRow, now: number): string {
-  const hold = row.source.report?.state === "copied" ? whyStopIsHeld(world, id, row, now) : null;
-  return hold === null ? describeMove(world, row) : `the switch waits: ${hold}`;
+function describeCopy(world: World, id: string, row: VolumeMigrationRow, now: number): Pick<DrainMove, "state" | "detail"> {
+  const hold = row.source.report?.state === "copied" ? findStopHold(world, id, row, now) : null;
+  return hold ?? { state: "moving", detail: describeMove(world, row) };
 }
 
 /** What passes by itself is checked before the plan, because a refusal of the plan leaves the volume behind and stops its instance. */

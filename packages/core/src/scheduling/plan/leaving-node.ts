@@ -42,14 +42,14 @@ export function isDrainedAway(world: World, { row }: Volume): boolean {
 }
 
 /**
- * Whether the instance runs on while a drain copies its volumes, or those of its group. The migration stops it for the last changes.
- * A machine does not wait: its live migration takes its volumes along, and otherwise they move when it has stopped.
+ * The instance's volumes, and those of its group, that a drain is to move. It runs on meanwhile, until the migration stops it for the last
+ * changes. A machine waits for none: its live migration takes its volumes along, and otherwise they move when it has stopped.
  */
-export function awaitsVolumeMove(world: World, { id, row: { spec } }: Workload, { row }: Placement): boolean {
-  if (spec.template.kind === "vm" || world.get(agents, row.node)?.row.volumeMoves === undefined) return false;
+export function listAwaitedVolumes(world: World, { id, row: { spec } }: Workload, { row }: Placement): readonly Volume[] {
+  if (spec.template.kind === "vm" || world.get(agents, row.node)?.row.volumeMoves === undefined) return [];
   const written = spec.template.volumes.filter((entry) => !isReader(entry));
   const needed = [...volumesOf(world, id, row.slot, written), ...volumesOfGroup(world, groupOfSpec(world, spec))];
-  return needed.some((volume) => volume.row.node === row.node && isDrainedAway(world, volume));
+  return needed.filter((volume) => volume.row.node === row.node && isDrainedAway(world, volume));
 }
 
 /**

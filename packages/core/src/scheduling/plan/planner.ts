@@ -32,7 +32,8 @@ import {
 import { isServing, keptFilesOf, type Placement } from "../../workloads/placement/state.ts";
 import { stemsOf } from "../../workloads/spec/storage.ts";
 import { mustStopForRestore } from "../../storage/job/state.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { openMoveOf } from "../../migration/volume/state.ts";
+import { volumes, type Volume } from "../../storage/volume/state.ts";
 import type { Successor } from "../../workloads/successor/state.ts";
 import { wantsInstance } from "../../workloads/workload/state.ts";
 import { AvailabilityBudget, type Hold } from "./availability-budget.ts";
@@ -40,8 +41,8 @@ import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { findPendingOfRelease, listKeptReleases } from "./kept-release.ts";
 import {
-  awaitsVolumeMove,
   isOnDrainingNode,
+  listAwaitedVolumes,
   mayStopWithoutSuccessor,
   mustLeaveNode,
   mustOutstayClients,
@@ -53,6 +54,7 @@ import { findApplication, findOwningService } from "../../workloads/workload/own
 import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
 import { awaitsLeave } from "./peers.ts";
 import {
+  chooseLoadingSuccessor,
   countOwedRestarts,
   findSuccessor,
   isChangeTakenBack,
@@ -270,7 +272,8 @@ export class Planner {
     // A job, and a placement that has never started, serve nothing and get none.
     if (!needsSuccessor(this.#workload.row.spec, current)) return "none";
     // No other node can take the instance before its volumes are there.
-    if (awaitsVolumeMove(this.#world, this.#workload, current)) return "in-progress";
+    const awaited = listAwaitedVolumes(this.#world, this.#workload, current);
+    if (awaited.length > 0) return this.#loadAtTarget(instance, awaited);
     // A move is under way. If `current` is ready, the old placement is about to stop, so `current` must stay. Otherwise the old one serves on.
     if (instance.active.length > 1) return isReady(this.#world, current) ? "in-progress" : "none";
     this.#keepSuccessor(instance);
@@ -295,6 +298,15 @@ export class Planner {
         if (succession.pending !== undefined) this.vacancies.push(succession.pending);
         return "obstacle";
     }
+  }
+
+  /** The node to which a drain copies the volumes becomes the successor, so that it loads the image before the instance stops. */
+  #loadAtTarget(instance: Instance, awaited: readonly Volume[]): Wait {
+    const [target] = awaited.flatMap(({ id }) => openMoveOf(this.#world, id)?.row.target ?? []);
+    if (target === undefined) return "in-progress";
+    if (findSuccessor(this.#world, this.#workload, instance)?.row.node === target.node) this.#keepSuccessor(instance);
+    else this.events.push(...chooseLoadingSuccessor(this.#world, this.#workload, instance, target.node));
+    return "in-progress";
   }
 
   /**

@@ -4,6 +4,7 @@
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { auctions } from "../../workloads/auction/state.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
@@ -11,6 +12,8 @@ import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { listTriedNeeds } from "../../workloads/spec/needs.ts";
 import { referencesOf, referenceText } from "../../workloads/spec/secrets.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { noReservation } from "../../workloads/bid/protocol.ts";
+import { SuccessorChosen } from "../../workloads/successor/events.ts";
 import { successorId, successors, type Successor, type SuccessorRow } from "../../workloads/successor/state.ts";
 import { templateAt } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, placementPresence } from "../../workloads/placement/eligibility.ts";
@@ -86,6 +89,27 @@ export function reviewSuccession(
 export function isReplacedStillStopping(world: World, { placements }: Instance, successor: Successor): boolean {
   const replaced = placements.find(({ id }) => id === successor.row.replaces)?.row;
   return replaced?.ended === null && placementPresence(world, replaced) === "present";
+}
+
+/** Makes the node the successor without an auction. It only loads the inputs, since a migration holds the instance's room there. */
+export function chooseLoadingSuccessor(
+  world: World,
+  { id, row }: Workload,
+  instance: Instance,
+  node: string,
+): readonly DomainEvent[] {
+  const { spec, revision } = row;
+  const inputs = listInputs(spec);
+  const candidate = findCandidate(world, node);
+  const [current, second] = instance.active;
+  if (inputs === undefined || current === undefined || second !== undefined) return [];
+  if (candidate === undefined || ineligibility(candidate, spec.constraints) !== null) return [];
+  // The plan releases an outdated choice first.
+  if (world.get(successors, successorId(id, instance.slot)) !== undefined) return [];
+  const choice = { replaces: current.id, node, incarnation: candidate.incarnation, revision, reservation: noReservation, inputs };
+  return [
+    SuccessorChosen.of(successorId(id, instance.slot), { ...choice, ...(spec.tenant !== undefined && { tenant: spec.tenant }) }),
+  ];
 }
 
 export const hasInputs = ({ inputs, report }: SuccessorRow): boolean => inputs === undefined || report?.fault === null;

@@ -8,7 +8,10 @@ import { Copy, Fault, Folders, InstanceName, Origin, PromotionEpoch } from "./ev
 import { DrbdReport } from "../drbd/events.ts";
 
 const Failed = Schema.Struct({ fault: Fault });
-/** A node's report that it has carried out the order with this index. `unpacked` is the replica's result of a promotion. `lacksRoom`: see `Holders.asksForRoom`. */
+/**
+ * A node's report that it has carried out the order with this index. `unpacked` is the replica's result of a promotion.
+ * `lacksRoom` answers `Holders.asksForRoom`.
+ */
 const HolderReport = Schema.Struct({
   index: Index,
   leftovers: Folders,

@@ -9,6 +9,7 @@ import { registry } from "@aether/core/internal/registry";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 import { expect, it } from "vitest";
 import type { Question } from "../../cluster/agent-sessions/questions.ts";
 import { fromPure } from "../../cluster/runner/controller.ts";
@@ -162,6 +163,31 @@ it("a failed copy stops nothing, and holds the drain until a person decides", as
   expect([c.where("db"), c.isEvacuating]).toEqual([[], false]);
 });
 
+const container = {
+  kind: "container",
+  image: { reference: `registry.example.com/db@sha256:${digest}` },
+  volumes: [{ ...data, path: "/data" }],
+};
+
+it("a container stops only when its new node has loaded its image", async () => {
+  const c = await withDatabase({}, container);
+  c.loadsInputs = false;
+  await c.drain();
+  expect([c.where("db"), c.moves]).toMatchObject([["a1 running"], [{ detail: "a2 loads what db.0 needs" }]]);
+  c.loadsInputs = true;
+  await c.work();
+  expect([c.where("db"), c.events("SuccessorChosen").length, c.world.count(successors)]).toEqual([["a2 running"], 1, 0]);
+});
+
+it("an instance whose last pass has failed runs again when its node is undrained", async () => {
+  const c = await withDatabase({}, container);
+  c.receipts.sealing = { target: { state: "failed", why: "the disk has failed" } };
+  await c.drain();
+  expect([c.where("db"), c.moves]).toMatchObject([[], [{ state: "failed" }]]);
+  await c.order("UndrainAgent", "a1");
+  expect([c.where("db"), c.world.count(successors)]).toEqual([["a1 running"], 0]);
+});
+
 it("the end of the drain ends its migration", async () => {
   const c = await withDatabase();
   c.receipts.copying = {};
@@ -192,7 +218,7 @@ it("nor does one whose copy had begun before the other failed", async () => {
   await c.pass();
   Object.assign(c.receipts, { copying });
   await c.work();
-  expect(c.moves[0]).toMatchObject({ state: "moving", detail: expect.stringContaining("the switch waits") });
+  expect(c.moves[0]).toMatchObject({ state: "waiting", detail: expect.stringContaining("the switch waits") });
 });
 
 it("the instances that share an application's volume move together, with their own volumes", async () => {

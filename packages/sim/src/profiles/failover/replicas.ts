@@ -1,4 +1,7 @@
-/** The data of a replicated volume on all hosts, and a second volume that stays empty. The leader's controller is the product's; copying and renaming are modelled. */
+/**
+ * The data of a replicated volume on all hosts, and a second volume that stays empty.
+ * The leader's controller is the product's; copying and renaming are modelled.
+ */
 import type { HolderReport } from "@aether/core/internal/storage/volume/commands";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
