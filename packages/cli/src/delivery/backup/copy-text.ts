@@ -20,10 +20,8 @@ export function formatCopyPlan(name: string, original: string, plan: AppCopyPlan
   const rows: readonly (readonly [string, readonly string[]])[] = [
     ["services", [services.map((service) => `${service.name} (${service.instances})`).join(", ")]],
     ["volumes", volumes.map(formatVolume)],
-    [
-      "reserves",
-      [`${room.cpuMillis / 1_000} cores, ${bytesText(room.memoryBytes)} of memory, ${bytesText(room.diskBytes)} of disk`],
-    ],
+    ["reserves", [`cpu ${room.cpuMillis / 1_000}, memory ${bytesText(room.memoryBytes)}, disk ${bytesText(room.diskBytes)}`]],
+    ["needs", formatDataSize(volumes)],
     ["left out", leftOut],
     ["network", [networkTexts[closedTo]]],
     ["secrets", formatSecrets(name, plan)],
@@ -38,6 +36,14 @@ export function formatCopyPlan(name: string, original: string, plan: AppCopyPlan
 function formatVolume({ name, from, usedBytes }: AppCopyPlan["volumes"][number]): string {
   if (from === null) return `${name} starts empty`;
   return usedBytes === null ? `${name} from ${from}` : `${name} from ${from}, ${bytesText(usedBytes)}`;
+}
+
+/** A volume without a size reserves nothing, so the reservation does not tell the room. */
+function formatDataSize(volumes: AppCopyPlan["volumes"]): readonly string[] {
+  if (volumes.length === 0) return [];
+  const known = bytesText(volumes.reduce((sum, { usedBytes }) => sum + (usedBytes ?? 0), 0));
+  const isComplete = volumes.every(({ usedBytes }) => usedBytes !== null);
+  return [isComplete ? `${known} of free disk for its data` : `more than ${known} of free disk; not all volumes are measured`];
 }
 
 function formatSecrets(name: string, { secrets: { copied, shared }, closedTo }: AppCopyPlan): readonly string[] {

@@ -181,6 +181,7 @@ describe.skipIf(pathOf("restic") === undefined)("a restore", { timeout: 300_000 
       for (const name of ["trial", "live"]) await aether(`app expire ${name} --yes`);
       await expect.poll(() => aether("volume list"), patiently).not.toMatch(/trial|live/);
       expect(await aether("secret list")).not.toContain("trial");
+      await expect.poll(() => visit("shop"), patiently).toBe(welcome);
     });
   });
 
