@@ -52,6 +52,12 @@ it.skipIf(labObstacle() !== null)(
     await expect.poll(() => write(300), patiently).toContain("300+0 records out");
     expect(await listSleepers()).toBe(sleepers);
 
+    const [, onGamma] = /(notes\.\d)\.data +n3 /.exec(await aether("volume list")) ?? expect.unreachable();
+    await aether(`exec ${onGamma} -- dd if=/dev/zero of=data/synced count=1 conv=fsync`);
+    await lab.powerOff("gamma");
+    await lab.powerOn("gamma");
+    await expect.poll(() => aether(`exec ${onGamma} -- stat -L -f -c %T data/synced`), patiently).toContain("xfs");
+
     for (const host of ["beta", "gamma"]) await lab.powerOff(host);
     const line = "cluster recover --from-member n1 --lost n2 --lost n3";
     expect(await aether("cluster status", exit.notReady)).toContain(`aether ${line}`);
@@ -66,14 +72,11 @@ it.skipIf(labObstacle() !== null)(
         .poll(() => lab.on(host, "journalctl -q -u aetherd -o cat -n 20"), patiently)
         .toContain("recovered without this member");
 
-    await expect.poll(() => lab.on("beta", "findmnt -lno TARGET -t xfs"), patiently).toMatch(/volumes\/notes\.\d\.data$/m);
-
     await aether("cluster host clean beta --confirm-volume notes.0.data,notes.1.data,notes.2.data");
     expect(await aether("cluster scale --members 2")).toContain("added n4");
     await aether("cluster destroy --yes --volumes");
     for (const host of hosts) expect(await lab.on(host, "ls /etc")).not.toContain("aether");
     const listLoopFiles = () => execFileSync("losetup", ["--list", "--output", "BACK-FILE"], { encoding: "utf8", env: lab.env });
-    await lab.powerOff("gamma");
     await expect.poll(listLoopFiles, patiently).not.toMatch(/notes\.\d\.data@disk/);
   },
 );
