@@ -281,13 +281,21 @@ export function buildBidRequest(world: World, { row }: VolumeJob): { reservation
   const workload = workloadOfVolume(world, volume);
   const template = spec && { ...spec.template, volumes: migratedEntries(world, { workload, slot: slotOf(volume), spec }) };
   return {
-    reservation: declared === undefined ? noReservation : roomOf(vm === undefined ? [declared] : disks),
+    reservation:
+      declared === undefined ? noReservation : roomOf(vm === undefined ? [withRestoredSize(world, row, declared)] : disks),
     needs: [
       "program:restic",
       ...repositoryNeeds(world, row),
       ...(declared && template ? needsIn(world, { ...spec, template }, workload) : []),
     ],
   };
+}
+
+/** A volume without a size needs what its backup holds. */
+function withRestoredSize<Disk extends { readonly sizeBytes: number }>(world: World, { task }: VolumeJobRow, disk: Disk): Disk {
+  if (disk.sizeBytes > 0 || task.kind !== "restore") return disk;
+  const backup = catalogOf(world, task.from).backups.find(({ id }) => id === task.backup);
+  return { ...disk, sizeBytes: backup?.bytes ?? 0 };
 }
 
 const roomOf = (disks: readonly (Storage & { readonly sizeBytes: number })[]): Reservation =>
