@@ -275,28 +275,12 @@ describe("AWS", () => {
       return provider.loadBalancers;
     };
 
-    it("drain by themselves, as long as was asked, and their members are found by name or by ARN", async () => {
+    it("are found by name or by ARN", async () => {
       const group = world.fake.elb.addGroup("edge");
       const one = await made("n1");
       const two = await made("n2");
-      await run(lbs().register(group.arn, [one.id, two.id]));
-      const before = world.clock.now();
-      await run(lbs().deregister("edge", [one.id], seconds(45)));
-      expect(world.clock.now() - before).toBeGreaterThanOrEqual(45_000);
-      expect(group.drainSeconds).toBe(45);
-      expect(await run(lbs().targets(group.arn))).toEqual([{ instance: two.id, health: "healthy" }]);
-      expect(await failure(lbs().deregister("edge", [two.id], seconds(3601)))).toMatchObject({ _tag: "Invalid" });
-    });
-
-    it("are waited for also by who comes when their members drain already, for as long as they then were to", async () => {
-      world.fake.elb.addGroup("edge").drainSeconds = 600;
-      const one = await made("n1");
-      await run(lbs().register("edge", [one.id]));
-      await run(lbs().reconcile("edge", clusterLabels(cluster.name), []));
-      const before = world.clock.now();
-      await run(lbs().deregister("edge", [one.id], seconds(30)));
-      expect(world.clock.now() - before).toBeGreaterThanOrEqual(590_000);
-      expect(await run(lbs().targets("edge"))).toEqual([]);
+      await run(lbs().reconcile(group.arn, clusterLabels(cluster.name), [one.id, two.id]));
+      expect((await run(lbs().targets("edge"))).map(({ instance }) => instance)).toEqual([one.id, two.id]);
     });
 
     it("show who drains, who is sick, and whom they have not judged", async () => {
@@ -304,7 +288,7 @@ describe("AWS", () => {
       const one = await made("n1");
       const two = await made("n2");
       const three = await made("n3");
-      await run(lbs().register("edge", [one.id, two.id, three.id]));
+      await run(lbs().reconcile("edge", clusterLabels(cluster.name), [one.id, two.id, three.id]));
       expect((await run(lbs().targets("edge"))).map(({ health }) => health)).toEqual(["unknown", "unknown", "unknown"]);
       world.clock.advance(3_000);
       world.fake.elb.sick.add(two.id);
@@ -322,7 +306,7 @@ describe("AWS", () => {
       world.fake.elb.addGroup("edge");
       const one = await made("n1");
       await run(provider.compute.power(one.id, "stop-hard"));
-      const error = await failure(lbs().register("edge", [one.id]));
+      const error = await failure(lbs().reconcile("edge", clusterLabels(cluster.name), [one.id]));
       expect(error).toMatchObject({ _tag: "Invalid", code: "InvalidTarget", message: expect.stringContaining(one.id) as string });
     });
   });

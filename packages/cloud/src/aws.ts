@@ -84,8 +84,6 @@ export function makeAwsProvider(options: AwsOptions, seams: AwsSeams): CloudProv
     loadBalancers: makeLoadBalancers({
       elb,
       ec2,
-      clock,
-      pollMs,
       madeGroups: (lb, signal) => madeTargetGroups(parts, lb, signal),
     }),
     infrastructure: makeInfrastructure(

@@ -52,7 +52,7 @@ export function makeAzureProvider(options: AzureOptions, seams: AzureSeams): Clo
       peers: (name) => map(compute.list(clusterLabels(name)), (instances) => instances.map(asPeer)),
     },
     ...(options.vault === null ? {} : vaultParts(options, options.vault, seams, times)),
-    loadBalancers: makeLoadBalancers({ cluster, rest, api, clock, group, withinMs: times.powerMs }),
+    loadBalancers: makeLoadBalancers({ cluster, rest, api, group, withinMs: times.powerMs }),
     infrastructure: makeInfrastructure({ rest, api: makeCatalogApi(rest, options), options, clock, times }),
     openTunnelPort: (port) =>
       asEffect((signal) =>
@@ -82,7 +82,7 @@ function vaultParts(options: AzureOptions, name: string, seams: AzureSeams, time
   const parts = { ...seams, credentials: options.credentials, env: options.env };
   const signer = signerOf(parts, audienceTokens(parts, "https://vault.azure.net"));
   const vault = makeVault(createRest(base, signer, `azure ${base.origin} vault`, vaultLimits, seams, times));
-  return { secrets: makeSecrets(vault), certificates: makeCertificates(vault, options.certificateIssuer ?? "Self") };
+  return { secrets: makeSecrets(vault), certificates: makeCertificates(vault) };
 }
 
 function createRest(base: URL, signer: Signer, account: string, limits: RateLimits, seams: AzureSeams, times: AzureTimes): Rest {

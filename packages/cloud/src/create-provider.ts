@@ -5,7 +5,6 @@ import type { CloudSettings } from "@aether/core/internal/config/cloud-settings"
 import { makeAwsProvider } from "./aws.ts";
 import { azureCredentialsFrom } from "./azure/credentials.ts";
 import { makeAzureProvider } from "./azure.ts";
-import type { CertificateIssuer } from "./certificates/issuer.ts";
 import { CloudFailure } from "./contract/failure.ts";
 import type { ResourceKind } from "./contract/infrastructure.ts";
 import { makeGcpProvider } from "./gcp.ts";
@@ -44,8 +43,6 @@ export interface ProviderOptions {
   readonly range?: string | undefined;
   /** What bootstrap makes before the machines, for preflight. */
   readonly makes?: readonly ResourceKind[] | undefined;
-  /** The cluster's CA, if the cluster secret is at hand. It signs certificates for vendors that issue none. */
-  readonly issuer?: CertificateIssuer;
 }
 
 /**
@@ -98,10 +95,10 @@ export function createProvider(options: ProviderOptions): CloudProvider {
 type Factory = (options: ProviderOptions, request: PreflightRequest<MachineSpec>) => CloudProvider;
 
 const factories: Readonly<Record<CloudSettings["provider"], Factory>> = {
-  hetzner: ({ settings, cluster, env, seams, issuer }, request) => {
+  hetzner: ({ settings, cluster, env, seams }, request) => {
     const { HCLOUD_TOKEN: token = "" } = env;
     if (token === "") throw unauthenticated("hetzner", "the environment variable HCLOUD_TOKEN is not set");
-    return makeHetznerProvider({ cluster, region: settings.region, ...request, token: redact(token), env, issuer }, seams);
+    return makeHetznerProvider({ cluster, region: settings.region, ...request, token: redact(token), env }, seams);
   },
   aws: ({ settings, cluster, env, seams, profile }, request) => {
     const { account } = settings.aws;

@@ -92,7 +92,7 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
       peers: (wanted) => map(compute.list(clusterLabels(wanted)), (instances) => instances.map(asPeer)),
     },
     secrets: makeSecrets({ client: session.secretmanager, project }),
-    loadBalancers: makeLoadBalancers({ cluster, api, operations, clock, random }),
+    loadBalancers: makeLoadBalancers({ cluster, api, operations, random }),
     certificates: { ...makeCertificates(certifying), ...makeMapEntries({ ...certifying, cluster, client, project }) },
     infrastructure: makeInfrastructure(findParts),
     openTunnelPort: (port) => asEffect(async (signal) => openTunnelPort(await findParts(signal), options.machine, port, signal)),

@@ -1,4 +1,4 @@
-import { millis, seconds } from "effect/Duration";
+import { seconds } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { beforeEach, afterEach, describe, expect, it } from "vitest";
@@ -275,26 +275,12 @@ describe("Hetzner", () => {
     const lbs = () => lbsOf(provider);
     const members = async () => (await run(lbs().targets("edge"))).map(({ instance }) => instance);
 
-    it("take instances in and let them go, as often as one says it", async () => {
-      world.fake.addBalancer("edge");
-      const one = await made("n1");
-      const two = await made("n2");
-      await run(lbs().register("edge", [one.id, two.id]));
-      await run(lbs().register("edge", [two.id, one.id, one.id]));
-      expect(await members()).toEqual([one.id, two.id]);
-      const before = world.clock.now();
-      await run(lbs().deregister("edge", [one.id], seconds(30)));
-      expect(world.clock.now() - before).toBeGreaterThanOrEqual(30_000);
-      expect(await members()).toEqual([two.id]);
-      await run(lbs().deregister("edge", [one.id], seconds(30)));
-    });
-
     it("show health: one bad port is bad", async () => {
       world.fake.addBalancer("edge");
       const one = await made("n1");
       const two = await made("n2");
       world.fake.sick.add(Number(two.id));
-      await run(lbs().register("edge", [one.id, two.id]));
+      await run(lbs().reconcile("edge", clusterLabels(cluster.name), [one.id, two.id]));
       expect(await run(lbs().targets("edge"))).toEqual([
         { instance: one.id, health: "healthy" },
         { instance: two.id, health: "unhealthy" },
@@ -307,7 +293,7 @@ describe("Hetzner", () => {
       const two = await made("n2");
       const foreign = await made("n3");
       serverOf(foreign).labels = { team: "web" };
-      await run(lbs().register("edge", [one.id, foreign.id]));
+      await run(lbs().reconcile("edge", clusterLabels(cluster.name), [one.id, foreign.id]));
       const owner = clusterLabels(cluster.name);
       expect(await run(lbs().reconcile("edge", owner, [two.id]))).toEqual({ added: 1, removed: 1 });
       expect(await members()).toEqual([foreign.id, two.id]);
@@ -330,7 +316,7 @@ describe("Hetzner", () => {
         { instance: two.id, health: "unhealthy" },
       ]);
       expect(await run(lbs().reconcile("edge", clusterLabels(cluster.name), [one.id]))).toEqual({ added: 0, removed: 0 });
-      await run(lbs().deregister("edge", [one.id], millis(1)));
+      await run(lbs().reconcile("edge", clusterLabels(cluster.name), []));
       expect(balancer.targets).toEqual([]);
     });
 
@@ -339,22 +325,25 @@ describe("Hetzner", () => {
       async (code) => {
         const balancer = world.fake.addBalancer("edge");
         const one = await made("n1");
-        await run(lbs().register("edge", [one.id]));
+        await run(lbs().reconcile("edge", clusterLabels(cluster.name), [one.id]));
         world.fake.absentTarget = { code, message: "load balancer target not found" };
         const late = world.client(({ url }) => {
           if (url.pathname.endsWith("remove_target")) balancer.targets = [];
           return undefined;
         });
-        await run(lbsOf(late).deregister("edge", [one.id], millis(1)));
+        await run(lbsOf(late).reconcile("edge", clusterLabels(cluster.name), []));
       },
     );
 
     it("say so when there is none of that name, or no such instance", async () => {
       expect(await failure(lbs().targets("nope"))).toMatchObject({ _tag: "NotFound" });
       world.fake.addBalancer("edge");
-      expect(await failure(lbs().register("edge", ["999" as InstanceId]))).toMatchObject({ _tag: "NotFound" });
-      expect(await failure(lbs().register("edge", ["n1.00" as InstanceId]))).toMatchObject({ _tag: "Invalid" });
-      await run(lbs().deregister("edge", ["999" as InstanceId], millis(1)));
+      expect(await failure(lbs().reconcile("edge", clusterLabels(cluster.name), ["999" as InstanceId]))).toMatchObject({
+        _tag: "NotFound",
+      });
+      expect(await failure(lbs().reconcile("edge", clusterLabels(cluster.name), ["n1.00" as InstanceId]))).toMatchObject({
+        _tag: "Invalid",
+      });
     });
   });
 

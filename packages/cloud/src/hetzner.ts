@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { map } from "effect/Effect";
 import { value as reveal, type Redacted } from "effect/Redacted";
-import type { CertificateIssuer } from "./certificates/issuer.ts";
 import { asEffect } from "./contract/failure.ts";
 import { makeActionWaiter } from "./hetzner/actions.ts";
 import { makeHetznerApi } from "./hetzner/api.ts";
@@ -34,8 +33,6 @@ export interface HetznerOptions extends PreflightRequest<PreflightMachine> {
   readonly token: Redacted;
   /** AETHER_HETZNER_ENDPOINT and AETHER_SECRET_…; the program's environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Signs the certificates that {@link CloudProvider.certificates} uploads. Without one, Hetzner issues them. */
-  readonly issuer?: CertificateIssuer | undefined;
 }
 
 /** The provider's I/O, time and randomness, which tests replace. */
@@ -82,9 +79,9 @@ export function makeHetznerProvider(options: HetznerOptions, seams: HetznerSeams
       peers: (cluster) => map(compute.list(clusterLabels(cluster)), (instances) => instances.map(asPeer)),
     },
     secrets: envSecrets("hetzner", options.env),
-    loadBalancers: makeLoadBalancers({ api, actions, clock }),
+    loadBalancers: makeLoadBalancers({ api, actions }),
     certificates: {
-      ...makeCertificates({ api, now: clock.now, issuer: options.issuer }),
+      ...makeCertificates({ api, now: clock.now }),
       ...makeServiceCertificates(api, actions),
     },
     infrastructure: makeInfrastructure({ ...parts, locations, range: options.range }),

@@ -5,7 +5,7 @@
 import { access, constants, statfs } from "node:fs/promises";
 import { createHash, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { toMillis } from "effect/Duration";
 import { value as reveal } from "effect/Redacted";
 import { parseAddress } from "@aether/core/internal/kernel/address";
@@ -14,9 +14,7 @@ import { makeFolder } from "@aether/system/internal/durable-file";
 import { isAlive, readStartTime } from "@aether/system/internal/process-table";
 import { applyLabels, asPeer, carries, clusterLabels, labelFault, labelKeys, patchFault } from "./contract/labels.ts";
 import { awaitInstance, powerInstance, removeInstance, settle, type Daemon, type LocalFolders } from "./local/instance.ts";
-import type { CertificateIssuer } from "./certificates/issuer.ts";
 import { call } from "./local/call.ts";
-import { makeLocalCertificates } from "./local/certificates.ts";
 import { exclusively } from "./local/exclusive.ts";
 import { fault } from "./local/failure.ts";
 import { isPortFree } from "./local/ports.ts";
@@ -46,8 +44,6 @@ export interface LocalOptions {
   readonly memberRegistryDir?: string;
   /** Ends what a daemon has left running, before its data folder is deleted. */
   readonly beforeDelete?: (dataDir: string) => Promise<void>;
-  /** The cluster's CA. Without one, certificates can be imported and not issued. */
-  readonly issuer?: CertificateIssuer;
 }
 
 const freeBytesMin = 256 * 1024 * 1024;
@@ -75,13 +71,9 @@ export function makeLocalProvider(options: LocalOptions): CloudProvider {
     discovery: {
       peers: (cluster) => call(`peers of ${cluster}`, async () => (await list(options, clusterLabels(cluster))).map(asPeer)),
     },
-    certificates: makeLocalCertificates({ dir: certificatesOf(options), issuer: options.issuer, now: Date.now }),
     preflight: call("preflight", () => preflight(options)),
   };
 }
-
-/** The folder of the certificates, beside that of the registry. */
-const certificatesOf = (options: LocalOptions): string => join(dirname(options.registryDir), "certificates");
 
 /** Writes the record before it creates the folder and the process, so that the next call can find and finish an interrupted one. */
 async function ensure(options: LocalOptions, spec: InstanceSpec): Promise<{ instance: Instance; created: boolean }> {

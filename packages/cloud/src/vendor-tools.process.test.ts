@@ -7,7 +7,6 @@ import { accessSync, constants, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
-import { seconds } from "effect/Duration";
 import { runPromise, type Effect } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -162,7 +161,7 @@ describe.skipIf(hcloud === null)("Hetzner's own command line", () => {
     await say("server", "add-label", "conform-n1", "team=web");
     await say("load-balancer", "add-target", "edge", "--server", "conform-n1");
     expect((await run(loadBalancers.targets("edge"))).map(({ instance: id }) => id)).toEqual([instance.id]);
-    await run(loadBalancers.deregister("edge", [instance.id], seconds(0)));
+    await run(loadBalancers.reconcile("edge", mine, []));
     await say("server", "delete", "conform-n2");
     expect((await run(compute.list(mine))).map(({ name }) => name)).toEqual(["n1"]);
   });

@@ -24,12 +24,8 @@ export interface Elb {
   readonly targets: (arn: string, signal: AbortSignal) => Promise<readonly Target[]>;
   readonly register: (arn: string, ids: readonly string[], signal: AbortSignal) => Promise<void>;
   readonly deregister: (arn: string, ids: readonly string[], signal: AbortSignal) => Promise<void>;
-  /** Whole seconds, 0 to 3600: how long connections of a leaving target may go on. */
-  readonly drainSeconds: (arn: string, signal: AbortSignal) => Promise<number>;
-  readonly setDrainSeconds: (arn: string, seconds: number, signal: AbortSignal) => Promise<void>;
 }
 
-const delayKey = "deregistration_delay.timeout_seconds";
 /** Members named in one call; the vendor publishes no limit of the call, and a group has a thousand. */
 const perCall = 100;
 
@@ -65,19 +61,5 @@ export function makeElb(client: ApiClient): Elb {
     },
     register: (arn, ids, signal) => change("RegisterTargets", arn, ids, signal),
     deregister: (arn, ids, signal) => change("DeregisterTargets", arn, ids, signal),
-    drainSeconds: async (arn, signal) => {
-      const answer = await call("DescribeTargetGroupAttributes", arn, [["TargetGroupArn", arn]], signal);
-      const found = answer.members("Attributes").find((item) => item.childText("Key") === delayKey);
-      const seconds = Number(found?.childText("Value"));
-      if (Number.isSafeInteger(seconds)) return seconds;
-      throw protocol("DescribeTargetGroupAttributes", `the target group has no ${delayKey}`);
-    },
-    setDrainSeconds: async (arn, seconds, signal) => {
-      const pair: Params = [
-        ["Attributes.member.1.Key", delayKey],
-        ["Attributes.member.1.Value", String(seconds)],
-      ];
-      await call("ModifyTargetGroupAttributes", arn, [["TargetGroupArn", arn], ...pair], signal, { ignoresResult: true });
-    },
   };
 }

@@ -128,8 +128,8 @@ it("the leader may fill the target group that the file names, and one with the c
   world.fake.elb.addGroup("tagged").tags = { "aether-cluster": "conform" };
   world.fake.elb.addGroup("other");
   const { leader, id } = await startLeader("named");
-  for (const name of ["named", "tagged"]) await runPromise(leader.loadBalancers!.register(name, [id]));
-  expect(await runPromise(flip(leader.loadBalancers!.register("other", [id])))).toMatchObject(forbidden);
+  for (const name of ["named", "tagged"]) await runPromise(leader.loadBalancers!.reconcile(name, testOwner, [id]));
+  expect(await runPromise(flip(leader.loadBalancers!.reconcile("other", testOwner, [id])))).toMatchObject(forbidden);
 });
 
 it("the root disk is a gp3 volume, unless the image may not be read and no size is named", async () => {

@@ -61,8 +61,8 @@ function balancerStatements({ owner, region, targetGroup }: PolicyScope) {
   const service = "elasticloadbalancing";
   const arn = (resource: string): string => `arn:${partitionOf(region).name}:${service}:${region}:*:${resource}/*`;
   const name = shortResourceName(owner);
-  const targetActions = ["DeregisterTargets", "ModifyTargetGroupAttributes", "RegisterTargets"];
-  const described = ["Listeners", "LoadBalancers", "Tags", "TargetGroupAttributes", "TargetGroups", "TargetHealth"];
+  const targetActions = ["DeregisterTargets", "RegisterTargets"];
+  const described = ["Listeners", "LoadBalancers", "Tags", "TargetGroups", "TargetHealth"];
   const statements = [
     allow(
       service,

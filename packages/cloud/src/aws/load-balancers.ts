@@ -2,11 +2,8 @@
  * Membership in target groups, by instance. The vendor drains by itself: a target that leaves gets no new connections, and its old ones
  * end within the group's deregistration delay.
  */
-import { millis, toMillis } from "effect/Duration";
 import { asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../contract/clock.ts";
 import { labelFault } from "../contract/labels.ts";
-import { pollUntil } from "../contract/polling.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { Ec2 } from "./ec2.ts";
 import type { Elb, Target, TargetGroup } from "./elb.ts";
@@ -16,37 +13,14 @@ import { livingStates } from "./instance.ts";
 export interface BalancerParts {
   readonly elb: Elb;
   readonly ec2: Ec2;
-  readonly clock: Clock;
-  readonly pollMs: number;
   readonly madeGroups?: (lb: string, signal: AbortSignal) => Promise<readonly string[]>;
 }
-
-/** The vendor's longest deregistration delay. */
-const drainSecondsMax = 3600;
-/** How much later than promised the vendor may be with ending a drain. */
-const lateMs = 120_000;
 
 export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
   const { elb } = parts;
   return {
-    drain: "native",
     targets: (lb) =>
       asEffect(async (signal) => worstHealths(await inEachGroup(parts, lb, signal, (arn) => elb.targets(arn, signal)))),
-    register: (lb, instances) =>
-      asEffect(async (signal) => {
-        await inEachGroup(parts, lb, signal, async (arn) => {
-          const members = new Set(stayingIds(await elb.targets(arn, signal)));
-          await elb.register(
-            arn,
-            [...new Set(instances)].filter((id) => !members.has(id)),
-            signal,
-          );
-        });
-      }),
-    deregister: (lb, instances, drain) =>
-      asEffect(async (signal) => {
-        await inEachGroup(parts, lb, signal, (arn) => deregister(parts, arn, new Set(instances), toMillis(drain), signal));
-      }),
     reconcile: (lb, owner, desired) =>
       asEffect(async (signal) => {
         const wrong = labelFault(owner);
@@ -103,36 +77,6 @@ const describeTarget = (target: Target): LbTarget => ({ instance: target.id as I
 function healthOf(target: Target): TargetHealth {
   if (isLeaving(target)) return "draining";
   return target.state === "healthy" || target.state === "unhealthy" ? target.state : "unknown";
-}
-
-/** Waits until the targets have drained. AWS has one drain delay for a whole group, so this sets it to `drainMs`, and it stays so. */
-async function deregister(
-  parts: BalancerParts,
-  arn: string,
-  instances: ReadonlySet<string>,
-  drainMs: number,
-  signal: AbortSignal,
-): Promise<void> {
-  const { elb, clock, pollMs } = parts;
-  const op = `deregister from ${arn}`;
-  const seconds = Math.ceil(drainMs / 1000);
-  if (seconds > drainSecondsMax) {
-    throw fault({ _tag: "Invalid", op, message: `a drain of ${seconds} s is longer than the vendor's ${drainSecondsMax} s` });
-  }
-  const members = (await elb.targets(arn, signal)).filter(({ id }) => instances.has(id));
-  if (members.length === 0) return;
-  const before = await elb.drainSeconds(arn, signal);
-  if (before !== seconds) await elb.setDrainSeconds(arn, seconds, signal);
-  await elb.deregister(arn, stayingIds(members), signal);
-  // Targets that were draining already keep the delay that the group had when they began.
-  const longest = members.some(isLeaving) ? Math.max(before, seconds) : seconds;
-  const withinMs = longest * 1000 + lateMs;
-  const isOut = await pollUntil(clock, { everyMs: pollMs, withinMs }, signal, async () =>
-    (await elb.targets(arn, signal)).some(({ id }) => instances.has(id)) ? null : true,
-  );
-  if (isOut !== null) return;
-  const message = `the targets still drain after ${withinMs} ms`;
-  throw fault({ _tag: "Deadline", waitedFor: millis(withinMs), op, message });
 }
 
 /**

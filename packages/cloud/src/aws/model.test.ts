@@ -84,8 +84,8 @@ async function edgeLifecycle(world: AwsWorld, watch: FaultPlan): Promise<void> {
   world.fake.elb.addGroup("edge");
   const { instance } = await runPromise(compute.ensure(awsSpec("n2")));
   await runPromise(compute.awaitState(instance.id, ["running"], seconds(60)));
-  await runPromise(loadBalancers.register("edge", [instance.id]));
-  await runPromise(loadBalancers.deregister("edge", [instance.id], seconds(10)));
+  await runPromise(loadBalancers.reconcile("edge", clusterLabels(cluster.name), [instance.id]));
+  await runPromise(loadBalancers.reconcile("edge", clusterLabels(cluster.name), []));
   const mine = clusterLabels(cluster.name);
   const { ref } = await runPromise(certificates.ensure("edge", ["a.example", "*.a.example"], mine));
   await runPromise(certificates.importPem("other", { ...edgePem, chain: edgePem.chain + edgePem.chain }, mine));

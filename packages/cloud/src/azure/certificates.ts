@@ -1,5 +1,5 @@
 /**
- * Certificates in Key Vault, by name. An issuer that is set up in the vault makes them, or the vault signs them itself.
+ * Certificates in Key Vault, by name. The vault signs them itself.
  * The vault keeps a deleted certificate for its retention period, during which the name cannot be used again.
  */
 import { X509Certificate } from "node:crypto";
@@ -14,7 +14,7 @@ const atOnce = 4;
 const domainsMax = 100;
 const domainGrammar = /^(\*\.)?([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]{2,63}$/;
 
-export function makeCertificates(vault: Vault, issuer: string): Certificates {
+export function makeCertificates(vault: Vault): Certificates {
   return {
     ensure: (name, domains, labels) =>
       asEffect(async (signal) => {
@@ -29,7 +29,7 @@ export function makeCertificates(vault: Vault, issuer: string): Certificates {
           });
         }
         const isSame = (known: ManagedCertificate): boolean => known.domains.toSorted().join() === domains.toSorted().join();
-        const make = () => vault.create(name, { domains, issuer, tags: labels }, signal);
+        const make = () => vault.create(name, { domains, tags: labels }, signal);
         return ensureCertificate(vault, name, labels, op, make, isSame, signal);
       }),
     importPem: (name, { chain, key }, labels) =>

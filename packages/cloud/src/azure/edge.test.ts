@@ -1,5 +1,4 @@
 /** Load balancers, secrets and certificates of Azure: what is special to them, and what happens to them when the network fails. */
-import { millis, seconds } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { value as reveal } from "effect/Redacted";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -49,7 +48,7 @@ describe("Azure's edge", () => {
     const pool = world.fake.pools.add("edge", "nodes", [theirs], { drainPeriodInSeconds: 60 });
     const one = await made("n1");
     const two = await made("n2");
-    await run(edge.lbs.register("edge", [one.id]));
+    await run(edge.lbs.reconcile("edge", mine, [one.id]));
     expect(await run(edge.lbs.reconcile("edge", mine, [two.id]))).toEqual({ added: 1, removed: 1 });
     expect(pool.addresses[0]).toEqual(theirs);
     expect(pool.addresses).toHaveLength(2);
@@ -63,34 +62,18 @@ describe("Azure's edge", () => {
     const theirs = { name: "web-1", properties: { networkInterfaceIPConfiguration: { id: nic } } };
     const pool = world.fake.pools.add("edge", "web", [theirs]);
     const one = await made("n1");
-    const error = await failure(edge.lbs.register("edge", [one.id]));
+    const error = await failure(edge.lbs.reconcile("edge", mine, [one.id]));
     expect(error).toMatchObject({ _tag: "Invalid", message: expect.stringContaining('name it as "edge/POOL"') as string });
     expect(pool.addresses).toEqual([theirs]);
     expect(world.fake.calls.filter((call) => call.startsWith("PUT loadBalancers"))).toEqual([]);
   });
 
-  it("sends no new connections to what leaves, waits, and only then lets it go", async () => {
-    const pool = world.fake.pools.add("edge");
-    const one = await made("n1");
-    await run(edge.lbs.register("edge", [one.id]));
-    const states: (string | undefined)[] = [];
-    const watching = edgeOf(
-      world.client(() => {
-        states.push(pool.addresses[0]?.properties.adminState);
-        return undefined;
-      }),
-    );
-    const before = world.clock.now();
-    await run(watching.lbs.deregister("edge", [one.id], seconds(30)));
-    expect([...new Set(states)]).toEqual(["None", "Down", undefined]);
-    expect(world.clock.now() - before).toBeGreaterThanOrEqual(30_000);
-    expect(pool.addresses).toEqual([]);
-  });
-
   it("loses no write of another who changes the pool at the same time", async () => {
     const pool = world.fake.pools.add("edge");
     const all = await Promise.all(["n1", "n2", "n3", "n4"].map(made));
-    await Promise.all(all.map(({ id }) => run(edgeOf(world.client()).lbs.register("edge", [id]))));
+    // Each writer owns no machine, so it removes none of the others' entries.
+    const owner = { ...mine, "aether-ring": "none" };
+    await Promise.all(all.map(({ id }) => run(edgeOf(world.client()).lbs.reconcile("edge", owner, [id]))));
     expect(pool.addresses).toHaveLength(4);
   });
 
@@ -98,19 +81,18 @@ describe("Azure's edge", () => {
     world.fake.pools.add("edge", "blue");
     world.fake.pools.add("edge", "green");
     const one = await made("n1");
-    const error = await failure(edge.lbs.register("edge", [one.id]));
+    const error = await failure(edge.lbs.reconcile("edge", mine, [one.id]));
     expect(error).toMatchObject({
       _tag: "Invalid",
       message: "load balancer edge has several: name one of edge/blue, edge/green",
     });
-    await run(edge.lbs.register("edge/green", [one.id]));
+    await run(edge.lbs.reconcile("edge/green", mine, [one.id]));
     expect(await run(edge.lbs.targets("edge/blue"))).toEqual([]);
     expect((await run(edge.lbs.targets("edge/green"))).map(({ instance }) => instance)).toEqual([one.id]);
     for (const name of ["../edge", "edge/..", "edge/a/b", ""]) {
       expect(await failure(edge.lbs.targets(name))).toMatchObject({ _tag: "Invalid" });
     }
-    expect(await failure(edge.lbs.register("edge/green", ["n1.00" as InstanceId]))).toMatchObject({ _tag: "Invalid" });
-    await run(edge.lbs.deregister("edge/green", ["conform-n9.00000000-0000-0000-0000-000000000000" as InstanceId], millis(1)));
+    expect(await failure(edge.lbs.reconcile("edge/green", mine, ["n1.00" as InstanceId]))).toMatchObject({ _tag: "Invalid" });
   });
 
   it("calls secrets as the vault does, and refuses two paths that become one name", async () => {

@@ -1,7 +1,6 @@
 /** Our requests are those that the vendor's own clients make for the same input. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -68,8 +67,8 @@ async function ourRequests(spec: InstanceSpec): Promise<readonly Golden[]> {
   if (loadBalancers === undefined || certificates === undefined || secrets === undefined)
     throw new Error("Azure has all of them");
   world.fake.pools.add("edge");
-  await runPromise(loadBalancers.register("edge", [instance.id]));
-  await runPromise(loadBalancers.deregister("edge/nodes", [instance.id], seconds(1)));
+  await runPromise(loadBalancers.reconcile("edge", clusterLabels(cluster.name), [instance.id]));
+  await runPromise(loadBalancers.reconcile("edge/nodes", clusterLabels(cluster.name), []));
   world.fake.vault.secrets.set("conform-one", [{ version: "0123456789abcdef0123456789abcdef", value: "1" }]);
   await runPromise(
     secrets.resolveAll([{ path: "conform/one" }, { path: "conform/one", version: "0123456789abcdef0123456789abcdef" }]),

@@ -1,4 +1,3 @@
-import { seconds } from "effect/Duration";
 import { flip, runPromise } from "effect/Effect";
 import { afterEach, describe, expect, it } from "vitest";
 import { resourceKinds } from "../contract/infrastructure.ts";
@@ -112,7 +111,7 @@ describe("Azure's infrastructure", () => {
     for (const action of ["reboot", "stop-hard", "start"] as const) await runPromise(leader.compute.power(id, action));
     await runPromise(leader.compute.label(id, { set: { "aether-ring": "blue" } }));
     expect(await runPromise(leader.compute.list(testOwner))).toMatchObject([{ state: "running" }]);
-    await runPromise(leader.loadBalancers!.deregister(ref, [id], seconds(1)));
+    await runPromise(leader.loadBalancers!.reconcile(ref, testOwner, []));
     await runPromise(leader.compute.delete(id));
 
     const forbidden = { _tag: "Auth", kind: "forbidden" };

@@ -3,9 +3,7 @@
  * on the ETag that was read, and keeps the entries of others. Our entries are recognised by their names, because an entry outlives its
  * machine.
  */
-import { toMillis } from "effect/Duration";
 import { asEffect, CloudFailure, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../contract/clock.ts";
 import { sparseJsonReader } from "../http/json.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers } from "../contract/provider.ts";
@@ -19,7 +17,6 @@ export interface BalancerParts {
   readonly cluster: string;
   readonly rest: Rest;
   readonly api: ComputeApi;
-  readonly clock: Clock;
   /** `/subscriptions/…/resourceGroups/…`, where the balancers are. */
   readonly group: string;
   readonly withinMs: number;
@@ -30,19 +27,7 @@ const writesMax = 6;
 
 export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
   return {
-    drain: "native",
     targets: (lb) => asEffect((signal) => targets(parts, lb, signal)),
-    register: (lb, instances) =>
-      asEffect(async (signal) => {
-        // Fails for an unknown pool before any instance is looked up.
-        await fetchPool(parts, lb, signal);
-        await add(parts, lb, instances, signal);
-      }),
-    deregister: (lb, instances, drain) =>
-      asEffect(async (signal) => {
-        const leaving = new Set(instances.map(addressNameOf(parts.cluster)));
-        await dropAfter(parts, lb, (name) => leaving.has(name), toMillis(drain), signal);
-      }),
     reconcile: (lb, owner, desired) => asEffect((signal) => reconcile(parts, lb, owner, desired, signal)),
   };
 }
@@ -88,7 +73,7 @@ async function reconcile(parts: BalancerParts, lb: string, owner: Labels, desire
   const surplus = addressesOf(pool).filter(({ name }) => isSurplus(name));
   // Added before removed: the balancer is never without a target in between.
   if (missing.length > 0) await add(parts, lb, missing, signal);
-  if (surplus.length > 0) await dropAfter(parts, lb, isSurplus, 0, signal);
+  if (surplus.length > 0) await drop(parts, lb, isSurplus, signal);
   return { added: missing.length, removed: surplus.length };
 }
 
@@ -153,27 +138,8 @@ async function fetchAddress(parts: BalancerParts, instance: InstanceId, signal: 
   return { name, properties: { ipAddress: first.privateIPAddress, virtualNetwork: { id: network }, adminState: "None" } };
 }
 
-/** Marks the leaving entries as Down, so that they get no new connections, waits for `drainMs`, and removes them. */
-async function dropAfter(
-  parts: BalancerParts,
-  lb: string,
-  isLeaving: (name: string) => boolean,
-  drainMs: number,
-  signal: AbortSignal,
-): Promise<void> {
-  const down = (address: PoolAddress): PoolAddress =>
-    isLeaving(address.name) ? { ...address, properties: { ...address.properties, adminState: "Down" } } : address;
-  if (drainMs > 0) {
-    let isAnyLeaving = false;
-    await change(parts, lb, signal, (addresses) => {
-      const leaving = addresses.filter(({ name }) => isLeaving(name));
-      isAnyLeaving = leaving.length > 0;
-      return leaving.every(({ properties }) => properties?.adminState === "Down") ? null : addresses.map(down);
-    });
-    if (!isAnyLeaving) return;
-    await parts.clock.sleep(drainMs, signal);
-  }
-  await change(parts, lb, signal, (addresses) =>
+function drop(parts: BalancerParts, lb: string, isLeaving: (name: string) => boolean, signal: AbortSignal): Promise<void> {
+  return change(parts, lb, signal, (addresses) =>
     addresses.some(({ name }) => isLeaving(name)) ? addresses.filter(({ name }) => !isLeaving(name)) : null,
   );
 }

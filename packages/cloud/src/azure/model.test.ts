@@ -70,8 +70,8 @@ async function edgeRequests(
 ): Promise<void> {
   if (lbs === undefined || certificates === undefined || secrets === undefined) throw new Error("Azure has all of them");
   fake.pools.add("edge");
-  await runPromise(lbs.register("edge", [instance]));
-  await runPromise(lbs.deregister("edge/nodes", [instance], seconds(1)));
+  await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), [instance]));
+  await runPromise(lbs.reconcile("edge/nodes", clusterLabels(cluster.name), []));
   const version = fake.vault.putSecret("conform-one", "1");
   await runPromise(secrets.resolveAll([{ path: "conform/one" }, { path: "conform/one", version }]));
   const labels = clusterLabels(cluster.name);

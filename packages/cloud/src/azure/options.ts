@@ -26,8 +26,6 @@ export interface AzureOptions extends PreflightRequest<WantedMachine> {
   readonly adminUser: string;
   /** Of secrets and certificates: "prod-vault" or "prod-vault.vault.azure.net". Without one there are neither. */
   readonly vault: string | null;
-  /** Who signs certificates: an issuer that is set up in the vault, or "Self". */
-  readonly certificateIssuer?: string;
   /** AETHER_AZURE_ENDPOINT and those of its services (MANAGEMENT, LOGIN, VAULT, METADATA); the program's environment. */
   readonly env: Readonly<Record<string, string | undefined>>;
 }

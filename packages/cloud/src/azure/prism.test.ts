@@ -1,10 +1,10 @@
 /** Conformance again, with Prism between the provider and its fake of Azure's Resource Manager. */
-import { zero } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { describe, expect, it } from "vitest";
+import { clusterLabels } from "../contract/labels.ts";
 import type { HttpResponse } from "../http/transport.ts";
 import { azureModel } from "../testing/azure/fake.ts";
-import { azureSpec, makeServedWorld, noFaults, type AzureWorld } from "../testing/azure/world.ts";
+import { azureSpec, makeServedWorld, noFaults, cluster, type AzureWorld } from "../testing/azure/world.ts";
 import { conformance } from "../testing/conformance.ts";
 import { serveFake } from "../testing/http-fake.ts";
 import type { ModelSlice, OperationModel } from "../testing/openapi-check.ts";
@@ -56,9 +56,9 @@ describe("Prism before the Resource Manager", () => {
     await world.edge.addBalancer("edge");
     const { instance } = await runPromise(compute.ensure(azureSpec("n1")));
     if (lbs === undefined) throw new Error("Azure has load balancers");
-    await runPromise(lbs.register("edge", [instance.id]));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), [instance.id]));
     await runPromise(lbs.targets("edge"));
-    await runPromise(lbs.deregister("edge", [instance.id], zero));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), []));
     await world.close();
     expect(watch.exchanges).toBeGreaterThan(200);
   });

@@ -58,8 +58,6 @@ const ListedShape = Schema.Struct({ id: Schema.String, tags: optional(Tags) });
 
 export interface NewCertificate {
   readonly domains: readonly string[];
-  /** The name of an issuer that is set up in the vault, or "Self" for a self-signed certificate. */
-  readonly issuer: string;
   readonly tags: Labels;
 }
 
@@ -104,16 +102,9 @@ export function makeVault(rest: Rest): Vault {
     policy: (name, signal) => read(`read policy of ${name}`, `/certificates/${name}/policy`, version, readPolicy, signal),
     making: async (name, signal) =>
       (await read(`read making of ${name}`, `/certificates/${name}/pending`, version, readOperation, signal)).status ?? "",
-    create: (name, { domains, issuer, tags }, signal) =>
+    create: (name, { domains, tags }, signal) =>
       // Not idempotent: a repeat would create another version.
-      post(
-        `create certificate ${name}`,
-        `/certificates/${name}/create`,
-        { policy: policyFor(domains, issuer), tags },
-        false,
-        [],
-        signal,
-      ),
+      post(`create certificate ${name}`, `/certificates/${name}/create`, { policy: policyFor(domains), tags }, false, [], signal),
     importPem: (name, chain, key, tags, signal) => {
       const value = redact(`${reveal(key).trim()}\n${chain.trim()}\n`);
       const body = { value: reveal(value), policy: { secret_props: { contentType: pemType } }, tags };
@@ -135,8 +126,8 @@ export function makeVault(rest: Rest): Vault {
 const pemType = "application/x-pem-file";
 const lastPart = (id: string): string => id.split("/").at(-1) ?? "";
 
-const policyFor = (domains: readonly string[], issuer: string): object => ({
-  issuer: { name: issuer },
+const policyFor = (domains: readonly string[]): object => ({
+  issuer: { name: "Self" },
   x509_props: { subject: `CN=${domains[0] ?? ""}`, sans: { dns_names: domains }, validity_months: 12 },
   key_props: { kty: "RSA", key_size: 2048, exportable: true, reuse_key: false },
   secret_props: { contentType: pemType },

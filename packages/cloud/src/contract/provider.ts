@@ -185,14 +185,8 @@ export interface LbTarget {
 
 /** Membership in load balancers that exist already, each known by its name. */
 export interface LoadBalancers {
-  /** emulated: the balancer forgets the target at once, and the drain is the time we then wait. */
-  readonly drain: "native" | "emulated";
   /** Instances only; what else a person has put behind the balancer is not shown. */
   readonly targets: (lb: string) => Effect<readonly LbTarget[], CloudError>;
-  /** Adds; those that are in already stay. */
-  readonly register: (lb: string, instances: readonly InstanceId[]) => Effect<void, CloudError>;
-  /** Removes, and resolves when no connection of theirs is waited for any more. */
-  readonly deregister: (lb: string, instances: readonly InstanceId[], drain: Duration) => Effect<void, CloudError>;
   /** Makes the members that carry `owner`'s labels exactly `desired`, and leaves every other member alone. */
   readonly reconcile: (
     lb: string,
@@ -228,7 +222,7 @@ export interface DnsRecord {
 export interface Certificates {
   /**
    * Has the vendor issue a certificate, which the vendor renews under the same `ref`. Fails as a Conflict if a certificate of that name is
-   * for other domains. Hetzner's and the local provider sign one themselves instead, if a caller has given them an issuer.
+   * for other domains.
    */
   readonly ensure: (name: string, domains: readonly string[], labels: Labels) => Effect<ManagedCertificate, CloudError>;
   /** Gives the provider one. The same name and chain twice is the same certificate; another chain is a Conflict. */

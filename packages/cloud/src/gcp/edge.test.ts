@@ -39,8 +39,9 @@ describe("GCP's edge", () => {
     await world.edge.addBalancer("edge");
     const all = await Promise.all(["n1", "n2", "n3", "n4"].map((name, at) => made(name, zones[at % 2])));
     await run(
-      lbs().register(
+      lbs().reconcile(
         "edge",
+        clusterLabels(cluster.name),
         all.map(({ id }) => id),
       ),
     );
@@ -51,22 +52,10 @@ describe("GCP's edge", () => {
     expect(all.map(({ id }) => health.get(id))).toEqual(["healthy", "unhealthy", "draining", "healthy"]);
   });
 
-  it("drains by waiting, and waits for nobody who was no member", async () => {
-    await world.edge.addBalancer("edge");
-    const one = await made("n1");
-    await run(lbs().register("edge", [one.id]));
-    const before = world.clock.now();
-    await run(lbs().deregister("edge", [one.id], seconds(30)));
-    expect(world.clock.now() - before).toBeGreaterThanOrEqual(30_000);
-    const slept = world.clock.slept.length;
-    await run(lbs().deregister("edge", [one.id], seconds(30)));
-    expect(world.clock.slept).toHaveLength(slept);
-  });
-
   it("says which zone has no group", async () => {
     world.fake.groups.all.set(`${first}/edge`, []);
     const one = await made("n1", second);
-    const error = await failure(lbs().register("edge", [one.id]));
+    const error = await failure(lbs().reconcile("edge", clusterLabels(cluster.name), [one.id]));
     expect(error).toMatchObject({ _tag: "NotFound", message: expect.stringContaining(second) as string });
   });
 
@@ -82,7 +71,7 @@ describe("GCP's edge", () => {
       return undefined;
     });
     if (late.loadBalancers === undefined) throw new Error("GCP has load balancers");
-    await run(late.loadBalancers.register("edge", [one.id]));
+    await run(late.loadBalancers.reconcile("edge", clusterLabels(cluster.name), [one.id]));
     expect((await run(lbs().targets("edge"))).map(({ instance }) => instance)).toEqual([one.id]);
   });
 

@@ -3,11 +3,9 @@
  * in each zone that has one. A member is an instance at the group's own port.
  *
  * Google drains for as long as the backend service says. That service belongs to the operator, and Aether does not change it.
- * So the drain that a caller asks for is emulated: the endpoint is removed, gets no new connections, and we wait.
  */
-import { toMillis } from "effect/Duration";
 import { absentAsNull, asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock, Random } from "../contract/clock.ts";
+import type { Random } from "../contract/clock.ts";
 import { carries, labelFault, labelKeys } from "../contract/labels.ts";
 import type { InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ComputeApi } from "./compute-api.ts";
@@ -21,7 +19,6 @@ export interface BalancerParts {
   readonly cluster: string;
   readonly api: ComputeApi;
   readonly operations: OperationWaiter;
-  readonly clock: Clock;
   readonly random: Random;
 }
 
@@ -44,26 +41,12 @@ const perCall = 500;
 
 export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
   return {
-    drain: "emulated",
     targets: (lb) =>
       asEffect(async (signal) => {
         const { members } = await fetchGroups(parts, lb, signal);
         return members.flatMap(({ instance, health }): LbTarget[] =>
           instance === null ? [] : [{ instance: idOf(instance), health }],
         );
-      }),
-    register: (lb, instances) =>
-      asEffect(async (signal) => {
-        const groups = await fetchGroups(parts, lb, signal);
-        await add(parts, lb, groups, notYetMembers(groups, instances), signal);
-      }),
-    deregister: (lb, instances, drain) =>
-      asEffect(async (signal) => {
-        const leaving = new Set<string>(instances);
-        const { members } = await fetchGroups(parts, lb, signal);
-        const going = members.filter(({ instance }) => instance !== null && leaving.has(idOf(instance)));
-        await drop(parts, lb, going, signal);
-        if (going.length > 0) await parts.clock.sleep(toMillis(drain), signal);
       }),
     reconcile: (lb, owner, desired) => asEffect((signal) => reconcile(parts, lb, owner, desired, signal)),
   };

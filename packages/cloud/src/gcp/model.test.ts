@@ -42,8 +42,8 @@ async function allRequests(): Promise<readonly SeenRequest[]> {
   await runPromise(compute.label(instance.id, { set: { "aether-ring": "blue" } }));
   await runPromise(compute.list(clusterLabels(cluster.name)));
   await world.edge.addBalancer("edge");
-  await runPromise(loadBalancers.register("edge", [instance.id]));
-  await runPromise(loadBalancers.deregister("edge", [instance.id], seconds(1)));
+  await runPromise(loadBalancers.reconcile("edge", clusterLabels(cluster.name), [instance.id]));
+  await runPromise(loadBalancers.reconcile("edge", clusterLabels(cluster.name), []));
   const mine = clusterLabels(cluster.name);
   world.edge.terminateTls?.("edge");
   const both = [

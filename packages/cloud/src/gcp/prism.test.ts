@@ -1,12 +1,12 @@
 /** Conformance again, with Prism between the provider and its fake of Compute Engine. Its other services' paths Prism cannot tell apart. */
-import { zero } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { describe, expect, it } from "vitest";
+import { clusterLabels } from "../contract/labels.ts";
 import { conformance } from "../testing/conformance.ts";
 import type { HttpResponse } from "../http/transport.ts";
 import { serveFake } from "../testing/http-fake.ts";
 import { gcpModel } from "../testing/gcp/model.ts";
-import { gcpSpec, makeServedWorld, noFaults, type GcpWorld } from "../testing/gcp/world.ts";
+import { gcpSpec, makeServedWorld, noFaults, cluster, type GcpWorld } from "../testing/gcp/world.ts";
 import { documentOf, PrismWatch } from "../testing/prism.ts";
 
 const error = {
@@ -45,9 +45,9 @@ describe("Prism before Compute Engine", () => {
     await world.edge.addBalancer("edge");
     const { instance } = await runPromise(compute.ensure(gcpSpec("n1")));
     if (lbs === undefined) throw new Error("GCP has load balancers");
-    await runPromise(lbs.register("edge", [instance.id]));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), [instance.id]));
     await runPromise(lbs.targets("edge"));
-    await runPromise(lbs.deregister("edge", [instance.id], zero));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), []));
     await world.close();
     expect(watch.exchanges).toBeGreaterThan(200);
   });

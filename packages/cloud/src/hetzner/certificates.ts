@@ -3,7 +3,7 @@
  * sets the records itself. For any other domain a certificate must be uploaded.
  */
 import { asEffect, failedAs } from "../contract/failure.ts";
-import { domainsFault, isFresh, sameDomains, type CertificateIssuer } from "../certificates/issuer.ts";
+import { domainsFault, isFresh, sameDomains } from "../contract/certificate-checks.ts";
 import { carries, labelFault } from "../contract/labels.ts";
 import type { Certificates, ManagedCertificate } from "../contract/provider.ts";
 import type { CertificateOrder, CertificateUpload, HetznerApi } from "./api.ts";
@@ -14,8 +14,6 @@ export interface CertificateParts {
   readonly api: HetznerApi;
   /** Unix milliseconds. */
   readonly now: () => number;
-  /** With one, `ensure` uploads what the issuer signs, and does not ask Hetzner to issue. */
-  readonly issuer?: CertificateIssuer | undefined;
 }
 
 export function makeCertificates(parts: CertificateParts): Certificates {
@@ -29,22 +27,10 @@ export function makeCertificates(parts: CertificateParts): Certificates {
         const isGood = goodFor(domains, op, parts.now);
         const known = (await api.certificates(name, signal))[0];
         if (known !== undefined && isGood(known)) return describe(known);
-        if (parts.issuer === undefined) {
-          if (known !== undefined) throw taken(op, `${known.name} was uploaded, and is about to end`);
-          return create(api, { name, domains, labels }, signal, (now) => {
-            if (isGood(now)) return describe(now);
-            throw taken(op, `${now.name} was put there by somebody else`);
-          });
-        }
-        const signed = await sign(parts.issuer, domains, op);
-        if (known !== undefined) {
-          if (!carries(known.labels, labels)) throw taken(op, `${known.name} is about to end and is not ours to replace`);
-          // The old certificate must go first, to free its name. Hetzner refuses to delete one that a load balancer still uses.
-          await remove(api, known.id, signal);
-        }
-        return create(api, { name, ...signed, labels }, signal, (now) => {
+        if (known !== undefined) throw taken(op, `${known.name} was uploaded, and is about to end`);
+        return create(api, { name, domains, labels }, signal, (now) => {
           if (isGood(now)) return describe(now);
-          throw taken(op, `${now.name} was put there by somebody else, and is about to end`);
+          throw taken(op, `${now.name} was put there by somebody else`);
         });
       }),
     importPem: (name, { chain, key }, labels) =>
@@ -101,12 +87,6 @@ async function create(
     if (now === undefined) throw failure;
     return evaluate(now);
   }
-}
-
-async function sign(issuer: CertificateIssuer, domains: readonly string[], op: string) {
-  const signed = await issuer.issue(domains);
-  if ("why" in signed) throw fault({ _tag: "Unsupported", capability: "certificates", op, message: signed.why });
-  return signed;
 }
 
 /** Makes a test of whether an existing certificate has over a third of its life left. It throws a Conflict for one with other domains. */

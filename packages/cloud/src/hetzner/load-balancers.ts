@@ -1,10 +1,8 @@
 /**
  * Adds and removes targets of Hetzner's load balancers. A target is named by server id, because Hetzner refuses the IP addresses of its own
- * servers. Hetzner cannot drain connections, so a drain is emulated: the target is removed, gets no new connections, and we wait.
+ * servers. Hetzner cannot drain connections.
  */
-import { toMillis } from "effect/Duration";
 import { asEffect, failedAs } from "../contract/failure.ts";
-import type { Clock } from "../contract/clock.ts";
 import { labelFault } from "../contract/labels.ts";
 import type { CloudError, InstanceId, Labels, LbTarget, LoadBalancers, TargetHealth } from "../contract/provider.ts";
 import type { ActionWaiter } from "./actions.ts";
@@ -16,26 +14,11 @@ import type { Action, Balancer } from "./shapes.ts";
 export interface BalancerParts {
   readonly api: HetznerApi;
   readonly actions: ActionWaiter;
-  readonly clock: Clock;
 }
 
 export function makeLoadBalancers(parts: BalancerParts): LoadBalancers {
   return {
-    drain: "emulated",
     targets: (lb) => asEffect(async (signal) => serverTargets(await fetchBalancer(parts, lb, signal))),
-    register: (lb, instances) =>
-      asEffect(async (signal) => {
-        const balancer = await fetchBalancer(parts, lb, signal);
-        await add(parts, balancer, notYetTargets(balancer, instances), signal);
-      }),
-    deregister: (lb, instances, drain) =>
-      asEffect(async (signal) => {
-        const balancer = await fetchBalancer(parts, lb, signal);
-        const members = new Set(directTargets(balancer).map((target) => target.instance));
-        const leaving = instances.filter((instance) => members.has(instance));
-        await drop(parts, balancer, leaving, signal);
-        if (leaving.length > 0) await parts.clock.sleep(toMillis(drain), signal);
-      }),
     reconcile: (lb, owner, desired) => asEffect((signal) => reconcile(parts, lb, owner, desired, signal)),
   };
 }

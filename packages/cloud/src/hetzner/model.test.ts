@@ -47,8 +47,8 @@ async function allRequests(): Promise<readonly ModelRequest[]> {
   await runPromise(compute.label(instance.id, { set: { "aether-ring": "blue" } }));
   await runPromise(compute.list(clusterLabels(cluster.name)));
   if (lbs !== undefined) {
-    await runPromise(lbs.register("edge", [instance.id]));
-    await runPromise(lbs.deregister("edge", [instance.id], seconds(1)));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), [instance.id]));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), []));
   }
   if (certificates !== undefined) {
     const pem = { chain: "-----BEGIN CERTIFICATE-----", key: redact("-----BEGIN PRIVATE KEY-----") };

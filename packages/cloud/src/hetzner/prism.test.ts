@@ -1,5 +1,4 @@
 /** Conformance again, with Prism between the provider and its fake: two programs of ours cannot agree on the same mistake. */
-import { zero } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -86,8 +85,8 @@ describe("Prism", () => {
     const { instance } = await runPromise(compute.ensure(hetznerSpec("n1")));
     const pem = { chain: "-----BEGIN CERTIFICATE-----", key: redact("-----BEGIN PRIVATE KEY-----") };
     if (lbs === undefined || certificates === undefined) throw new Error("Hetzner has both");
-    await runPromise(lbs.register("edge", [instance.id]));
-    await runPromise(lbs.deregister("edge", [instance.id], zero));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), [instance.id]));
+    await runPromise(lbs.reconcile("edge", clusterLabels(cluster.name), []));
     const { ref } = await runPromise(certificates.importPem("edge", pem, clusterLabels(cluster.name)));
     await runPromise(certificates.get(ref));
     world.edge.terminateTls?.("edge");

@@ -32,13 +32,6 @@ export interface EdgePlace {
   readonly terminateTls?: (name: string) => () => readonly string[];
   /** The vendor issues without asking whose the domains are, so that there is no challenge. */
   readonly asksNoProof?: boolean;
-  /** The vendor issues nothing, and the provider has been given an issuer that signs at once. */
-  readonly hasIssuer?: boolean;
-}
-
-/** For providers that have certificates and no other part of the edge. */
-export interface CertificateWorld extends Pick<EdgeWorld, "cluster" | "provider" | "another" | "close"> {
-  readonly edge: Pick<EdgePlace, "validate" | "asksNoProof" | "hasIssuer">;
 }
 
 const run = <A>(effect: Effect<A, CloudError>): Promise<A> => runPromise(effect);
@@ -60,18 +53,6 @@ export function edgeConformance(name: string, makeWorld: () => Promise<EdgeWorld
     secretRules(() => world);
     balancerRules(() => world);
     attachmentRules(() => world);
-    certificateRules(() => world);
-  });
-}
-
-/** The part of {@link edgeConformance} that is about certificates. */
-export function certificateConformance(name: string, makeWorld: () => Promise<CertificateWorld>): void {
-  describe(`certificates of provider ${name}`, () => {
-    let world: CertificateWorld;
-    beforeEach(async () => {
-      world = await makeWorld();
-    });
-    afterEach(() => world.close());
     certificateRules(() => world);
   });
 }
@@ -148,13 +129,13 @@ function balancerRules(world: () => EdgeWorld): void {
     const one = await made("n1");
     const two = await made("n2");
     expect(await members()).toEqual([]);
-    await run(lbs().register("edge", [one.id, two.id]));
-    await run(lbs().register("edge", [two.id, one.id, one.id]));
+    await run(lbs().reconcile("edge", mine(), [one.id, two.id]));
+    await run(lbs().reconcile("edge", mine(), [two.id, one.id, one.id]));
     expect(await members()).toEqual(ids(one, two));
-    await run(lbs().deregister("edge", [one.id], seconds(30)));
-    await run(lbs().deregister("edge", [one.id], seconds(30)));
-    expect(await members()).toEqual(ids(two));
-    await run(lbs().register("edge", [one.id]));
+    await run(lbs().reconcile("edge", mine(), [two.id]));
+    const staying = (await run(lbs().targets("edge"))).filter(({ health }) => health !== "draining");
+    expect(staying.map(({ instance }) => instance)).toEqual([two.id]);
+    await run(lbs().reconcile("edge", mine(), [one.id, two.id]));
     expect(await members()).toEqual(ids(one, two));
   });
 
@@ -163,7 +144,7 @@ function balancerRules(world: () => EdgeWorld): void {
     const one = await made("n1");
     const two = await made("n2");
     const foreign = await made("n3");
-    await run(lbs().register("edge", [one.id, foreign.id]));
+    await run(lbs().reconcile("edge", mine(), [one.id, foreign.id]));
     await world().edge.disown(foreign);
     expect(await run(lbs().reconcile("edge", mine(), [two.id]))).toEqual({ added: 1, removed: 1 });
     expect(await run(lbs().reconcile("edge", mine(), [two.id]))).toEqual({ added: 0, removed: 0 });
@@ -176,7 +157,7 @@ function balancerRules(world: () => EdgeWorld): void {
     await world().edge.addBalancer("edge");
     const one = await made("n1");
     const two = await made("n2");
-    await run(lbs().register("edge", [one.id, two.id]));
+    await run(lbs().reconcile("edge", mine(), [one.id, two.id]));
     await run(world().provider.compute.delete(one.id));
     await run(lbs().reconcile("edge", mine(), [two.id]));
     const staying = (await run(lbs().targets("edge"))).filter(({ health }) => health !== "draining");
@@ -186,7 +167,6 @@ function balancerRules(world: () => EdgeWorld): void {
   it("says so when there is no such load balancer", async () => {
     const one = await made("n1");
     expect(await failure(lbs().targets("nope"))).toMatchObject({ _tag: "NotFound" });
-    expect(await failure(lbs().register("nope", [one.id]))).toMatchObject({ _tag: "NotFound" });
     expect(await failure(lbs().reconcile("nope", mine(), [one.id]))).toMatchObject({ _tag: "NotFound" });
   });
 }
@@ -219,7 +199,7 @@ function attachmentRules(world: () => EdgeWorld): void {
   });
 }
 
-function certificateRules(world: () => CertificateWorld): void {
+function certificateRules(world: () => EdgeWorld): void {
   const certificates = () => present(world().provider.certificates, "certificates");
   const mine = () => clusterLabels(world().cluster.name);
   const listed = async () => {
@@ -261,8 +241,7 @@ function certificateRules(world: () => CertificateWorld): void {
   });
 
   it("has the vendor issue a certificate once, shows what the DNS must say, or says that it cannot", async () => {
-    const { validate, hasIssuer = false } = world().edge;
-    if (hasIssuer) return signedByIssuer(world());
+    const { validate } = world().edge;
     if (validate === null) {
       const refused = await failure(certificates().ensure("edge", ["a.example"], mine()));
       expect(refused).toMatchObject({ _tag: "Unsupported", capability: "certificates" });
@@ -286,28 +265,4 @@ function certificateRules(world: () => CertificateWorld): void {
     expect(await run(certificates().get(one.ref))).toMatchObject({ state: "ready", ref: one.ref });
     expect(await run(certificates().delete(one.ref))).toBe("deleted");
   });
-}
-
-/** One for a name and its domains, ready at once; other domains are a Conflict, and what is no domain is Invalid. */
-async function signedByIssuer(world: CertificateWorld): Promise<void> {
-  const certificates = present(world.provider.certificates, "certificates");
-  const mine = clusterLabels(world.cluster.name);
-  const domains = ["a.example", "*.b.example"];
-  const one = await run(certificates.ensure("edge", domains, mine));
-  expect(one).toMatchObject({ name: "edge", state: "ready" });
-  expect(one.challenge).toBeUndefined();
-  expect(one.domains.toSorted()).toEqual(domains.toSorted());
-  const another = present(world.another.certificates, "certificates");
-  expect(await run(another.ensure("edge", domains.toReversed(), mine))).toEqual(one);
-  const { list } = certificates;
-  if (list !== undefined) expect(await run(list(mine))).toEqual([one]);
-  const other = await failure(certificates.ensure("edge", ["a.example"], mine));
-  expect(other).toMatchObject({ _tag: "Conflict", kind: "exists" });
-  for (const wrong of [[], ["A.example"], ["a b"], ["10.0.0.1"], ["a.*.example"]]) {
-    expect(await failure(certificates.ensure("wrong", wrong, mine))).toMatchObject({ _tag: "Invalid" });
-  }
-  const both = await Promise.all([certificates, another].map(({ ensure }) => run(ensure("both", ["c.example"], mine))));
-  expect(new Set(both.map(({ ref }) => ref)).size).toBe(1);
-  expect(await run(certificates.delete(one.ref))).toBe("deleted");
-  expect((await run(certificates.ensure("edge", ["a.example"], mine))).domains).toEqual(["a.example"]);
 }

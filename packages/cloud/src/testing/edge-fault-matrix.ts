@@ -2,7 +2,6 @@
  * The fault matrix of what stands beside the machines: whatever the network does to whichever call, load balancers have the members that
  * are wanted, there is one certificate for each name, secrets are whole or not there, and doing it again changes nothing.
  */
-import { seconds } from "effect/Duration";
 import { describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
@@ -94,10 +93,10 @@ export function edgeFaultMatrix(name: string, subject: EdgeFaultSubject): void {
       const targets = await again(({ loadBalancers }) => run(loadBalancers.targets("edge")));
       return targets.filter(({ health }) => health !== "draining").map(({ instance }) => instance);
     };
-    await again(({ loadBalancers }) => run(loadBalancers.register("edge", [one])));
+    await again(({ loadBalancers }) => run(loadBalancers.reconcile("edge", labels, [one])));
     await again(({ loadBalancers }) => run(loadBalancers.reconcile("edge", labels, [two])));
     expect(await staying()).toEqual([two]);
-    await again(({ loadBalancers }) => run(loadBalancers.deregister("edge", [two], seconds(10))));
+    await again(({ loadBalancers }) => run(loadBalancers.reconcile("edge", labels, [])));
     expect(await staying()).toEqual([]);
   }
 

@@ -76,10 +76,6 @@ export class FakeElb {
       case "DeregisterTargets":
         for (const id of ids) this.#leave(group, id);
         return "";
-      case "DescribeTargetGroupAttributes":
-        return this.#attributes(group);
-      case "ModifyTargetGroupAttributes":
-        return this.#modify(group, of);
       default:
         throw new Refused(400, "InvalidAction", `the action ${action} is not valid`);
     }
@@ -149,25 +145,5 @@ export class FakeElb {
       const state = leavesAt === null ? this.#checkedState(id, now - since) : "draining";
       return tag("Target", leaf("Id", id) + leaf("Port", group.port)) + tag("TargetHealth", leaf("State", state));
     });
-  }
-
-  #attributes(group: FakeTargetGroup): Xml {
-    const pairs: readonly (readonly [string, string])[] = [
-      ["stickiness.enabled", "false"],
-      ["deregistration_delay.timeout_seconds", String(group.drainSeconds)],
-    ];
-    return members(
-      "Attributes",
-      pairs.map(([key, value]) => leaf("Key", key) + leaf("Value", value)),
-    );
-  }
-
-  #modify(group: FakeTargetGroup, of: ReadonlyMap<string, string>): Xml {
-    const seconds = Number(of.get("Attributes.member.1.Value"));
-    if (of.get("Attributes.member.1.Key") !== "deregistration_delay.timeout_seconds" || !(seconds >= 0 && seconds <= 3600)) {
-      throw new Refused(400, "InvalidConfigurationRequest", "the attribute or its value is not valid");
-    }
-    group.drainSeconds = seconds;
-    return this.#attributes(group);
   }
 }

@@ -8,7 +8,7 @@
 import { createECDH, createPrivateKey, createPublicKey, hkdfSync, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import { dirname, join } from "node:path";
-import { domainsFault } from "@aether/cloud/internal/certificates/issuer";
+import { domainsFault } from "@aether/cloud/internal/contract/certificate-checks";
 import type { Role } from "@aether/core/internal/kernel/event";
 import type { JsonGeneralName } from "@peculiar/x509";
 import { casIn } from "./ca-bundle.ts";

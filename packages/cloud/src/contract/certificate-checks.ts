@@ -1,20 +1,5 @@
-/**
- * Who signs edge certificates where the provider signs none (Hetzner, local): the cluster's own CA. Its key comes from the cluster secret,
- * which only the packages above this one know, so it is handed in.
- */
+/** Checks of the names and the life of a certificate for a load balancer. */
 import { isIP } from "node:net";
-import type { Redacted } from "effect/Redacted";
-
-/** PEM texts. `chain`: the certificate first, then what signed it, without the CA itself. `key`: PKCS#8. */
-export interface SignedCertificate {
-  readonly chain: string;
-  readonly key: Redacted;
-}
-
-export interface CertificateIssuer {
-  /** For servers of these DNS names, as {@link domainsFault} allows them. Or why it cannot, in words that tell no secret. */
-  issue(domains: readonly string[]): Promise<SignedCertificate | { readonly why: string }>;
-}
 
 const domainsMax = 32;
 const domainGrammar = /^(?=.{1,253}$)(\*\.)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*$/;
