@@ -63,10 +63,11 @@ function listChanges(present: Template, stored: Template): readonly string[] {
 
 export async function planRevert(machine: Machine, snapshot: string): Promise<Restore> {
   const { api, call, name } = machine;
-  const { at, disks: volumes, changes } = await findSnapshot(machine, snapshot);
+  const { at, disks: volumes, changes, unusable } = await findSnapshot(machine, snapshot);
   const keepDefinition = call.switched("keep-definition");
   const what = `snapshot ${snapshot} of ${momentText(at)}`;
-  const { fates, secrets } = await readPlan(machine, volumes, { dataAt: at });
+  // A disk of an unusable snapshot may be gone. The cluster refuses that revert, and says why.
+  const { fates, secrets } = await readPlan(machine, unusable === null ? volumes : [], { dataAt: at });
   const revert = () => clientOf(api).vmSnapshots.revert(`${name}.${snapshot}`, once({ body: { keepDefinition } }));
   return {
     volumes,
