@@ -48,13 +48,4 @@ describe("a command's constructor", () => {
     expect(FailLamp.parse({ type: "FailLamp", id: "desk", room: "hall", error: "burnt" })).toMatchObject({ reason: "invalid" });
   });
 
-  it("is not needed by a command that is defined with its rule", () => {
-    const type = defineCommand({
-      ...operator,
-      type: "Ask",
-      fields: { watts },
-      decide: (_, c) => ({ events: [], answer: c.watts }),
-    });
-    expect(type.decide(makePlainWorld(registry), { type: "Ask", id: "desk", watts: 7 }, context)).toMatchObject({ answer: 7 });
-  });
 });

@@ -84,15 +84,9 @@ export interface DefinedCommand<F extends Fields, T extends string = string> {
   readonly decidedBy: (decide: (world: World, command: TypedCommand<F, T>, context: DecideContext) => Decision) => CommandType;
 }
 
-/** With `decide` it is short for `defineCommand(…).decidedBy(decide)`. */
-export function defineCommand<const F extends Fields>(
-  o: CommandDeclaration<F, string> & { readonly decide: Decide<CommandOf<F>> },
-): CommandType;
 export function defineCommand<const F extends Fields, const T extends string>(o: CommandDeclaration<F, T>): DefinedCommand<F, T>;
-export function defineCommand(
-  o: CommandDeclaration<Fields, string> & { readonly decide?: Decide<Command> },
-): CommandType | Omit<DefinedCommand<Fields>, "Type"> {
-  const { type, roles, fields } = o;
+export function defineCommand(o: CommandDeclaration<Fields, string>): Omit<DefinedCommand<Fields>, "Type"> {
+const { type, roles, fields } = o;
   const decode = decoderOf(() =>
     Schema.Struct({ type: Schema.Literal(type), id: o.id, ifVersion: Schema.optional(Version), ...fields }),
   );
@@ -122,7 +116,7 @@ export function defineCommand(
     parse,
     decide,
   });
-  return o.decide === undefined ? { type, roles, parse, of, unparsed, decidedBy } : decidedBy(o.decide);
+  return { type, roles, parse, of, unparsed, decidedBy };
 }
 
 /** An event type that can also make its events: type, version and id come first, then the payload in the caller's order. */

@@ -33,11 +33,10 @@ import { BackupKeyRecorded } from "../backup-key/events.ts";
 const shownMax = 8;
 
 export function admitInScope(request: Omit<Proposal, "decision">): Rejection | null {
-  const { world, context, command, registry } = request;
+  const { world, context, command } = request;
   const scope = scopeOfCaller(world, context.actor);
   if (scope === undefined) return null;
-  // A command may come under its former name.
-  const admit = commandDecisions.get(registry.command(command.type)?.type ?? "");
+  const admit = commandDecisions.get(command.type);
   return admit === undefined ? outsideScope(scope, `the command ${command.type}`) : admit(request, scope);
 }
 
