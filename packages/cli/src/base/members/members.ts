@@ -45,6 +45,8 @@ export interface MemberView {
   readonly release?: MemberRelease;
   readonly certificate?: NonNullable<MemberAnswer["certificate"]>;
   readonly history?: NonNullable<MemberAnswer["history"]>;
+  /** How many agents it serves, and why its port for them is closed. */
+  readonly agentSessions?: number;
   readonly agentFault?: string | null;
   /** With provider hosts, on the computer that made the cluster. */
   readonly host?: string;
@@ -380,7 +382,7 @@ function drawMember(asked: Asked, index: number): Omit<MemberView, "reach"> {
     ...(answer?.release === undefined ? {} : { release: answer.release }),
     ...(answer?.history && { history: answer.history }),
     ...(answer?.certificate === undefined ? {} : { certificate: answer.certificate }),
-    ...(answer?.agents && { agentFault: answer.agents.fault }),
+    ...(answer?.agents && { agentSessions: answer.agents.sessions, agentFault: answer.agents.fault }),
     ...(asked.host === undefined ? {} : { host: asked.host }),
     ...(typeof pid === "number" ? { pid } : {}),
     ...(typeof dataDir === "string" ? { dataDir } : {}),
