@@ -47,5 +47,4 @@ describe("a command's constructor", () => {
     expect(() => FailLamp.of("desk", { room: "kitchen", error: "" })).toThrow('field "room"');
     expect(FailLamp.parse({ type: "FailLamp", id: "desk", room: "hall", error: "burnt" })).toMatchObject({ reason: "invalid" });
   });
-
 });

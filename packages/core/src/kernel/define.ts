@@ -86,7 +86,7 @@ export interface DefinedCommand<F extends Fields, T extends string = string> {
 
 export function defineCommand<const F extends Fields, const T extends string>(o: CommandDeclaration<F, T>): DefinedCommand<F, T>;
 export function defineCommand(o: CommandDeclaration<Fields, string>): Omit<DefinedCommand<Fields>, "Type"> {
-const { type, roles, fields } = o;
+  const { type, roles, fields } = o;
   const decode = decoderOf(() =>
     Schema.Struct({ type: Schema.Literal(type), id: o.id, ifVersion: Schema.optional(Version), ...fields }),
   );

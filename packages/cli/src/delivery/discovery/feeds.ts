@@ -6,7 +6,7 @@ import { ConsulTarget, ZoneTarget, type FeedTarget } from "@aether/core/internal
 import type { FeedShown } from "@aether/core/internal/delivery/discovery/routes";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { withConnection } from "../../base/context/connection.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { refuseMovedCredential } from "../../workloads/secret/moved-credential.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -53,16 +53,15 @@ const columns: readonly Column<FeedShown>[] = [
 const readFeed = (api: Api, name: string) => clientOf(api).serviceFeeds.get(name).catch(orNew);
 
 export const list: Run = (call, shell) =>
-  withConnection(call, shell, async ({ api }) => {
+  runWithApi(call, shell, async (api) => {
     const answer = await clientOf(api).serviceFeeds.list();
     const table = renderTable(columns, answer.feeds, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, answer, answer.feeds.length === 0 ? `there is no feed; ${help}` : table);
     for (const { name, fault } of answer.feeds) if (fault !== null) shell.err(`warning: ${name}: ${printable(fault)}\n`);
-    return exit.done;
   });
 
 export const set: Run = (call, shell) =>
-  withConnection(call, shell, async ({ api }) => {
+  runWithApi(call, shell, async (api) => {
     const name = parseName(call, Name);
     // The cast is not checked here: the member refuses a target that lacks a field, and names it.
     const body = parseTarget(call, (await readFeed(api, name))?.target) as FeedTarget;
@@ -70,11 +69,10 @@ export const set: Run = (call, shell) =>
     const feed = await follow(api, call, `the feed stands, and is tried again; to try now: aether service feed set ${name}`);
     if (feed === null) throw new Failure(exit.notFound, `feed ${name} was removed meanwhile`, "see: aether service feed list");
     printResult(call, shell, feed, `feed ${name} is ${feed.state}: ${targetText(feed.target)}`);
-    return exit.done;
   });
 
 export const remove: Run = (call, shell) =>
-  withConnection(call, shell, async ({ api }) => {
+  runWithApi(call, shell, async (api) => {
     const name = parseName(call, Name);
     const { index } = await clientOf(api).serviceFeeds.remove(name, {
       query: { force: `${call.switched("force")}` },
@@ -82,7 +80,6 @@ export const remove: Run = (call, shell) =>
     });
     const left = await follow(api, call, `it is tried again; to leave its records: aether service feed remove ${name} --force`);
     printResult(call, shell, { name, index }, `feed ${name} is ${left === null ? "removed" : "being removed"}`);
-    return exit.done;
   });
 
 /** The feed's earlier target with the flags applied. It is for Consul with `--consul` or if it was before, and else for a DNS zone. */

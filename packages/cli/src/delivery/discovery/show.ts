@@ -5,11 +5,11 @@ import type { ServiceShown, ServiceSummary } from "@aether/core/internal/deliver
 import { primaryRole } from "@aether/core/internal/workloads/spec/roles";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf } from "../../base/context/api.ts";
-import { withConnection } from "../../base/context/connection.ts";
+import { runWithApi } from "../../base/context/connection.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { roleColumn } from "../../base/placement/text.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checked } from "../../workloads/tenancy/change.ts";
@@ -42,7 +42,7 @@ const instanceColumns = (service: ServiceShown): readonly Column<Instance>[] => 
 ];
 
 export const list: Run = (call, shell) =>
-  withConnection(call, shell, async ({ api }) => {
+  runWithApi(call, shell, async (api) => {
     const { index, items } = await allItems(api, servicesRoute);
     const table = renderTable(columns(items), items, call.output === "wide", shell.columns).trimEnd();
     printResult(
@@ -51,11 +51,10 @@ export const list: Run = (call, shell) =>
       { index, services: items },
       items.length === 0 ? "there is no service; a workload with [[ports]] is one" : table,
     );
-    return exit.done;
   });
 
 export const show: Run = (call, shell) =>
-  withConnection(call, shell, async ({ api }) => {
+  runWithApi(call, shell, async (api) => {
     const typed = call.arg("name");
     const name = checked(
       call,
@@ -91,5 +90,4 @@ export const show: Run = (call, shell) =>
       service,
       `${facts}\n${service.instances.length === 0 ? `no instance runs; see: aether workload show ${name}` : table}`,
     );
-    return exit.done;
   });

@@ -67,9 +67,6 @@ export interface CopyOrder {
   };
 }
 
-/** The id of a volume whose entry in the spec has no `from`. `volumeIdOf` handles every entry. */
-export const volumeId = (workload: string, slot: string, name: string): string => `${workload}.${slot}.${name}`;
-
 /** Whether this node is its primary or its replica, and does not only keep leftovers. */
 export const isHeldBy = ({ holders, drbd }: VolumeOrder, node: string): boolean =>
   drbd?.copies.some((copy) => copy.node === node) ??

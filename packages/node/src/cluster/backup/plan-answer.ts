@@ -103,14 +103,6 @@ export function planSummary(
   };
 }
 
-/** SHA-256, hex: the same for plans that change the same things in the same way. */
-export function planDigest(plan: ShownPlan): string {
-  for (const steps = digestSteps(plan); ;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-}
-
 export const digestInTurns = (plan: ShownPlan): Promise<string> => readTurns.run(digestSteps(plan));
 
 /** Yields before each thing, so that the caller can pause. */

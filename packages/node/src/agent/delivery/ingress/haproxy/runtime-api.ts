@@ -132,11 +132,6 @@ export class RuntimeApi {
     for (const line of joinIntoLines(own.map(({ key }) => `clear table failures key ${key}`))) await this.ask(line);
   }
 
-  /** By the number in the key, summed over all routes. */
-  async answers(): Promise<ReadonlyMap<number, Answers>> {
-    return sumByKey(await this.answerRows());
-  }
-
   async answerRows(): Promise<readonly AnswerRow[]> {
     const rows = (await this.ask("show table latency")).matchAll(/ key=(\d+)~?(\w*) .*/g);
     return Array.from(rows, ([row, key, tag = ""]) => {
