@@ -54,8 +54,8 @@ export const run: Run = async (call, shell) => {
       `note: only ${name} has the data of ${[...evacuation.volumes].join(", ")}; a shutdown loses it, and needs --force\n` +
         `to run an instance elsewhere, move its data: aether volume migrate ${[...evacuation.volumes][0]}\n`,
     );
-  // A deadline is the user's consent to stop whatever has no other node by then.
-  if (deadlineMs === undefined) refuseUnplannedStops(name, plan, down);
+  // A deadline is consent to stop whatever has no other node by then, and `--keep-volumes` to stop whatever needs those volumes.
+  if (deadlineMs === undefined && !keepsVolumes) refuseUnplannedStops(name, plan, down);
   const result = { name, duty, ...(down.length > 0 && { down: down.map((instance) => instance.name) }) };
   const isToReturn = evacuation.volumes.size > 0 || down.length > 0;
   const next = isToReturn

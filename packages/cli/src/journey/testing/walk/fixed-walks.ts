@@ -28,6 +28,8 @@ export const fixedWalks = {
     "restore-app:snapshot@0",
     "run-job:nightly@0",
     "undo:restore@0",
+    "drain:volumes@0",
+    "bring-back:node@0",
     "drill:application@0",
     "back-up-volume:snapshot@0",
     "back-up-volume:forget@0",
