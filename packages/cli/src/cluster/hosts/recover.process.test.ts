@@ -9,7 +9,7 @@ import { operatorIn } from "../../testing/hosts-operator.ts";
 import { offerPackages } from "@aether/cloud/internal/testing/hosts/package-source";
 
 const notes =
-  'name = "notes"\nreplicas = 3\ncommand = ["sleep", "infinity"]\n[[volumes]]\nname = "data"\npath = "data"\nsize = "16MiB"\n';
+  'name = "notes"\nreplicas = 3\ncommand = ["sleep", "86400"]\n[[volumes]]\nname = "data"\npath = "data"\nsize = "16MiB"\n';
 const patiently = { timeout: 90_000, interval: 1_000 };
 
 it.skipIf(labObstacle() !== null)(
@@ -44,7 +44,7 @@ it.skipIf(labObstacle() !== null)(
 
     const write = (mebibytes: number, code?: number) =>
       aether(`exec ${instance} -- dd if=/dev/zero of=data/big bs=1M count=${mebibytes}`, code);
-    const listSleepers = () => lab.on("alpha", "pgrep -x sleep");
+    const listSleepers = () => lab.on("alpha", "pgrep -f 'sleep 8640[0]'");
     const sleepers = await listSleepers();
     expect(await write(20, 1)).toContain("No space left on device");
     writeFileSync(join(operator.folder, "notes.toml"), notes.replace("16MiB", "320MiB"));
