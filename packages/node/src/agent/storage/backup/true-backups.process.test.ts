@@ -253,7 +253,7 @@ for line in sys.stdin: page[0] = ord(line[0]); print(flush=True)`;
     const gate = join(node.folder, "gate");
     node.wrap(
       "restic",
-      `[ $1 != backup ] || echo "$*" >>${gate}.calls; while [ -e ${gate} ]; do sleep 0.02; done; exec $real "$@"`,
+      `[ $1 != backup ] || { echo "$*" >>${gate}.calls; while [ -e ${gate} ]; do sleep 0.02; done; }; exec $real "$@"`,
     );
     fs.writeFileSync(gate, "");
     const first = node.backUp();

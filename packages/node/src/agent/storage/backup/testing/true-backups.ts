@@ -6,9 +6,9 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { hash } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
@@ -80,6 +80,8 @@ export async function backsUpOneMomentOfFiles(driver: DiskDriver, name: JobOrder
   const folder = mkdtempSync(join(tmpdir(), "aether-jobs-"));
   makeQuickRepository(join(folder, "repository"), "password");
   const { path } = await driver.attach(writtenVolume, sizeBytes, "folder");
+  // A job looks for a plain folder in its own data folder.
+  if (name === "folder") symlinkSync(dirname(path), join(folder, "volumes"));
   const writer = startFileWriter(path, join(folder, "acknowledged"));
   try {
     const policy = { ...defaultBackupPolicy, method: "snapshot", maxPauseMs: 120_000 } as const;
