@@ -105,8 +105,8 @@ it("an import sets the values that an imported blueprint names, and changes them
   writeFileSync(join(folder, ".env"), "MOTTO=planted-second\nTHEME=planted-dark\n");
   expect(await operator.json("secret", "import", file)).toMatchObject({
     secrets: [
-      { name: "blog/MOTTO", outcome: "changed" },
       { name: "blog/THEME", outcome: "unchanged" },
+      { name: "blog/MOTTO", outcome: "changed" },
     ],
   });
   expect((await operator.run("secret", "get", "blog/MOTTO")).stdout).toBe("planted-second");
