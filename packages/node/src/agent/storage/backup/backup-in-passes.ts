@@ -14,7 +14,7 @@ import { whileTimesAreWatched } from "./mapped-files.ts";
 import { refuseSecondMoment } from "./moment.ts";
 import { endCapture, entranceOf, withCapture } from "./passes.ts";
 import { captureTag, secondHostOf, unchangedTag } from "./two-parts.ts";
-import { describeSource, forgetAttempts, readRoot, runBackup, tagsOf, type Uploaded } from "./upload.ts";
+import { describeSource, forgetAttempts, NothingRead, readRoot, runBackup, tagsOf, type Uploaded } from "./upload.ts";
 
 /** To forget takes the repository's exclusive lock, and the set's other jobs wait for this one's fault. The next upkeep forgets what is left. */
 const forgetMs = 10_000;
@@ -46,16 +46,23 @@ async function storeParts(job: Job, begin: () => Promise<FolderCapture>, rereads
   let capture!: FolderCapture;
   let first!: Uploaded;
   let isEmpty = false;
+  async function storeFirst(skipsFiles: boolean): Promise<void> {
+    const source = await describeSource({ type: "folder", path: await job.place() }, entranceOf(job), exclude, { skipsFiles });
+    isEmpty = source.isEmpty;
+    first = await runBackup(job, restic, { ...source, host, at, tags: [...tagsOf(job, "none"), pairTag], rereadsAll });
+  }
   // The capture begins in the slot, so that no changes pile up while the job waits for it.
   await job.inSlot(async () => {
     capture = await begin();
-    const source = await describeSource({ type: "folder", path: await job.place() }, entranceOf(job), exclude);
-    isEmpty = source.isEmpty;
-    first = await runBackup(job, restic, { ...source, host, at, tags: [...tagsOf(job, "none"), pairTag], rereadsAll });
+    // A folder whose only file is renamed all the time may be empty to restic. All of it is a change then.
+    await storeFirst(false).catch((error: unknown) => {
+      if (!(error instanceof NothingRead)) throw error;
+      return storeFirst(true);
+    });
   });
 
   const firstPass: FirstPass = {
-    hasGaps: first.omission?.isDeleted === false,
+    hasGaps: isEmpty || first.omission?.isDeleted === false,
     async *list(folders, isRecursive) {
       const isLong = folders.reduce((sum, { length }) => sum + length + 2, 0) > listedBytesMax;
       if (!isEmpty)

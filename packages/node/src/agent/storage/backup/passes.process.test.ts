@@ -59,7 +59,8 @@ function setUp() {
       for (const program of ["restic", "cp"]) {
         const isFirstPass = `[ "$PWD" = '${data}' ] && [ -e '${folder}/before' ]`;
         const script = `#!/bin/sh\n${isFirstPass} || exec ${pathOf(program)} "$@"
-          bash -e '${folder}/before' && rm '${folder}/before' && ${pathOf(program)} "$@" && bash -e '${folder}/after'`;
+          bash -e '${folder}/before' && rm '${folder}/before' || exit
+          ${pathOf(program)} "$@"; code=$?; bash -e '${folder}/after' && exit $code`;
         fs.writeFileSync(join(folder, program), script, { mode: 0o755 });
       }
       vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
@@ -160,6 +161,14 @@ describe.skipIf(!canRun)("a folder that is read in passes", { timeout: 120_000 }
     expect(sh("cat new kept/edited kept/same renamed/deep/file; [ ! -e kept/deleted ]", node.data)).toBe(
       "later\nold kept/edited\nnew\nold kept/same\nold moved/deep/file\n",
     );
+  });
+
+  it("has a backup also if its only file has vanished under restic", async () => {
+    const node = setUp();
+    sh("echo old >file", node.data);
+    node.startWriter("sleep", "600");
+    node.aroundFirstPass("mv file ../away", "mv ../away renamed");
+    expect(sh("ls; cat renamed", await restoreCopy(node, idOf(await node.run({ kind: "backup" })), {}))).toBe("renamed\nold\n");
   });
 
   it("is one whole snapshot if nothing has changed, and no backup without its second part", async () => {

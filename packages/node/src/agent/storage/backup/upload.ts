@@ -31,6 +31,9 @@ export interface Uploaded {
   readonly omission: Omission | null;
 }
 
+/** restic refuses a snapshot without files, also if they have vanished while it ran. */
+export class NothingRead extends Error {}
+
 export async function runBackup(
   job: Job,
   restic: Restic,
@@ -57,7 +60,8 @@ export async function runBackup(
   } catch (error) {
     const gravest = await omissions.gravest(through[1]);
     // If restic could read no file, the omitted one explains more than its error.
-    if (gravest !== null && String(error).includes("snapshot is empty")) throw explainOmission(gravest);
+    if (String(error).includes("snapshot is empty"))
+      throw new NothingRead((gravest === null ? (error as Error) : explainOmission(gravest)).message);
     if (!isIncomplete(error)) throw error;
     omission = gravest ?? { isDeleted: false, text: (error as Error).message };
   }
@@ -92,6 +96,7 @@ export async function describeSource(
   { type, path: given }: Disk,
   enter: string,
   exclude: readonly string[],
+  { skipsFiles = false } = {},
 ): Promise<Pick<Upload, "words" | "through"> & { readonly isEmpty: boolean; readonly root?: string }> {
   const path = exclude.length === 0 ? given : (await runTool("realpath", ["--", given])).replace(/\n$/, "");
   if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], through: [fromFile, path], isEmpty: false };
@@ -99,7 +104,7 @@ export async function describeSource(
   // restic also refuses a backup of which all is excluded.
   const notExcluded = exclude.flatMap((folder) => (folder.includes("/") ? [] : ["!", "-name", literalPattern(folder)]));
   const test = ["-mindepth", "1", "-maxdepth", "1", ...notExcluded, "-printf", "found", "-quit"];
-  const hasFiles = (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })) !== "";
+  const hasFiles = !skipsFiles && (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })) !== "";
   const words = ["--tag", `root=${root}`, ...exclusionWords(path, exclude)];
   if (hasFiles) return { words: [...words, "."], through: [enter, path], isEmpty: false, root };
   const placeholder = ["--tag", "empty=true", "--stdin", "--stdin-filename", "empty"];
