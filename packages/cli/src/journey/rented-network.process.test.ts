@@ -27,6 +27,18 @@ const outsiders = {
   script: 'command = ["sleep", "infinity"]\nconstraints = { nodes = ["n2"] }',
 };
 
+/** A Compose file makes its unpublished ports private. This file leaves that to the cluster. */
+const queue = `name = "queue"
+image = "./notes.tar"
+command = ["redis-server", "--save", ""]
+cpu = 0.1
+memory = "64MiB"
+constraints = { nodes = ["n1"] }
+[[ports]]
+protocol = "tcp"
+to = 6379
+`;
+
 let rented: RentedServers;
 let visitor: NotesVisitor;
 let hasFailed = false;
@@ -84,13 +96,15 @@ function turningOn(): void {
 
   step("one command closes the ports and opens the tunnels behind ufw, and loses no request", async () => {
     await rented.lab.on("gamma", "dpkg --purge wireguard-tools wireguard-go");
-    const [host, port] = (await rented.findAddressOf("db")).split(":");
+    await rented.aether(`run ${rented.writeFile("notes/queue.toml", queue)}`);
+    const [host, port] = (await rented.findAddressOf("queue")).split(":");
     // ufw does not protect a container's port from the spare server, which is no node.
-    const callDatabase = () =>
+    const callQueue = () =>
       rented.lab.on("delta", `timeout 3 bash -c 'echo >/dev/tcp/${host}/${port}' && echo open || echo closed`);
-    expect(await callDatabase()).toContain("open");
+    await expect.poll(callQueue, patiently).toContain("open");
     await rented.aether("cluster protect --yes");
-    await expect.poll(callDatabase, patiently).toContain("closed");
+    await expect.poll(callQueue, patiently).toContain("closed");
+    await rented.aether("workload remove queue --yes");
     await visitor.untilVisited();
     expect(await rented.aether(`cluster apply ${rented.operator.file}`)).toContain("has all that");
     expect((await rented.operator.run("health")).stdout).not.toContain("cluster protect");
