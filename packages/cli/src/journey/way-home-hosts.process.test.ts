@@ -8,7 +8,6 @@ import type { ClusterView } from "../base/members/members.ts";
 import { operatorIn } from "../testing/hosts-operator.ts";
 import type { Operator } from "../testing/operator.ts";
 import { itLeadsHome } from "./testing/bad-states.ts";
-import type { OffSite } from "./testing/checklist.ts";
 import { deployNotes } from "./testing/lost-cluster.ts";
 import { fileServer, openOffSite } from "./testing/rented/off-site.ts";
 
@@ -16,7 +15,7 @@ const hosts = ["alpha", "beta", "gamma", "delta"];
 const newHosts = ["epsilon", "zeta", "eta", "theta"];
 let lab: HostsLab;
 let operator: Operator;
-let offSite: OffSite;
+let offSite: Awaited<ReturnType<typeof openOffSite>>;
 
 const curl = (words: string): Promise<string> => lab.sh(`curl --silent --noproxy '*' --max-time 5 ${words}`);
 

@@ -11,7 +11,7 @@ export const fileServer = "/srv/lab";
 const mountScript = `mount -t tmpfs none /srv && mkdir ${fileServer} && mount --bind "$0" ${fileServer} && exec "$@"`;
 
 /** The git server refuses forced pushes, as one with a protected branch does. */
-export async function openOffSite({ lab }: Pick<RentedServers, "lab">): Promise<OffSite> {
+export async function openOffSite({ lab }: Pick<RentedServers, "lab">): Promise<OffSite & { readonly backup: string }> {
   lab.wrap("operator-node", ["sh", "-c", mountScript, join(lab.folder, "shared"), process.execPath]);
   makeQuickRepository(join(lab.folder, "shared/volumes"), repositoryPassword);
   await lab.sh(

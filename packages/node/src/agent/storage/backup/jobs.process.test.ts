@@ -16,6 +16,7 @@ import { assignmentOf } from "../../workloads/runtime/testing/task.ts";
 import { emptyView } from "../../link/view.ts";
 import type { AgentDisk } from "../../host.ts";
 import { claimEpoch } from "../drivers/epoch-mark.ts";
+import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { folderDriver } from "../drivers/folder.ts";
 import { notedPromotions } from "../drivers/promotion-note.ts";
 import { imageIn, Qcow2Driver } from "../drivers/qcow2.ts";
@@ -40,7 +41,7 @@ class Node {
   readonly location = join(this.folder, "repository");
   readonly secrets: Record<string, string> = { password };
   policy: BackupPolicy = { ...defaultBackupPolicy, repository: { location: this.location, password: "${secrets:password}" } };
-  driver = folderDriver(this.folder);
+  driver: DiskDriver = folderDriver(this.folder);
   isRunning = true;
   order: JobOrder | undefined;
   #jobs: VolumeJobs | undefined;

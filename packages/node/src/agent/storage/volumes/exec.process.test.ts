@@ -5,7 +5,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { toStreamOrder } from "@aether/core/internal/workloads/exec/order";
-import type { CopyRequest } from "@aether/core/internal/workloads/exec/routes";
 import { afterAll, expect, it, onTestFinished } from "vitest";
 import { folderDriver, volumeFolder } from "../drivers/folder.ts";
 import { emptyView } from "../../link/view.ts";
@@ -25,7 +24,7 @@ for (const file of [join(volume, "rows"), join(outside, "key"), join(source, "it
 symlinkSync(outside, join(volume, "link"));
 afterAll(() => rmSync(dataDir, { recursive: true }));
 
-async function copy(t: CopyRequest["t"], path: string): Promise<readonly [number, boolean]> {
+async function copy(t: "download" | "upload", path: string): Promise<readonly [number, boolean]> {
   const things = { [`volume/${id}`]: { wanted: "kept", driver: "folder", index: 1, sizeBytes: 0 } };
   const sources = {
     node: "a1",
