@@ -159,7 +159,8 @@ describe.skipIf(!canRunGuests || !has("swtpm") || !has("restic"))(
       const [root = 0, rootCount, data = 0, dataCount, boots] = await inGuest(
         `cat /run/found; ${tpmBoots}; cmp /data/ballast /data/copy4`,
       );
-      expectMomentOf(backups[1], [root, data]);
+      // The newest state is the one that the restore in place has gone back to.
+      expectMomentOf(backups[0], [root, data]);
       expect([rootCount, dataCount, boots]).toEqual([root, data, 2]);
       expect(await aether("workload", "list")).not.toContain("repository-");
     });
