@@ -59,9 +59,8 @@ describe("[[hosts]]", () => {
 
   it("reads the examples of the manual and of the fixtures", () => {
     const file = (path: string) => readFileSync(join(import.meta.dirname, "../../../..", path), "utf8");
-    const [whole = "", part = ""] = file("docs/guides/cluster/hosts.md").match(/(?<=```toml\n)[^`]*/g) ?? [];
-    expect([whole, head + part, file("fixtures/clusters/hosts.toml")].map((text) => read(text).hosts?.inventory.length)).toEqual([
-      3, 2, 4,
-    ]);
+    const [whole = "", withDisk = "", part = ""] = file("docs/guides/cluster/hosts.md").match(/(?<=```toml\n)[^`]*/g) ?? [];
+    const examples = [whole, head + withDisk, head + part, file("fixtures/clusters/hosts.toml")];
+    expect(examples.map((text) => read(text).hosts?.inventory.length)).toEqual([3, 1, 2, 4]);
   });
 });

@@ -158,7 +158,8 @@ function findLateAgents({ state, counts, targets }: OperationAnswer): readonly s
  */
 async function requireHarmlessRetry(api: Api, operation: OperationAnswer, late: readonly string[]): Promise<void> {
   const refusal = (node: string, risk: string): Failure => {
-    const hint = `if the machine is busy: aether node drain ${node} --keep-volumes; then run this again. See: aether operation show ${operation.id}`;
+    const remedy = `if the machine is busy: aether node drain ${node} --keep-volumes; then run this again`;
+    const hint = `${remedy}. See: aether operation show ${operation.id}`;
     return new Failure(exit.failed, `${summaryText(operation)}; ${node} does not try again, because ${risk}`, hint);
   };
   const { entrances } = await clientOf(api).entrances.list();

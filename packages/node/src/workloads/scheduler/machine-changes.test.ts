@@ -179,16 +179,15 @@ describe("replicated disks", () => {
     expect(rows().map(({ replica, fault }) => [replica?.copy, fault])).toEqual(ids.map(() => [first?.copy, "no room"]));
   });
 
-  it("are promoted together, also if their node returns halfway", async () => {
+  it("all stay on their node if that returns halfway through their promotion", async () => {
     await loseNode();
     await m.order("PromoteVolume", "db.0.data", { maxLossMs: 1e9 });
     await unpack("db.0.root");
     await m.contact("a1", "reachable");
     m.must("ReviewFences", "a1", { names: ["a1"] }, memberOf("n1"));
     await m.pass();
-    expect(m.where("db")).toEqual([]);
-    await unpack("db.0.data");
-    expect([m.where("db"), rows().map(({ node }) => node)]).toEqual([["a2 running"], ["a2", "a2"]]);
+    expect([m.where("db"), rows().map(({ node }) => node)]).toEqual([["a1 running"], ["a1", "a1"]]);
+    expect(rows().map(({ promotion }) => promotion)).toEqual([null, null]);
   });
 
   it("are not promoted while a new disk has no copy", async () => {

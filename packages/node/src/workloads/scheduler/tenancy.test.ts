@@ -164,7 +164,15 @@ describe("a tenant's people", () => {
       RenameService: { to: "other" },
       ScaleService: { total: 2, cause: "a test" },
     };
-    const creating = ["DeclareWorkload", "DeployApplication", "CreateVolume", "ApplyObjects", "RestoreVmAs", "SetVmRoute"];
+    const creating = [
+      "CopyApplication",
+      "DeclareWorkload",
+      "DeployApplication",
+      "CreateVolume",
+      "ApplyObjects",
+      "RestoreVmAs",
+      "SetVmRoute",
+    ];
     const open = registry.nouns.flatMap(({ name, commands }) =>
       commands.flatMap((rule) => (rule.tenants === undefined || creating.includes(rule.type) ? [] : { rule, thing: ids[name]! })),
     );
@@ -178,6 +186,9 @@ describe("a tenant's people", () => {
       const decision = rule.decide(m.world, { type, id, ...fields[type] }, { actor: operator, at: 0, bits: "0".repeat(32) });
       expect("rejected" in decision ? `${decision.reason}: ${decision.message}` : "ok", type).not.toBe(refusal);
     }
+    expect(ask("CopyApplication", "taken", { original: "api", source: { kind: "present" }, internet: true })).toMatch(
+      /^not_found/,
+    );
     expect(ask("DeployApplication", "api", { services })).toBe("conflict: the name api is taken");
     // A service of the same name in an application of their own is another service.
     const unrouted = services.map((service) => ({ ...service, content: { ...content, routes: [] } }));
