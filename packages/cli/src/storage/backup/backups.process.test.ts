@@ -175,7 +175,7 @@ ${more}`;
     expect(await declare("db")).not.toContain("warning");
     // The later stories wait for a restored instance to fill this file, so the backup must have it empty.
     writeFileSync(fileOf("a1", "seen"), "");
-    expect(await aether("volume backup create db.0.data")).toContain("new (one moment, frozen)");
+    expect(await aether("volume backup create db.0.data")).toMatch(/new \(one moment, frozen\).* were frozen for \d/);
     expect(await aether("volume show db.0.data")).toMatch(/the next is due \S+ 02:30/);
   });
 

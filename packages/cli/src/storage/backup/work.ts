@@ -2,6 +2,7 @@
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf } from "../../base/context/api.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import { humanDuration } from "../../base/terminal/table.ts";
 import { findFailure, followSets } from "./api.ts";
 import type { Subject, Work } from "./subject.ts";
 
@@ -20,6 +21,8 @@ export async function carryOut(subject: Subject, what: string, work: Work): Prom
   const jobs = await followSets(subject, work.jobs);
   const failure = findFailure(title, jobs, statusCommand);
   if (failure !== undefined) throw (await work.explain?.(jobs, failure)) ?? failure;
+  const pausedMs = Math.max(0, ...jobs.map(({ outcome }) => outcome.pausedMs ?? 0));
+  if (pausedMs > 0) shell.err(`the writers were frozen for ${humanDuration(pausedMs)}\n`);
   const result = await work.describe?.(jobs);
   if (result !== undefined) printResult(call, shell, result.json, result.words);
   shell.err(result?.notes ?? "");

@@ -99,7 +99,8 @@ export const accessCommands: readonly CommandSpec[] = [
     about:
       "It shows what takes the room in a folder, the largest first. The instance need\nnot run. PATH is the one that the instance sees.",
     examples: [
-      { line: "aether workload browse web:/uploads", about: "" },
+      { line: "aether workload browse web:/uploads", about: "a container's volume" },
+      { line: "aether workload browse db:data", about: "a process's, in its working folder" },
       { line: "aether workload browse web:/uploads/tmp --delete", about: "with all that is in it" },
     ],
     args: [{ name: "path", about: "WORKLOAD:PATH", names: remotePath }],

@@ -1,4 +1,5 @@
 /** What refuses a copy, besides the refusals of its deployment. */
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { isNetworkEnforced } from "../../cluster/cluster/port-policy.ts";
 import { oidcProviders } from "../../identity/login/provider.ts";
 import { operators } from "../../identity/operator/state.ts";
@@ -55,10 +56,12 @@ export function nameRefusal(world: World, actor: Identity, request: CopyRequest)
 
 export function networkRefusal(world: World, { internet }: CopyRequest): Rejection | null {
   if (internet === true || isNetworkEnforced(world)) return null;
+  const isLocal = theCluster(world)?.row.provider === "local";
+  const cause = isLocal ? "a local cluster has no firewall" : "this cluster's network is not enforced";
   return reject(
     "conflict",
-    "this cluster's network is not enforced, so nothing would keep the copy from sending mail or using the original's keys",
-    "if you accept that, add --internet; see: aether network status",
+    `${cause}, so nothing would keep the copy from sending mail or using the original's keys`,
+    `if you accept that, add --internet${isLocal ? "" : "; see: aether network status"}`,
   );
 }
 

@@ -57,6 +57,7 @@ import { absenceRules, explainNode, failedOperation, fullDisk, fullDiskAround } 
 import { isFailure, readCourse, steadyMs, type Course } from "./runs.ts";
 import { findCause } from "./suspects.ts";
 import { fullVolume } from "./volume-rules.ts";
+import { awaitsRoomText } from "../../storage/volume/fullness.ts";
 import { isPlainFolder } from "../../workloads/spec/drivers.ts";
 
 interface Failure {
@@ -127,6 +128,7 @@ function describeState(
 ): Pick<Explanation, "gravity"> & { text: string } {
   const { ended, report, since } = placement.row;
   if (ended !== null) return { text: ended === "refused" ? "cannot start" : "has failed" };
+  if (report?.state.message.includes(awaitsRoomText) === true) return { text: "is stopped" };
   const crashes = new Set(
     course.failures.flatMap(({ event: { state } }) => (state.phase === "restarting" ? state.restarts : [])),
   );
@@ -204,7 +206,8 @@ const reachedLimit: Rule<Failure> = (failure, inquiry) => {
 
 /** A folder takes writes beyond its size, so being full proves something only if the program says that it has no room. */
 const noSpace: Rule<Failure> = (failure, inquiry) => {
-  const saysSo = /ENOSPC|EDQUOT|no space left|quota exceeded|disk (?:is )?full|is full/i.test(wordsOf(failure));
+  const complains = /ENOSPC|EDQUOT|no space left|quota exceeded|disk (?:is )?full|is full/i.test(wordsOf(failure));
+  const saysSo = complains || failure.message.includes(awaitsRoomText);
   return (
     (saysSo ? explainNode(failure.placement.row.node, inquiry, [fullDisk]) : undefined) ??
     listFullVolumes(failure, inquiry, saysSo)[0]

@@ -291,6 +291,8 @@ export const Outcome = Schema.Struct({
   isSharedMissing: optional(Schema.Literal(true)),
   /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. */
   isRepositoryLocal: optional(Schema.Literal(true)),
+  /** How long the instance was frozen. Feature level 9. */
+  pausedMs: optional(Index),
   /** A file that keeps changing makes the pause long, or has failed the job. Feature level 9. */
   busyFile: optional(Schema.Struct({ path: BackupPath, bytes: Index })),
   /** Other volumes of its tenant that the repository has backups of. */

@@ -173,6 +173,13 @@ undo: aether backup restore --at-index N --only workload/web`);
     expect(await site.chain("web")).toContain("because volume web.0.data is full");
   });
 
+  it("names the volume for which its agent has stopped it, and no release", async () => {
+    const site = await running({}, { volumes });
+    site.reportAgent("a1", { volumeUsage: [{ volume: "web.0.data", usedBytes: 2 * GiB }] });
+    await site.fail("web", { ...exited(1), message: "volume web.0.data holds 2 GiB; it starts when there is room" });
+    expect(await site.chain("web")).toMatch(/web\.0 on a1 is stopped: .*\nbecause volume web\.0\.data is full: .*\n\(fault\)$/);
+  });
+
   it("is well again a minute after one crash, which the last hour still shows", async () => {
     const site = await running();
     await site.fail("web", exited(1));

@@ -56,9 +56,11 @@ async function whileStill(job: Job, take: Work): Promise<void> {
     throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
   const stopWatching = job.writer() === undefined ? job.restartOnWriter() : undefined;
   await whileSharingPauses(job, writers, async (pauseEnded) => {
+    const pausedAt = performance.now();
     try {
       await take(pauseEnded);
       if (isInStep(job)) await job.awaitStep("captured", AbortSignal.any([pauseEnded, job.signal]));
+      if (writers.length > 0 && job.order.inPasses === true) job.outcome.pausedMs = Math.ceil(performance.now() - pausedAt);
     } catch (error) {
       throw pauseEnded.aborted ? pauseEnded.reason : error;
     }
