@@ -51,7 +51,8 @@ export async function importData(session: Session): Promise<void> {
     const switchesOver = await chooseSwitchOver(session, containers);
     if (switchesOver) await requireSwitchable(session, copies);
     const agreed = await withConsent(session, application, copies);
-    const copyAll = () => (switchesOver ? switchOver(session, agreed, containers) : copyInTurn(session, agreed));
+    const findContainers = () => findProject(session, application);
+    const copyAll = () => (switchesOver ? switchOver(session, agreed, findContainers) : copyInTurn(session, agreed));
     sizes = await whileStopped(session, shown, agreed, copyAll);
   }
   const volumes = copies.map((copy, at) => ({ volume: copy.fullName, source: sourceText(copy), bytes: sizes[at] ?? null }));

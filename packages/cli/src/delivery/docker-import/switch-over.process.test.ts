@@ -68,7 +68,7 @@ describe.skipIf(!canRunSshd() || spawnSync("rsync", ["--version"]).status !== 0)
   function importWith(copies: readonly Copy[], docker: { stop: () => unknown; start?: () => unknown }) {
     const call = { text: () => `ssh://root@127.0.0.1:${sshd.port}` };
     const session = { connection: {}, call, shell: { env, err: () => undefined }, docker, openStream, lendPath };
-    return switchOver(session as unknown as Session, copies, []);
+    return switchOver(session as unknown as Session, copies, async () => []);
   }
 
   it("arrives as it was when it stopped, and the old host keeps no key", async () => {

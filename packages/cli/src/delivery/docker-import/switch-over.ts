@@ -1,12 +1,17 @@
 /** An import in passes, from the old host straight to the nodes. The old project stops only for the last pass. */
 import { bytesText } from "../../base/nodes/profile.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { untilInterrupted } from "../../base/terminal/interrupt.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import type { DockerContainer } from "./docker-host.ts";
 import type { LentPath } from "./lent-path.ts";
 import { otherWay, Pull } from "./pull.ts";
 import { placeOf, sourceText, type Copy, type Session } from "./session.ts";
+
+type FindContainers = () => Promise<readonly DockerContainer[]>;
+
+const bothStopped = "the project may be stopped on the old host; to go back to it, run there: docker compose start";
 
 /** Refuses, before anything stops, what a node could not read by a path on the old host. */
 export async function requireSwitchable({ call, docker }: Session, copies: readonly Copy[]): Promise<void> {
@@ -20,13 +25,12 @@ export async function requireSwitchable({ call, docker }: Session, copies: reado
 export async function switchOver(
   session: Session,
   copies: readonly Copy[],
-  containers: readonly DockerContainer[],
+  findContainers: FindContainers,
 ): Promise<readonly number[]> {
-  const { connection, call, shell, docker } = session;
+  const { connection, call, shell } = session;
   const paths: LentPath[] = [];
   const pulls: Pull[] = [];
   const progress = follow(shell);
-  const running = containers.filter(({ State }) => State.Running);
   const sources = copies.map(sourceText).join(", ");
   const reportBytes = (): void => {
     const bytes = pulls.reduce((sum, pull) => sum + pull.bytes, 0);
@@ -47,19 +51,31 @@ export async function switchOver(
     progress.inform("copying what has changed meanwhile");
     await Promise.all(pulls.map((pull) => pull.passLive()));
     progress.inform("stopping the project on the old host, and copying the last changes");
-    try {
-      await docker.stop(running);
-      await Promise.all(pulls.map((pull) => pull.passLast()));
-    } catch (error) {
-      await docker.start(running);
-      throw error;
-    }
-    await Promise.all(pulls.map((pull) => pull.commit()));
+    // The passes may have taken hours, in which containers were started or replaced.
+    const running = (await findContainers()).filter(({ State }) => State.Running);
+    await untilInterrupted(shell, () => stopAndCommit(session, pulls, running), bothStopped);
     return pulls.map(({ bytes }) => bytes);
   } finally {
     clearInterval(timer);
     progress.end();
     for (const pull of pulls) pull.close();
     await Promise.all(paths.map((path) => path.close()));
+  }
+}
+
+async function stopAndCommit({ shell, docker }: Session, pulls: readonly Pull[], running: readonly DockerContainer[]) {
+  try {
+    await docker.stop(running);
+    await Promise.all(pulls.map((pull) => pull.passLast()));
+  } catch (error) {
+    // The first failure is the cause, which a failed start must not hide.
+    await docker.start(running).catch(() => shell.err(`${bothStopped}\n`));
+    throw error;
+  }
+  try {
+    await Promise.all(pulls.map((pull) => pull.commit()));
+  } catch (error) {
+    shell.err(`${bothStopped}\n`);
+    throw error;
   }
 }
