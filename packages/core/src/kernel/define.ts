@@ -24,9 +24,6 @@ import type { World } from "./world.ts";
 type Fields = Readonly<Record<string, Schema.Codec<unknown, unknown>>>;
 type PayloadOf<F extends Fields> = Schema.Struct<F>["Type"];
 
-/** A command of this type as decide gets it: parsed, with no field that the Schema does not name. */
-export type CommandOf<F extends Fields> = Command & PayloadOf<F>;
-
 /** The event of a definition, or the discriminated union of the events of several. */
 export type EventOf<D extends { readonly Type: DomainEvent }> = D["Type"];
 

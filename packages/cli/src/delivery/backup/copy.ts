@@ -2,6 +2,7 @@
 import type { CopyRequest, Mask } from "@aether/core/internal/delivery/app-copy/commands";
 import type { AppCopyPlan, AppCopyShown } from "@aether/core/internal/delivery/app-copy/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
+import { nullIfNotFound } from "../../base/placement/read.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -108,11 +109,6 @@ async function followCopy<Result>(
     return { waiting: copy.jobs.some(({ endedAt }) => endedAt === null) ? progressText(copy.jobs) : formatPhase(copy) };
   };
   return pollPatiently<Result>(waiting, poll).finally(() => progress.end());
-}
-
-function nullIfNotFound(error: unknown): null {
-  if (error instanceof Failure && error.code === exit.notFound) return null;
-  throw error;
 }
 
 function requireRunning(name: string, copy: AppCopyShown | null, { closedTo }: AppCopyPlan): void {

@@ -40,17 +40,7 @@ export async function runBackup(
   { words, through, host, at, tags, rereadsAll }: Upload,
 ): Promise<Uploaded> {
   const options = ["--host", host, "--time", timeText(at), ...tags.flatMap((tag) => ["--tag", tag])];
-  let summary = parseMessage("");
-  const onLine = (line: string): void => {
-    const message = parseMessage(line);
-    if (message["message_type"] === "summary") summary = message;
-    else if (message["message_type"] === "status")
-      job.reportProgress({
-        step: "backing up",
-        doneBytes: asCount(message["bytes_done"]),
-        totalBytes: asCount(message["total_bytes"]),
-      });
-  };
+  const { onLine, summarize } = followBackup(job);
   const omissions = new Omissions();
   let omission: Omission | null = null;
   job.reportProgress({ step: "backing up" });
@@ -65,9 +55,28 @@ export async function runBackup(
     if (!isIncomplete(error)) throw error;
     omission = gravest ?? { isDeleted: false, text: (error as Error).message };
   }
-  const id = shortId(summary["snapshot_id"]);
-  if (id === undefined) throw new Error("restic has named no backup");
-  return { id, bytes: asCount(summary["total_bytes_processed"]), addedBytes: asCount(summary["data_added"]), omission };
+  return { ...summarize(), omission };
+}
+
+/** `onLine` takes the output of `restic backup --json`, and reports its progress. `summarize` is for its end. */
+export function followBackup(job: Job) {
+  let summary = parseMessage("");
+  const onLine = (line: string): void => {
+    const message = parseMessage(line);
+    if (message["message_type"] === "summary") summary = message;
+    else if (message["message_type"] === "status")
+      job.reportProgress({
+        step: "backing up",
+        doneBytes: asCount(message["bytes_done"]),
+        totalBytes: asCount(message["total_bytes"]),
+      });
+  };
+  const summarize = (): Omit<Uploaded, "omission"> => {
+    const id = shortId(summary["snapshot_id"]);
+    if (id === undefined) throw new Error("restic has named no backup");
+    return { id, bytes: asCount(summary["total_bytes_processed"]), addedBytes: asCount(summary["data_added"]) };
+  };
+  return { onLine, summarize };
 }
 
 export const explainOmission = ({ text }: Omission): Error =>

@@ -1,8 +1,7 @@
 /** Stores a machine's tree with restic, and makes sure that restic has read no placeholder. */
 import { afterRestoreTags } from "../after-restore.ts";
-import { forgetAttempts } from "../upload.ts";
+import { followBackup, forgetAttempts } from "../upload.ts";
 import { hostOf, type Job } from "../job.ts";
-import { asCount, parseMessage, shortId } from "../restic-output.ts";
 import { isIncomplete, timeText, type Restic } from "../restic.ts";
 import { isNamedByContent } from "./format.ts";
 import type { BackupTree } from "./tree.ts";
@@ -52,28 +51,17 @@ export class Upload {
       tag,
     ]);
     const parent = this.#parent === undefined ? ["--force"] : ["--parent", this.#parent, "--ignore-inode", "--ignore-ctime"];
-    let summary = parseMessage("");
-    const onLine = (line: string): void => {
-      const message = parseMessage(line);
-      if (message["message_type"] === "summary") summary = message;
-      else if (message["message_type"] === "status")
-        job.reportProgress({
-          step: "backing up",
-          doneBytes: asCount(message["bytes_done"]),
-          totalBytes: asCount(message["total_bytes"]),
-        });
-    };
+    const { onLine, summarize } = followBackup(job);
     job.reportProgress({ step: "backing up" });
     await this.#tree.complete();
     const uploader = signal === undefined ? this.#restic : await job.restic(signal);
     const words = ["backup", "--json", "--host", host, "--time", timeText(job.order.at), ...tags, ...parent, "."];
     try {
       await uploader.run(words, { through: ['cd -- "$0" && exec "$@"', this.#tree.folder], onLine });
-      const id = shortId(summary["snapshot_id"]);
-      if (id === undefined) throw new Error("restic has named no backup");
+      const { id, bytes, addedBytes } = summarize();
       await this.#verifyPlaceholders(id);
-      this.#addedBytes += asCount(summary["data_added"]);
-      return { id, bytes: asCount(summary["total_bytes_processed"]) };
+      this.#addedBytes += addedBytes;
+      return { id, bytes };
     } catch (error) {
       // The overlays must not wait for a slow repository. The next backup forgets the parts.
       signal?.throwIfAborted();
