@@ -116,11 +116,6 @@ export const clientRoutes = {
     set: "PUT /v1/pools/{name}",
     remove: "DELETE /v1/pools/{name}",
   },
-  declarations: {
-    all: "GET /v1/declarations",
-    list: "GET /v1/declarations/{kind}",
-    get: "GET /v1/declarations/{kind}/{name}",
-  },
   imageTokens: {
     list: "GET /v1/image-tokens",
     create: "POST /v1/image-tokens",
@@ -221,8 +216,10 @@ export const clientRoutes = {
     switch: "GET /v1/machines/{name}/switch",
   },
   reboots: {
+    list: "GET /v1/reboots",
     get: "GET /v1/reboots/{id}",
     request: "PUT /v1/reboots/{id}",
+    cancel: "POST /v1/reboots/{id}/cancel",
   },
   disruption: {
     get: "GET /v1/disruption",
@@ -637,6 +634,13 @@ export const clientRoutes = {
     preview: "POST /v1/stakes",
     node: "GET /v1/stakes/nodes/{name}",
   },
+  declarations: {
+    all: "GET /v1/declarations",
+    plan: "POST /v1/declarations/plan",
+    apply: "PUT /v1/declarations",
+    list: "GET /v1/declarations/{kind}",
+    get: "GET /v1/declarations/{kind}/{name}",
+  },
   siteStatus: {
     get: "GET /v1/site-status",
   },
@@ -693,7 +697,6 @@ export interface DeclaredGroups {
   generation: typeof import("../cluster/generation/routes.ts").generationRoutes;
   artifacts: typeof import("../workloads/artifact/routes.ts").artifactRoutes;
   pools: typeof import("../workloads/pool/routes.ts").poolRoutes;
-  declarations: typeof import("../metal/fleet-file/routes.ts").declarationRoutes;
   imageTokens: typeof import("../metal/image-token/routes.ts").imageTokenRoutes;
   machines: typeof import("../metal/machine/routes.ts").machineRoutes;
   machineClaims: typeof import("../metal/machine/claim-routes.ts").claimRoutes;
@@ -776,6 +779,7 @@ export interface DeclaredGroups {
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
   files: typeof import("../sources/file/routes.ts").fileRoutes;
   stakes: typeof import("../sources/data-guard/routes.ts").stakesRoutes;
+  declarations: typeof import("../sources/apply/fleet-routes.ts").declarationRoutes;
   siteStatus: typeof import("../sites/status/routes.ts").siteStatusRoutes;
   bondFlips: typeof import("../sites/bond-flip/routes.ts").bondFlipRoutes;
   replicationUpgrades: typeof import("../sites/replication-upgrade/routes.ts").replicationUpgradeRoutes;

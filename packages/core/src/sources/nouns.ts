@@ -3,6 +3,7 @@ import type { Domain } from "../kernel/domain.ts";
 import { defineNoun, type BackupCodec, type Noun } from "../kernel/noun.ts";
 import type { Registry } from "../kernel/registry.ts";
 import { applyRule } from "./apply/decide.ts";
+import { declarationRoutes } from "./apply/fleet-routes.ts";
 import { applyRoutes } from "./apply/routes.ts";
 import { stakesRoutes } from "./data-guard/routes.ts";
 import { fileRoutes } from "./file/routes.ts";
@@ -15,7 +16,10 @@ import { evolveOwnership, ownerships, type OwnershipRow } from "./ownership/stat
 import { backupKey } from "./backup-key/backup-key.ts";
 
 /** Its other nouns are made in registry.ts, because a plan needs the commands of all other domains. */
-export const sourcesDomain: Domain = { nouns: [backupKey], routes: [objectRoutes, applyRoutes, fileRoutes, stakesRoutes] };
+export const sourcesDomain: Domain = {
+  nouns: [backupKey],
+  routes: [objectRoutes, applyRoutes, fileRoutes, stakesRoutes, declarationRoutes],
+};
 
 const backup: BackupCodec<OwnershipRow> = {
   folder: "owners",

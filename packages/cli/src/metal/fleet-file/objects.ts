@@ -2,7 +2,7 @@
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { GroupName } from "@aether/core/internal/kernel/labels";
 import type { Kind, SpecOf } from "@aether/core/internal/metal/fleet-file/kinds";
-import type { Declared } from "@aether/core/internal/metal/fleet-file/routes";
+import type { Declared } from "@aether/core/internal/sources/apply/fleet-routes";
 import { flattenSpec } from "@aether/core/internal/metal/fleet-file/write";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { labelsText } from "../../base/nodes/profile.ts";

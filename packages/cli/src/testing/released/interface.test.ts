@@ -13,8 +13,6 @@ const released = (file: string): string => readFileSync(join(folderOf(previousFi
 
 /** The changelog has an upgrade step for each. */
 const removedFlags = / --label-routes\b|(?<=^cluster upgrade.*) --login \S+/gm;
-const removedRoutes =
-  /^(?:POST \/v1\/declarations\/plan|PUT \/v1\/declarations|GET \/v1\/reboots|POST \/v1\/reboots\/.*\/cancel)$/;
 /** It was answered only of an agent below the floor. */
 const removedFields = /\.omitsJournals$/;
 
@@ -45,7 +43,7 @@ it("the API has every route, parameter and answered field of the last release, a
   const named = (name: string): string => name.replace(/!$/, "");
   const missing = Object.entries(JSON.parse(released("api.json")) as ApiSummary).flatMap(([route, then]) => {
     const now = today[route];
-    if (now === undefined) return removedRoutes.test(route) ? [] : [`${route} is gone`];
+    if (now === undefined) return [`${route} is gone`];
     const taken = new Set(now.takes.map(named));
     const answered = new Set(now.answers);
     return [

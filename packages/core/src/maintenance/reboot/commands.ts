@@ -24,6 +24,7 @@ export const rebootRequest = {
 
 /** The caller draws the id. Answer `{nodes, silent}`: how many it has, and the names that were left out. */
 export const RequestReboot = defineCommand({ type: "RequestReboot", roles: ["operator"], id: RebootId, fields: rebootRequest });
+export const CancelReboot = defineCommand({ type: "CancelReboot", roles: ["operator"], id: RebootId, fields: {} });
 /** Takes every step that is possible now. */
 export const AdvanceReboot = defineCommand({ type: "AdvanceReboot", roles: ["member"], id: RebootId, fields: {} });
 

@@ -1,4 +1,4 @@
-/** The rules of rolling reboots: requesting and advancing one, and the receipts of its agents. */
+/** The rules of rolling reboots: requesting, cancelling and advancing one, and the receipts of its agents. */
 
 import { agents, agentLifecycle, observeOnlyRefusal } from "../../cluster/agent/state.ts";
 import { reject, nothing, type Rejection } from "../../kernel/command.ts";
@@ -7,8 +7,8 @@ import { members } from "../../cluster/member/state.ts";
 import { poolAmong, selectingPools } from "../../workloads/pool/state.ts";
 import { findBlocker } from "../operation/node-state.ts";
 import { holderOf, operations } from "../operation/state.ts";
-import { fail } from "./adapter.ts";
-import { AdvanceReboot, rebootNodesMax, ReportNodeReboot, RequestReboot } from "./commands.ts";
+import { fail, stop } from "./adapter.ts";
+import { AdvanceReboot, CancelReboot, rebootNodesMax, ReportNodeReboot, RequestReboot } from "./commands.ts";
 import { NodeRebootAccepted, NodeRebootPlanned, RebootRequested } from "./events.ts";
 import { nodeReboots, reboots } from "./state.ts";
 import { answerMs } from "./kind.ts";
@@ -45,6 +45,13 @@ export const rebootRules = [
       events: [RebootRequested.of(id, { atOnce, drainMs, bootMs, healthyMs, reason }), ...planned],
       answer: { nodes: nodes.length, silent: silent.slice(0, 100) },
     };
+  }),
+  CancelReboot.decidedBy((world, { id }, { actor }) => {
+    const row = world.get(reboots, id)?.row;
+    if (row === undefined) return noSuchReboot(id);
+    if (row.stopped !== null) return nothing;
+    if (row.ended !== null) return reject("conflict", `reboot ${id} has ended`, `see: aether operation show ${id}`);
+    return { events: stop(world, id, "cancelled", `${actor.name} has cancelled it`) };
   }),
   AdvanceReboot.decidedBy((world, { id }, { at }) => {
     const reboot = world.get(reboots, id);

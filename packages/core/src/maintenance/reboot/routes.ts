@@ -1,11 +1,11 @@
 /** The API routes of rolling reboots. */
 
 import * as Schema from "effect/Schema";
-import { consistency, Count, named, writtenWith } from "../../kernel/route-shapes.ts";
+import { consistency, Count, named, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { countsOf } from "./adapter.ts";
-import { rebootRequest, RequestReboot } from "./commands.ts";
+import { CancelReboot, rebootRequest, RequestReboot } from "./commands.ts";
 import { noSuchReboot } from "./decide.ts";
 import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
 import { availabilityConflict } from "../operation/service-order.ts";
@@ -76,6 +76,19 @@ function explainProtection(world: World, node: string, { state, reboot }: NodeRe
 const params = { id: Schema.String };
 
 export const rebootRoutes = routeGroup("reboots", "Rolling reboots of nodes.", {
+  list: route({
+    method: "GET",
+    path: "/v1/reboots",
+    roles: readers,
+    summary: "The reboots of the last week, oldest first",
+    query: consistency,
+    success: Schema.Struct({ reboots: Schema.Array(RebootSummary) }),
+    read: (world) => ({
+      reboots: Array.from(world.all(reboots), (one) => summariseReboot(world, one)).toSorted(
+        (a, b) => a.requested.index - b.requested.index,
+      ),
+    }),
+  }),
   get: route({
     method: "GET",
     path: "/v1/reboots/{id}",
@@ -106,5 +119,14 @@ export const rebootRoutes = routeGroup("reboots", "Rolling reboots of nodes.", {
     // `nodes` counts the nodes that it takes. `silent` names up to 100 that it leaves out because they are silent.
     success: writtenWith({ nodes: Schema.Number, silent: Schema.Array(Schema.String) }),
     command: (_world, request) => RequestReboot.unparsed(request.params.id, request.payload),
+  }),
+  cancel: route({
+    method: "POST",
+    path: "/v1/reboots/{id}/cancel",
+    roles: ["operator"],
+    summary: "Reboot no further node",
+    params,
+    success: Written,
+    command: (_world, request) => CancelReboot.unparsed(request.params.id, {}),
   }),
 });

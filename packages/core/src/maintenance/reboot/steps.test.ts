@@ -219,7 +219,7 @@ describe("a rolling reboot", () => {
     fleet.stuck.add("b");
     fleet.request({ atOnce: 2 });
     fleet.until(() => fleet.boots.get("a") === 1);
-    fleet.bench.try({ type: "CancelOperation", id });
+    fleet.bench.try({ type: "CancelReboot", id });
     fleet.until();
     expect(fleet.nodes).toEqual(["done on-duty 1", "skipped on-duty 0", "skipped on-duty 0"]);
   });

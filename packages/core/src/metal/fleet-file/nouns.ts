@@ -13,12 +13,11 @@ import { consentText, newConsents } from "./consent.ts";
 import { changeToEvent, fleetRules } from "./decide.ts";
 import { readFleetSpec, kinds, specOfRow } from "./kinds.ts";
 import { inUseFault, newFaults } from "./references.ts";
-import { declarationRoutes } from "./routes.ts";
 
 type OwnKind = keyof typeof declarationEvents;
 
 export const declaredNouns: readonly Noun[] = [
-  { ...buildNoun("networks", state.networks), commands: fleetRules, routes: [declarationRoutes] },
+  { ...buildNoun("networks", state.networks), commands: fleetRules },
   buildNoun("diskPolicies", state.diskPolicies),
   buildNoun("profiles", state.installProfiles),
   buildNoun("classes", state.nodeClasses),

@@ -1,4 +1,4 @@
-/** What applying the objects of fleet files would change. A plan of objects and the command that applies it both ask here. */
+/** What applying the objects of fleet files would change. The route that plans and the command that applies both ask here. */
 import { hash } from "node:crypto";
 import type { Profile } from "../../kernel/labels.ts";
 import { versionsOf } from "../../bundles/catalogue/state.ts";

@@ -2,6 +2,8 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { services } from "../../delivery/application/state.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { planFleet } from "../../metal/fleet-file/plan.ts";
+import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { registry } from "../../registry.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import { SetPool } from "../../workloads/pool/commands.ts";
@@ -122,6 +124,11 @@ describe("an apply", () => {
     expect(bench.plan(files, { uploads: [digest] })).toEqual(["add workload web"]);
     expect(bench.planned(files, { uploads: [digest] }).events.map(({ type }) => type)).toEqual(["WorkloadDeclared"]);
     expect(bench.tryFiles(files)).toMatchObject({ reason: "not_found" });
+  });
+
+  it("has the revision of ApplyFleet for the files that that takes", () => {
+    const text = "[classes.worker]\n[pools.batch]";
+    expect(bench.planned({ "fleet.toml": text }).plan.revision).toBe(planFleet(bench.world, fleetIn(text), false).revision);
   });
 
   it("refuses a spec that is none, and an object that is named twice", () => {

@@ -89,6 +89,8 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   const changes = attempt.changes.toSorted(inPlanOrder);
   const bytes = Math.max(jsonBytes(events), jsonBytes(withChangedSpecs(request, changes).objects));
   if (bytes > changesBytesMax) attempt.fault(null, tooLarge);
+  // The revision of fleet files alone is that of `ApplyFleet`, so either command takes what the other has shown.
+  const isFleetAlone = fleet !== undefined && owner === undefined && request.objects.every(isOfFleet);
   const reviewed = [fleet?.revision, changes, warnings, owner, request.onDrift];
   // A refused plan may name another tenant's application, whose volumes are not the caller's to know of.
   const undeclared = attempt.faults.length > 0 ? [] : listUndeclared(world, request, context.actor);
@@ -96,7 +98,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   const backupLoss = backupLossRefusal(world, context.actor, stakes);
   if (backupLoss !== null) attempt.fault(null, backupLoss);
   const plan = {
-    revision: hash("sha256", canonicalJson(reviewed)).slice(0, 16),
+    revision: isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16),
     changes,
     faults: attempt.faults.slice(0, faultsMax),
     warnings,

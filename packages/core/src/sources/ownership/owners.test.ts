@@ -5,6 +5,8 @@ import { CloseEntrance } from "../../delivery/ingress/commands.ts";
 import { LockFencing, SetFenceLevels } from "../../fencing/levels/commands.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import { declarationRoutes } from "../apply/fleet-routes.ts";
+import { fleetIn } from "../../metal/fleet-file/testing/files.ts";
 import { PauseReceiver, RemoveReceiver } from "../../monitoring/receiver/commands.ts";
 import { registry } from "../../registry.ts";
 import { RevertVm } from "../../storage/backup/sets/machine/commands.ts";
@@ -62,6 +64,10 @@ describe("an object with an owner", () => {
     expect(outcome(RemoveWorkload.of("web", {}))).toContain("belongs to");
     expect(outcome(RemoveService.of("blog", {}))).toContain("belongs to");
     expect(outcome({ ...changes()["application/blog"]!, dryRun: true })).toContain("belongs to");
+    const request = { payload: { objects: fleetIn("[pools.batch]\npreemption = true"), prune: false } };
+    expect(declarationRoutes.routes.plan.read?.(bench.world, request as never)).toMatchObject({
+      faults: [{ path: ["pools", "batch"] }],
+    });
     expect(bench.plan({ "web.toml": workloadText("cpu = 2") })).toEqual(["conflict: workload web belongs to the owner ci"]);
     expect([bench.plan(files), bench.entries]).toEqual([[], 1]);
   });
