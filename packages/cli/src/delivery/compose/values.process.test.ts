@@ -112,7 +112,7 @@ it("an import sets the values that an imported blueprint names, and changes them
   expect((await operator.run("secret", "get", "blog/MOTTO")).stdout).toBe("planted-second");
 
   writeFileSync(join(folder, ".env"), "MOTTO=planted-third\n");
-  expect(await aether(2, "secret", "import", file)).toContain("THEME");
+  expect(await aether(2, "secret", "import", file)).toContain("services.web.command uses a variable that is not set");
   expect((await operator.run("secret", "get", "blog/MOTTO")).stdout).toBe("planted-second");
 });
 
