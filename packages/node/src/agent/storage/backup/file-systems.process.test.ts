@@ -93,4 +93,15 @@ describe.skipIf(!hasDisks)("a volume with a disk of its own", { timeout: 120_000
     await backUpAndRestore();
     await expect(allocate(data, 40)).rejects.toThrow("No space left");
   });
+
+  it("gets back a single file that fills more than half of it", async () => {
+    const { folder, driver, data, run } = await setUp(false);
+    const content = Buffer.alloc(20 * MiB, "backed up");
+    writeFileSync(join(data, "file"), content);
+    const { backup } = await run({ kind: "backup" });
+    writeFileSync(join(data, "file"), Buffer.alloc(20 * MiB, "damaged"));
+    const task = { kind: "restore", from: volume, backup: backup?.id ?? "", path: "file" } as const;
+    expect(await startJob({ folder, driver, instance: () => undefined }, task, { sizeBytes }).outcome).toEqual({});
+    expect([readdirSync(data), readFileSync(join(data, "file")).equals(content)]).toEqual([["file"], true]);
+  });
 });

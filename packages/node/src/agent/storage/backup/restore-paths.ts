@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { databaseHeaderBytes, listJournalEndings } from "@aether/core/internal/storage/job/journal-files";
 import { noData } from "../drivers/content.ts";
-import { copyTree } from "../drivers/folder-content.ts";
+import { copyTree, scratchFolder } from "../drivers/folder-content.ts";
+import { hasDisk } from "../drivers/limited-folder.ts";
 import { excludedIn, notInBackup } from "./exclusions.ts";
 import { graft } from "./graft.ts";
 import type { Job } from "./job.ts";
@@ -31,7 +32,9 @@ export async function restorePaths(job: Job, from: string, backup: string, writt
   const restic = await job.restic();
   const items = await findItems(job, restic, source, written);
   await driver.replace(volume, sizeBytes, "folder", async (stage) => {
-    const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);
+    // A stage with a limit has no room for both versions of a large file. Otherwise the download lies where a rename brings it in.
+    const place = await job.place();
+    const downloaded = join(hasDisk(place) ? scratchFolder(place) : stage.path, `.aether-restore-${randomUUID()}`);
     job.reportProgress({ step: "restoring and verifying" });
     const only = items.flatMap(pathsOf);
     await job.withRoom(async (signal) => restoreFiles(await job.restic(signal), source, downloaded, { signal, only }));
