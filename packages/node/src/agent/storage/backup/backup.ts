@@ -11,6 +11,7 @@ import { inFolder } from "../capture/tree.ts";
 import { noData, type Disk } from "../drivers/content.ts";
 import { FolderContent } from "../drivers/folder-content.ts";
 import { backUpInPasses } from "./backup-in-passes.ts";
+import { hasFiles } from "./two-parts.ts";
 import { packSecrets } from "./data-secrets.ts";
 import { betweenHooks } from "./hooks.ts";
 import { hostOf, type Job } from "./job.ts";
@@ -58,7 +59,7 @@ export async function backUp(job: Job): Promise<void> {
 export async function refuseOverEarlier(job: Job, stored: readonly Stored[], volume: string): Promise<void> {
   const { vm, storage } = job.order;
   const earlier = backupsFor(job.order, stored, volume);
-  const hasEarlier = storage?.hasUnseenBackups === true || earlier.some(({ tags }) => !tags.has("empty"));
+  const hasEarlier = storage?.hasUnseenBackups === true || earlier.some(hasFiles);
   // A shared repository that this cluster has never used may have anything.
   if (!hasEarlier && !(storage?.probesShared === true && (await job.repositories.exists(sharedRepository)))) return;
   if (vm === undefined) job.outcome.backups = listed(earlier);

@@ -25,6 +25,9 @@ export function joinBackups(snapshots: readonly Stored[]): readonly Stored[] {
   });
 }
 
+/** The tag `empty` tells only of the first part. */
+export const hasFiles = ({ tags, firstPart }: Stored): boolean => !tags.has("empty") || firstPart !== undefined;
+
 /** restic's ids of all that belongs to the backup. */
 export const partsOf = ({ id, parts = [id] }: Stored): readonly string[] => parts;
 
