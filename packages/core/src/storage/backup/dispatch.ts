@@ -60,7 +60,8 @@ import { areInStep, listInStep, setLabelTerms, withHooksOnce } from "./sets/jobs
 import { listKeptSets } from "./sets/retention.ts";
 import { ownerTerms, replacedClusterTerms } from "./owner.ts";
 import { timelineTerms } from "./timeline.ts";
-import { findSharedOnlyFault, findWitness, isInClusterStorage, storageTerms } from "./repositories/access.ts";
+import { findAgentFault } from "./agent-fault.ts";
+import { findWitness, isInClusterStorage, storageTerms } from "./repositories/access.ts";
 import { locateRepository, repositoryOf, sharedRepository } from "../job/repository-names.ts";
 import { findRekeyingMember } from "./repositories/review.ts";
 import { findOwnRepository, findRecord, usesClusterStorage } from "../repository/state.ts";
@@ -340,7 +341,7 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   if (unmet !== undefined) return `it cannot run ${unmet.member.id}, which shares the volume (${unmet.reason})`;
   const unfit = whyAgentIsUnfit(world, node);
   if (unfit !== null) return `its agent ${unfit}`;
-  const agentFault = findSharedOnlyFault(world, job.row, node);
+  const agentFault = findAgentFault(world, job.row, node);
   if (agentFault !== null) return agentFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;

@@ -75,7 +75,8 @@ import { planDueBackup, type DueBackup } from "./sets/schedule.ts";
 import { explainLapse } from "./absent-node.ts";
 import { nameDeadHosts } from "./dead-hosts.ts";
 import { reviewCatalogOwner } from "../../workloads/names/kept-catalog.ts";
-import { findKeyFault, findSharedOnlyFault } from "./repositories/access.ts";
+import { findAgentFault } from "./agent-fault.ts";
+import { findKeyFault } from "./repositories/access.ts";
 import { recordSharedRepository } from "./repositories/review.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
@@ -161,7 +162,7 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   const dispatch = planDispatch(world, job);
   if (!("node" in dispatch)) return [];
   // A job that waited for an upgrade would raise no alert, and a volume would go without backups unnoticed.
-  const agentFault = findSharedOnlyFault(world, row, dispatch.node);
+  const agentFault = findAgentFault(world, row, dispatch.node);
   if (agentFault !== null) return endJob(world, job, failure(id, agentFault));
 
   const needsPause = takesSnapshot(row.task, resolveBackupPolicy(world, row.volume));

@@ -78,6 +78,19 @@ describe("a node", () => {
     fresh.reportAgent("a1", { level: 8 });
     expect((await fresh.request(shop, { kind: "backup" })).row.outcome.fault).toContain("needs an agent of 0.9.0");
   });
+
+  it("of 0.8.0 restores no backup that may be only the first of two parts", async () => {
+    const site = await open();
+    site.reportAgent("a1", { level: 8 });
+    const backups = [
+      { id: "00000001", at: 1, bytes: null, consistency: "frozen" },
+      { id: "00000002", at: 2, bytes: null, consistency: "none" },
+    ];
+    await report(site, (await site.request(shop, { kind: "list", from: shop })).id, { outcome: { backups } });
+    const restore = async (backup: string) => (await site.request(shop, { kind: "restore", from: shop, backup })).row;
+    expect((await restore("00000002")).outcome.fault).toContain("may have a second part");
+    expect((await restore("00000001")).state).toBe("running");
+  });
 });
 
 it("the operator's password goes to an upkeep only when a backup of the shared repository is due", async () => {

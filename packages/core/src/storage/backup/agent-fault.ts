@@ -1,0 +1,21 @@
+/** The jobs that a node's agent is too old for. */
+import { agentSupports } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import type { World } from "../../kernel/world.ts";
+import type { VolumeJobRow } from "../job/state.ts";
+import { findNamedBackup, findSharedOnlyFault } from "./repositories/access.ts";
+
+/** Why the node's agent cannot do the job, or null. */
+export const findAgentFault = (world: World, job: VolumeJobRow, node: string): string | null =>
+  findSharedOnlyFault(world, job, node) ?? findFirstPartFault(world, job, node);
+
+/**
+ * An agent without `capturesInPasses` lists the first of a backup's two parts as a backup with the consistency `none`, and would restore it
+ * alone (docs/internals/storage/capture.md#in-the-repository). The catalog cannot tell that from a backup of live files.
+ */
+function findFirstPartFault(world: World, job: VolumeJobRow, node: string): string | null {
+  if (!supports(world, "capturesInPasses") || agentSupports(world, node, "capturesInPasses")) return null;
+  const backup = findNamedBackup(world, job);
+  if (backup?.consistency !== "none") return null;
+  return `backup ${backup.id} may have a second part, which the agent of ${node} is too old to read; upgrade it`;
+}
