@@ -13,6 +13,7 @@ import type { BackupFile } from "@aether/core/internal/storage/job/backup-path";
 import { awaitsReaderStep } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
+import { sharedRepository } from "@aether/core/internal/storage/job/repository-names";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { folderDriver } from "../drivers/folder.ts";
@@ -197,6 +198,16 @@ describe.skipIf(!canRun)("a folder that is read in passes", { timeout: 120_000 }
     ]);
     expect([await upkeep(), node.countSnapshots()]).toMatchObject([[{ id: dumped, consistency: "frozen" }], 2]);
     expect(sh("cat dump file", await restoreCopy(node, dumped, { tenant }))).toBe("dumped\nold\n");
+  });
+
+  it("keeps a backup's first part while its second cannot be read", async () => {
+    const node = await setUpChanges();
+    const backup = idOf(await node.run({ kind: "backup" }));
+    // Another job of the round has checked the repository before the store began to fail.
+    const round = { checked: [sharedRepository], prunedLater: [] };
+    sh(`find . -path '*/snapshots/*' -name '${backup}*' -exec sh -c 'chmod u+w "$0"; echo unreadable >"$0"' {} ';'`, node.folder);
+    await node.run({ kind: "verify", upkeep: true }, { round });
+    expect(node.countSnapshots()).toBe(2);
   });
 
   it(

@@ -249,6 +249,11 @@ export class Restic {
     return storedIn(await this.run(["snapshots", "--json", "--no-lock", ...filter]));
   }
 
+  /** The whole ids of all snapshots, also of those that cannot be read. */
+  async listSnapshotIds(): Promise<readonly string[]> {
+    return (await this.run(["list", "snapshots", "--no-lock", "--quiet"])).match(/[0-9a-f]{64}/g) ?? [];
+  }
+
   /** `{mac, encrypt}` (restic's design document, "Keys, Encryption and MAC"). */
   async readMasterKey(): Promise<{ readonly mac: unknown; readonly encrypt: string }> {
     const { mac, encrypt } = parseMessage(await this.run(["cat", "masterkey", "--no-lock", "--quiet"]));

@@ -119,8 +119,14 @@ async function forgetLoneParts(job: Job): Promise<void> {
   const { volume, vm, tenant, cluster } = job.order;
   if (vm !== undefined) return;
   const restic = await job.restic();
-  const lone = listLoneParts(await restic.listSnapshots("--tag", `cluster=${cluster}`), hostOf(volume, tenant));
-  if (lone.length > 0) await restic.run(["forget", ...lone.map(({ id }) => id)]);
+  const snapshots = await restic.listSnapshots();
+  const own = snapshots.filter(({ tags }) => tags.get("cluster") === cluster);
+  const lone = listLoneParts(own, hostOf(volume, tenant));
+  if (lone.length === 0) return;
+  // restic passes over a snapshot that it cannot read. Its other part then looks lone, and to forget that would lose a whole backup.
+  const read = new Set(snapshots.map(({ id }) => id));
+  const hasReadAll = (await restic.listSnapshotIds()).every((id) => read.has(id));
+  if (hasReadAll) await restic.run(["forget", ...lone.map(({ id }) => id)]);
 }
 
 async function forget(job: Job, backups: readonly Stored[]): Promise<void> {
