@@ -251,7 +251,7 @@ export class Restic {
 
   /** The whole ids of all snapshots, also of those that cannot be read. */
   async listSnapshotIds(): Promise<readonly string[]> {
-    return (await this.run(["list", "snapshots", "--no-lock", "--quiet"])).match(/[0-9a-f]{64}/g) ?? [];
+    return (await this.run(["list", "snapshots", "--no-lock", "--quiet"])).match(/^[0-9a-f]{64}$/gm) ?? [];
   }
 
   /** `{mac, encrypt}` (restic's design document, "Keys, Encryption and MAC"). */
