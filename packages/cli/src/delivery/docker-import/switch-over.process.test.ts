@@ -91,7 +91,7 @@ describe.skipIf(!canRunSshd() || spawnSync("rsync", ["--version"]).status !== 0)
     const volume = volumeFolder(folder, copy.id);
     sh(volume, "echo old >rows");
     let isStarted = false;
-    const docker = { stop: () => sh(folder, "mv other moved"), start: () => (isStarted = true) };
+    const docker = { stop: () => sh(folder, "mv other moved"), start: async () => (isStarted = true) };
     await expect(importWith([copy], docker)).rejects.toThrow(/other was not filled: .*No such file/);
     expect(isStarted).toBe(true);
     expect(sh(volume, "ls -A; cat rows")).toBe("rows\nold");
