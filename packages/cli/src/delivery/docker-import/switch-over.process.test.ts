@@ -76,7 +76,8 @@ describe.skipIf(!canRunSshd() || spawnSync("rsync", ["--version"]).status !== 0)
     mkdirSync(data);
     sh(data, "mkdir base; echo rows >base/1; ln base/1 hard; echo old >gone; echo 1111 >mapped; ln -s /etc link");
     sh(data, "chown -hR 999:998 .; chmod 2750 base; chmod 700 .; echo b >../b.ini");
-    // A write through a mapping changes neither size nor time.
+    // The file has been written since every flush. A further write through its mapping then changes neither size nor time.
+    sh(data, "touch -d '1 hour' mapped");
     const lastWrites = "rm gone; echo new >base/2; touch -r mapped ../time; echo 2222 1<>mapped; touch -r ../time mapped";
     const copies = [copyOf("data", data), copyOf("file", join(folder, "b.ini"), "app.ini")];
     await importWith(copies, { stop: () => sh(data, lastWrites) });
