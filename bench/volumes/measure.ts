@@ -47,8 +47,7 @@ export async function measureVolumes(stage: Stage): Promise<VolumesData> {
       },
       restore: {
         ours: () => site.aether("volume", "restore", volume, "--yes"),
-        byHand: () =>
-          site.shell("restic restore latest --target new && sync -f new && mv copy old && mv new copy && rm -rf old"),
+        byHand: () => site.shell("restic restore latest --target new && sync -f new && mv copy old && mv new copy && rm -rf old"),
       },
     };
     for (const step of ["backup", "restore"] as const)
