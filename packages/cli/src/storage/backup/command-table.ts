@@ -14,6 +14,9 @@ interface SubjectCommands {
   readonly load: () => Promise<{ readonly runVerb: (verb: Verb) => Run }>;
 }
 
+/** The flags that say how a command runs, and not what it does. */
+export const generalFlags = ["yes", "detach", "timeout"];
+
 export const following = [detach, timeout("how long to follow the job (default 24h); it goes on afterwards")];
 export const recursive: Flag = { name: "recursive", short: "r", kind: "switch", about: "also what the folders hold" };
 
@@ -60,4 +63,4 @@ export function defineBackupCommands({ noun, argument, help, load }: SubjectComm
 }
 
 /** These end the list of flags. */
-const isGeneral = ({ name }: Flag): boolean => ["yes", "detach", "timeout"].includes(name);
+const isGeneral = ({ name }: Flag): boolean => generalFlags.includes(name);

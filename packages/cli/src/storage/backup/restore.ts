@@ -9,21 +9,20 @@ import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { checkedSnapshot } from "./api.ts";
 import { prepareWait } from "./await-users.ts";
+import { generalFlags } from "./command-table.ts";
 import { formatRestoredSecrets } from "./secrets-text.ts";
 import type { Restore, RestoreWork, Subject, SubjectKind } from "./subject.ts";
 import { carryOut } from "./work.ts";
-
-const general = ["yes", "detach", "timeout"];
 
 /**
  * The sources besides a backup, each with the only flags that it takes. To ignore another, such as `--as`, would replace data that was to
  * stay as it is.
  */
 const flagsOfSources = {
-  undo: general,
-  "accept-partial": general,
-  snapshot: [...general, "keep-definition"],
-  aside: general,
+  undo: generalFlags,
+  "accept-partial": generalFlags,
+  snapshot: [...generalFlags, "keep-definition"],
+  aside: generalFlags,
 };
 
 /** The flags that each of these does not take. */
