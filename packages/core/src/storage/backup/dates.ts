@@ -18,7 +18,6 @@ const toleranceMs = 600_000;
 export function inOrderOfAge(listed: readonly Backup[], known: readonly Backup[], now: number): readonly Backup[] {
   const madeAt = new Map<string, number>();
   let latest = now;
-  // Only the job that makes a backup tells its size.
   for (const { id, at } of known.filter(isMadeHere).toReversed()) {
     latest = Math.min(at, latest - 1);
     madeAt.set(id, latest);

@@ -26,7 +26,6 @@ export function ownerTerms(world: World, { volume, task, tenant }: VolumeJobRow)
   const [application] = ownerNamesOf(world, source) ?? [];
   if (application === undefined) return {};
   const formerNames = listDataOwnerNames(world, application, tenant).filter((name) => name !== application);
-  // Only the job that makes a backup tells its size.
   const firstBackup = catalogOf(world, source).backups.find(isMadeHere)?.id;
   const formerFullNames = listFormerFullNames(world, source);
   const names = [...formerFullNames.map(({ name }) => name), fullNameOfPart(world, source) ?? source];
