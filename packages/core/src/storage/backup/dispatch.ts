@@ -296,7 +296,7 @@ export function buildBidRequest(world: World, { row }: VolumeJob): { reservation
 function withRestoredSize<Disk extends { readonly sizeBytes: number }>(world: World, { task }: VolumeJobRow, disk: Disk): Disk {
   if (disk.sizeBytes > 0 || task.kind !== "restore") return disk;
   const backup = catalogOf(world, task.from).backups.find(({ id }) => id === task.backup);
-  return { ...disk, sizeBytes: backup?.bytes ?? 0 };
+  return { ...disk, sizeBytes: backup?.bytes ?? backup?.listedBytes ?? 0 };
 }
 
 const roomOf = (disks: readonly (Storage & { readonly sizeBytes: number })[]): Reservation =>

@@ -1,4 +1,6 @@
 /** A restore as a step of the timeline: the real rules and controllers, with nodes that report what the test says. */
+import { buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
+import type { VolumeJob } from "@aether/core/internal/storage/job/state";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { findNewestSet } from "@aether/core/internal/storage/backup/newest";
@@ -9,7 +11,7 @@ import { isOpen, volumeJobs } from "@aether/core/internal/storage/job/state";
 import { planRecovery } from "@aether/core/internal/storage/recovery/plan";
 import { describe, expect, it } from "vitest";
 import type { Market } from "../../workloads/scheduler/testing/market.ts";
-import { ask, id, made, ordered, refusal, report, restore, running } from "./testing/job-market.ts";
+import { ask, id, made, ordered, plain, policy, refusal, report, restore, running } from "./testing/job-market.ts";
 import { blueprint, Shop } from "./testing/shop.ts";
 
 const good = "aaaaaaaa";
@@ -126,6 +128,16 @@ describe("a restore", () => {
       outcome: { backups: [{ ...found, bytes: null, listedBytes: 7 }] },
     });
     expect(showCatalog(market.world, id).backups).toMatchObject([{ ...found, bytes }]);
+  });
+
+  it("into a volume without a size asks for the room of a backup that was only found", async () => {
+    const market = await running();
+    raise(market, 9);
+    await market.run("files", { backup: policy }, { volumes: [{ ...plain, sizeBytes: 0 }] });
+    const backups = [{ id: good, at: 1, consistency: "frozen", bytes: null, listedBytes: 7 }];
+    await report(market, await ask(market, { kind: "list", from: id }), { outcome: { backups } });
+    const job = { row: { volume: "files.0.data", task: { kind: "restore", from: id, backup: good } } } as VolumeJob;
+    expect(buildBidRequest(market.world, job).reservation.diskBytes).toBe(7);
   });
 
   it("of a snapshot has its node note the newest backup in the repository", async () => {
