@@ -12,6 +12,7 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import type { Difference } from "../capture/changes.ts";
 import type { FirstPass } from "../capture/first-pass.ts";
 import { FolderCapture, type Captured, type CaptureSetting } from "../capture/folder-capture.ts";
+import { secondPartIn } from "../capture/parts.ts";
 import { inFolder, inFolderWithoutLinks, type Inode } from "../capture/tree.ts";
 import { mayBeInMemory } from "../drivers/in-memory.ts";
 import { diskOf, hasDisk } from "../drivers/limited-folder.ts";
@@ -55,9 +56,9 @@ export async function withCapture(
   const ownDisk = hasDisk(place) ? diskOf(place) : undefined;
   let inside: string | undefined;
   async function chooseFolder(bytes: number): Promise<string> {
-    if (ownDisk === undefined || bytes < clonedBytesMin) return join(scratch, "second");
+    if (ownDisk === undefined || bytes < clonedBytesMin) return secondPartIn(scratch);
     const { freeBytes, totalBytes } = await roomIn(place);
-    if (freeBytes < 2 * reserveOf(totalBytes)) return join(scratch, "second");
+    if (freeBytes < 2 * reserveOf(totalBytes)) return secondPartIn(scratch);
     inside = clonesOf(ownDisk);
     return join(inside, randomUUID());
   }

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import type { FolderCapture } from "../capture/folder-capture.ts";
-import { dropRemoved, joinParts } from "../capture/parts.ts";
+import { dropRemoved, joinParts, secondPartIn } from "../capture/parts.ts";
 import { inFolder, listInodes, runIn } from "../capture/tree.ts";
 import { noSnapshot } from "../drivers/content.ts";
 import { copyTree, FolderContent } from "../drivers/folder-content.ts";
@@ -84,7 +84,7 @@ async function copyInPasses(job: Job, capture: FolderCapture, data: string, scra
     },
   });
   await dropRemoved(first, removed, job.signal);
-  const second = join(scratch, "second");
+  const second = secondPartIn(scratch);
   // The changes may lie in the volume's own file system, and a rename cannot leave that.
   if (folder !== second) await job.withRoom((signal) => copyTree(folder, second, AbortSignal.any([job.signal, signal])));
   await joinParts(first, second, data, job.signal);

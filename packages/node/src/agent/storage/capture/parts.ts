@@ -9,6 +9,9 @@ import { slow } from "../drivers/content.ts";
 export const changesName = "changes";
 export const removedName = "removed";
 
+/** Where a capture keeps its second part, unless that has to lie on another file system. */
+export const secondPartIn = (scratch: string): string => join(scratch, "second");
+
 const program = embed(import.meta.url, "./parts.program.ts");
 
 export function formatRemoved(paths: Iterable<string>): Buffer {
