@@ -1,0 +1,80 @@
+/** All that is particular to one kind of database. An engine runs the database's own programs, and speaks no protocol itself. */
+import type { Readable } from "node:stream";
+import type { Database, ReplayTarget } from "@aether/core/internal/storage/database/kinds";
+import type { Execution } from "../../workloads/runtime/runtime.ts";
+
+export interface Engine {
+  /** Whether this is its data folder, and of which version. `folder` is a path on the node. */
+  recognise(folder: string): Promise<Omit<Database, "path"> | null>;
+  /** Why its own programs cannot copy this server, with the remedy, or null. It rejects while the server does not answer. */
+  findObstacle(server: Server): Promise<string | null>;
+  /** Makes a base backup without a pause. The backup holds all of the log that it needs to start. */
+  backUp(server: Server, target: BackupTarget): Promise<void>;
+  /**
+   * What the log has gained since `cursor`, which an earlier call has returned, perhaps on another node or before a restore. The server keeps
+   * its log from then on until `releaseLog`, but at most `retainedBytesMax` of it.
+   */
+  readLog(server: Server, cursor: string | null, retainedBytesMax: number): Promise<LogChanges>;
+  /** The repository has the log up to `cursor`. */
+  releaseLog(server: Server, cursor: string): Promise<void>;
+  /** Nobody copies the log any more, so the server keeps none for that. */
+  stopKeepingLog(server: Server): Promise<void>;
+  /** Turns a downloaded base backup into data that the service can start on. With `log` it first replays that. */
+  prepare(stage: Stage, log: { readonly folder: string; readonly target: ReplayTarget } | null): Promise<void>;
+}
+
+/** The programs of a database's image or host, and data that they can reach. */
+export interface Workplace {
+  readonly database: Database;
+  /** The data folder, as the agent may open it and as the programs see it. */
+  readonly folder: { readonly onNode: string; readonly inside: string };
+  /** The service's variables, with the values of secrets. They go into no command line, log or error. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** The programs run as the owner of the data folder. */
+  readonly exec: (command: readonly string[]) => Promise<Execution>;
+  readonly signal: AbortSignal;
+}
+
+/** A running instance. Its programs reach the server by the local socket. */
+export type Server = Workplace;
+
+/** Data that no instance has yet. Its programs run beside the instance, without a network. */
+export interface Stage extends Workplace {
+  /** The service's command, whose options may be needed to open the data. */
+  readonly command: readonly string[];
+  readonly reportStep: (step: string) => void;
+}
+
+/** A range of one of the log's files. The files only grow, so a range that was read once never changes. */
+export interface LogRange {
+  /** A plain file name, which the file also has in the folder that `prepare` gets. */
+  readonly name: string;
+  /** Where the agent reads it. */
+  readonly path: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface LogChanges {
+  /**
+   * `continues`: the ranges follow the cursor. `forks`: the data has left the cursor's history at `forkedAt`, by a restore or a promotion,
+   * and no log is missing. `begins`: nothing connects the ranges with the cursor, so only a new base backup makes them useful.
+   */
+  readonly link: { readonly kind: "continues" | "begins" } | { readonly kind: "forks"; readonly forkedAt: number };
+  /** In the order of the log. Empty if nothing was written. */
+  readonly ranges: readonly LogRange[];
+  readonly cursor: string;
+  /** Each transaction that was acknowledged up to this time lies before `cursor`. */
+  readonly at: number;
+}
+
+/** An engine calls one of the two `store` functions, once. */
+export interface BackupTarget {
+  /**
+   * Reads the live files of the volume, without those that `excluded` names below the data folder. `finish` then ends the backup, and
+   * writes into `folder` the files that are to be laid over the data folder.
+   */
+  storeLiveFiles(excluded: readonly string[], finish: (folder: string) => Promise<void>): Promise<void>;
+  /** Stores one stream, which `prepare` finds in the data folder under that name. It is discarded unless `exited` resolves with 0. */
+  storeStream(name: string, stream: Readable, exited: Promise<number>): Promise<void>;
+}
