@@ -50,6 +50,13 @@ export interface Holders {
   readonly reclaims?: true;
   /** The replica is to report `lacksRoom`: whether it could not unpack its copy now. Level 9. */
   readonly asksForRoom?: true;
+  /** The replica is a database's standby (../standby/order.ts): no copies come, and a promotion takes the standby's data. Level 9. */
+  readonly hasStandby?: true;
+  /**
+   * Former primaries whose data holds nothing acknowledged that the primary lacks. Such a node sets nothing aside and reports no leftovers
+   * once the data is gone. It may make the next standby of that data, and otherwise deletes it by `superseded`. Level 9.
+   */
+  readonly obsoleteOn?: readonly string[];
 }
 
 /** The first frame of a stream between a primary and its replica. `index` is that of the volume's order. */
