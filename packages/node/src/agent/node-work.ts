@@ -3,14 +3,13 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Duplex } from "node:stream";
 import type { BackupRequest, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
-import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
-import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
+import type { Announcement, BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
 import type { WebSocket } from "ws";
 import { Meter } from "./workloads/bid/meter.ts";
 import type { Needs } from "./workloads/bid/needs.ts";
-import { summariseHardwareHealth, reservedIn } from "./workloads/bid/offer.ts";
+import { answerAuction } from "./workloads/bid/answer.ts";
 import { Risks } from "./workloads/bid/risks.ts";
 import { NodeLogs } from "./workloads/logs/node-logs.ts";
 import type { LazyMigrations } from "./workloads/migration/lazy-migrations.ts";
@@ -47,6 +46,7 @@ import { Runtimes } from "./workloads/runtime/list.ts";
 import { evictSquatters } from "./workloads/resources/evict-squatters.ts";
 import { hasOwnInterface } from "./workloads/runtime/own-interface.ts";
 import type { ExecRequest, Execution, Task } from "./workloads/runtime/runtime.ts";
+import { lazyBeside, removeLeftBeside } from "./workloads/resources/lazy-beside.ts";
 import { logName } from "./workloads/runtime/shim.ts";
 import type { StreamEnd } from "./workloads/streams/stream-end.ts";
 import { emptyView, ownView } from "./link/view.ts";
@@ -97,6 +97,7 @@ export class NodeWork implements Work {
     await NodeVolumes.mount(o.folder.path);
     const store = new TaskStore(o.folder);
     const runtimes = new Runtimes(o.folder.path);
+    await removeLeftBeside(o.folder.path, runtimes);
     const stored = await store.load((id) => runtimes.launcher.remove(store.placeOf(id)));
     const work = new NodeWork(o, store, runtimes, stored);
     await work.#deadman.open(stored.leaseUntil);
@@ -138,7 +139,8 @@ export class NodeWork implements Work {
     this.logs = new NodeLogs(options.folder.path, (id, assignment) => store.label(id, assignment));
     const hasInterfaces = (): boolean => this.#supervisor.tasks.some(hasOwnInterface);
     this.network = new LazyNetwork({ ...options, hasInterfaces, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
-    const ofNode = { ...options, dataDir: options.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
+    const ofRuntimes = { runtimes, launcher: runtimes.launcher, openBeside: lazyBeside(options, runtimes) };
+    const ofNode = { ...options, ...ofRuntimes, dataDir: options.folder.path, view: () => this.#view };
     this.#findLinks = lazyLinks({ ...ofNode, network: this.network });
     this.#volumes = new NodeVolumes({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
     runtimes.tryNetwork = this.network.tryInterface;
@@ -172,8 +174,7 @@ export class NodeWork implements Work {
     this.#deadman = new Deadman({ ...ofNode, setting: options.watchdog ?? "off", supervisor: () => this.#supervisor });
     runtimes.launcher.guardOf = this.#deadman.guardOf;
     this.#jobs = new LazyJobs({
-      ...options,
-      launcher: runtimes.launcher,
+      ...ofNode,
       driver: runtimes.driver,
       tasks: () => this.#supervisor.tasks,
       exec: (id, request) => this.exec(id, request),
@@ -291,14 +292,9 @@ export class NodeWork implements Work {
     if (!this.#moves.accept(ws, order.migration)) this.#migrations?.accept(ws, order);
   }
 
-  async bid(announcement: Announcement, withinMs: number): Promise<BidAnswer> {
-    if (announcement.v !== bidVersion) throw new Error(`this agent bids by version ${bidVersion} of the formula`);
-    const needs = announcement.requests.flatMap((request) => request.needs);
-    const [probed, pools] = await Promise.all([this.#needs.lacks(needs, withinMs / 2), this.pools.offer(needs, withinMs / 2)]);
-    const lacks = await this.#risks.lacks(announcement.requests, probed);
-    const offer = { ...this.meter.readOffer(), ...pools, ...summariseHardwareHealth(this.#options.sensors()) };
-    const limits = ownView(this.#view, this.#options.node)?.limits ?? {};
-    return buildBidAnswer(announcement, { offer, reserved: reservedIn(this.#view, this.#options.node), limits }, lacks);
+  bid(announcement: Announcement, withinMs: number): Promise<BidAnswer> {
+    const parts = { needs: this.#needs, risks: this.#risks, meter: this.meter, pools: this.pools };
+    return answerAuction({ ...this.#options, ...parts, view: () => this.#view }, announcement, withinMs);
   }
 
   cpuOf(workloads: readonly string[]): CpuAnswer {

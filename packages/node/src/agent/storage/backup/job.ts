@@ -5,6 +5,7 @@ import type { AgentFolder } from "../../folder.ts";
 import type { ArtifactCache } from "../../workloads/artifacts/cache.ts";
 import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import type { DataNotes } from "../drivers/data-notes.ts";
+import type { OpenBeside } from "../../workloads/runtime/beside.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { DiskDriver, ExecRequest, Execution, Task } from "../../workloads/runtime/runtime.ts";
 import type { Reader } from "./reader.ts";
@@ -16,6 +17,7 @@ export interface Instances {
   readonly launcher: Pick<Launcher, "locate">;
   readonly exec: (task: string, request: ExecRequest) => Promise<Execution>;
   readonly fillCommand: (task: Task, command: readonly string[]) => Promise<readonly string[]>;
+  readonly openBeside: OpenBeside;
   readonly logFile: (task: string) => string | undefined;
 }
 

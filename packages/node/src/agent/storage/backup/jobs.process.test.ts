@@ -102,6 +102,7 @@ class Node {
       tasks: () => (this.isRunning ? [task as Task] : []),
       exec: (_task, { command }) => execute({ command, environment: process.env, cwd: this.folder }),
       fillCommand: async (_task, command) => command,
+      openBeside: () => Promise.reject(new Error("this test has no service")),
       logFile: () => join(this.folder, "log"),
       fetchSecrets: (paths) =>
         Promise.resolve(paths.map((path) => ({ value: Buffer.from(this.secrets[path] ?? "").toString("base64") }))),

@@ -47,6 +47,7 @@ async function startNode(maxPauseMs: number, mounted = names) {
     ],
     exec: () => Promise.reject(new Error("there are no hooks")),
     fillCommand: async (_task, command) => command,
+    openBeside: () => Promise.reject(new Error("this test has no service")),
     logFile: () => undefined,
     artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },
     fetchSecrets: (paths) => Promise.resolve(paths.map(() => ({ value: btoa("password") }))),

@@ -19,6 +19,7 @@ import { removedFolderName } from "../logs/kept-logs.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { TaskRecord } from "../tasks/ports.ts";
+import { removeLeftBeside } from "./lazy-beside.ts";
 import { TaskStore } from "./task-store.ts";
 import { volumesFolder } from "../../storage/drivers/folder.ts";
 import { unmountVolumes } from "../../storage/drivers/limited-folder.ts";
@@ -42,6 +43,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
     await runtime.stop(task, Math.min(task.template.stop.graceMs, longestMs));
     if (how !== "halt") await runtime.remove(task);
   };
+  await removeLeftBeside(folder.path, runtimes);
   await new ProxyFolder(folder.path).clear();
   const { records } = await store.load(kill);
   const ends = records.map((record) => end(record));

@@ -171,7 +171,8 @@ async function unpackArtifact(task: Task, signal: AbortSignal | undefined): Prom
 }
 
 /** Wraps the program of a task with an interface. `nsenter` has an absolute path, because PATH may be the workload's. */
-function inNetwork({ network }: Task, program: Program): Program {
+function inNetwork({ network, isOffline }: Task, program: Program): Program {
+  if (isOffline) return { ...program, command: ["/usr/bin/unshare", "--net", "--", ...program.command] };
   if (network?.namespace === undefined) return program;
   return { ...program, command: ["/usr/bin/nsenter", `--net=${network.namespace}`, "--", ...program.command] };
 }

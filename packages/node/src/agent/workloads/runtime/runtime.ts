@@ -40,6 +40,8 @@ export interface Task extends NodeAssignment {
     /** Only a stored task has it. The links in its working folder lead to the task's own paths, and not to these. */
     readonly mayMeetOlderAgent?: boolean;
   };
+  /** It has no network but a loopback of its own: see beside.ts. */
+  readonly isOffline?: true;
   /** How its latest start was joined to the private network. */
   readonly network?: TaskNetwork;
   /** With `network_of`: the run whose network its latest start has joined. */

@@ -86,6 +86,7 @@ export function portsOf(setting: JobSetting): JobPorts {
     log: { info: () => undefined, warn: () => undefined },
     launcher: { locate: () => ({ cgroups: [], mark: "", pid: instance()?.pid, start: 0 }) },
     fillCommand: async (_task, command) => command,
+    openBeside: () => Promise.reject(new Error("this test has no service")),
     exec: (_task, { command }) => execute({ command, environment: process.env, cwd: folder }),
     logFile: () => undefined,
     artifacts: { fetch: (digest) => Promise.resolve(join(folder, digest)) },

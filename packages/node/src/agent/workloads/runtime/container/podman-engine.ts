@@ -56,7 +56,7 @@ export class PodmanEngine implements Engine {
   }
 
   async prepare(task: Task): Promise<void> {
-    await this.#networks.options(task);
+    if (task.isOffline !== true) await this.#networks.options(task);
   }
 
   async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
@@ -127,6 +127,7 @@ export class PodmanEngine implements Engine {
   }
 
   async #networkOptions(task: Task): Promise<readonly string[]> {
+    if (task.isOffline) return ["--network=none"];
     if (task.template.container?.hostNetwork === true) return ["--network=host"];
     if (task.networkOwner !== undefined) return sharedNetworkOptions(task.networkOwner);
     const namespace = task.network?.namespace;

@@ -74,6 +74,7 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
 
 /** For a container in Docker's own network. Docker refuses all of this for one that shares a holder's. */
 function buildNetwork(task: Task): { readonly config: object; readonly host: object } {
+  if (task.isOffline) return { config: {}, host: { NetworkMode: "none" } };
   if (task.networkOwner !== undefined)
     return { config: {}, host: { NetworkMode: `container:${containerName(task.networkOwner)}` } };
   const names = { Dns: listNameservers(task), ExtraHosts: listHostEntries(task) };

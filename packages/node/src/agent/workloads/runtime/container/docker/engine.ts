@@ -81,7 +81,7 @@ export class DockerEngine implements Engine {
     // Only volumes are refused, so that an upgrade stops none of the node's other containers.
     if (task.template.volumes.length > 0 && (await readDaemon()).DockerRootDir?.startsWith("/var/snap/") === true)
       throw new Error("Docker as a snap cannot reach the node's volumes; install podman, or the package docker.io");
-    await readSubnets(task.tenant);
+    if (task.isOffline !== true) await readSubnets(task.tenant);
   }
 
   async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
