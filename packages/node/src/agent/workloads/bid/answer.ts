@@ -1,7 +1,7 @@
 /** Asks the parts of a node what it can offer, and answers an auction. */
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
-import type { View } from "../ports.ts";
+import type { View } from "../../ports.ts";
 import { ownView } from "../../link/view.ts";
 import type { StoragePools } from "../../storage/pools/storage-pools.ts";
 import type { Meter } from "./meter.ts";
