@@ -16,8 +16,11 @@ export interface Job {
   readonly after?: string;
 }
 
-/** A test with a cluster waits for a third of its time, so two cores carry three. Emulated machines miss deadlines beside others. */
-export const costs = { light: 0.5, cluster: 1, core: 1.5, alone: Infinity } as const;
+/**
+ * A test with a cluster waits for a third of its time, so two cores carry three. The unit tests of `npm test` wait for half of theirs.
+ * Emulated machines miss deadlines beside others.
+ */
+export const costs = { light: 0.5, quick: 0.75, cluster: 1, core: 1.5, alone: Infinity } as const;
 
 /** The linter computes all types for its own rules, so it reports the compiler's errors too. Each file is under its nearest tsconfig.json. */
 export const lintArguments = ["node_modules/oxlint/bin/oxlint", "--type-check"];
@@ -82,7 +85,7 @@ export function makeJobs(
 /** Most unit tests of the slow suites only compute. Those of the first suite also wait for sockets, timers and programs. */
 function costOf(suite: Suite, kind: Job["kind"]): number {
   if (kind === "process") return costs[suite.cost ?? "cluster"];
-  return suite.when === "first" ? costs.cluster : costs.core;
+  return suite.when === "first" ? costs.quick : costs.core;
 }
 
 /**
@@ -103,7 +106,7 @@ function splitIntoBatches(
       last.push(file);
     } else {
       batches.push([file]);
-      if (suite.when === "first") limitSeconds = Math.max(batchSeconds, sumSeconds(files.slice(index)) / workers);
+      if (suite.when === "first") limitSeconds = Math.max(batchSeconds, sumSeconds(files.slice(index)) / (workers / costs.quick));
     }
   }
   return batches;

@@ -137,7 +137,7 @@ function planSuite(suite: Suite): SuiteRun {
 
 function formatPlan({ suite, jobs }: SuiteRun): string {
   const minutes = (estimateSeconds(jobs, workers) / 60).toFixed(1);
-  return `${suite.name.padEnd(19)}${String(jobs.flatMap(({ parts }) => parts).length).padStart(4)} files ${minutes.padStart(5)} min  ${suite.about}`;
+  return `${suite.name.padEnd(22)}${String(jobs.flatMap(({ parts }) => parts).length).padStart(4)} files ${minutes.padStart(5)} min  ${suite.about}`;
 }
 
 async function runSuites(): Promise<void> {

@@ -41,7 +41,7 @@ export function formatSummary(mode: string, runs: readonly SuiteRun[], results: 
   const sections: readonly Section[] = [
     [
       "Other suites, not run. `npm run test:all -- SUITE` runs one",
-      mode === "quick" ? notDue.map(({ name, about }) => `${name.padEnd(19)}${about}`) : [],
+      mode === "quick" ? notDue.map(({ name, about }) => `${name.padEnd(22)} ${about}`) : [],
     ],
     [
       "Not run, because their subjects have not changed since they passed",

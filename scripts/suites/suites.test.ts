@@ -101,7 +101,7 @@ it("unit tests run in batches, process tests one by one, the longest first and a
 it("the first suite has few batches, which get shorter, and still one for each worker", () => {
   const seconds = Object.fromEntries(Array.from({ length: 90 }, (_, index) => [`${index}.test.ts`, 10]));
   const batchesFor = (workers: number) => makeJobs({ ...suite, when: "first" }, Object.keys(seconds), seconds, false, workers);
-  expect(batchesFor(3).map((batch) => batch.seconds)).toEqual([300, 200, 130, 90, 90, 90]);
+  expect(batchesFor(3).map((batch) => batch.seconds)).toEqual([220, 170, 120, 90, 90, 90, 90, 30]);
   expect(batchesFor(10)).toHaveLength(10);
 });
 
