@@ -22,6 +22,7 @@ const images = {
   wordpress: ["library/wordpress", "6"],
   mariadb: ["library/mariadb", "10.11"],
   postgres: ["library/postgres", "15"],
+  postgres18: ["library/postgres", "18"],
   redis: ["library/redis", "7"],
   nginx: ["library/nginx", "1.22"],
   gallery: ["example/gallery", "1"],
