@@ -1,0 +1,45 @@
+/** Reads files of a data folder. The database's container controls that folder, so no link below it is followed. */
+import { constants, open, type FileHandle } from "node:fs/promises";
+import type { Database } from "@aether/core/internal/storage/database/kinds";
+import { ifErrno, OpenFolder } from "../../../workloads/runtime/container/filling/open-folder.ts";
+
+const ifAbsent = ifErrno("ENOENT", "ENOTDIR", "ELOOP", "ENXIO");
+
+export async function recognise(folder: string): Promise<Omit<Database, "path"> | null> {
+  const version = /^(\d{1,3}(?:\.\d)?)\n?$/.exec((await readText(folder, "PG_VERSION")) ?? "")?.[1];
+  if (version === undefined) return null;
+  // The folder of each single database has a PG_VERSION too.
+  const hasControlFile = await withFile(folder, "global/pg_control", async () => true);
+  return hasControlFile === true ? { engine: "postgresql", version } : null;
+}
+
+/** It resolves with undefined if `path` leads to no plain file. */
+export function withFile<T>(folder: string, path: string, work: (file: FileHandle) => Promise<T>): Promise<T | undefined> {
+  const steps = path.split("/");
+  const name = steps.pop() ?? "";
+  const inParent = async (parent: OpenFolder): Promise<T | undefined> => {
+    const file = await open(parent.at(name), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    try {
+      return (await file.stat()).isFile() ? await work(file) : undefined;
+    } finally {
+      await file.close();
+    }
+  };
+  return withFolder(folder, steps, inParent).catch(ifAbsent);
+}
+
+/** The caller answers for the path of `folder` itself, which may be that of a descriptor. */
+export const withFolder = <T>(folder: string, steps: readonly string[], work: (found: OpenFolder) => Promise<T>): Promise<T> =>
+  OpenFolder.use(`${folder}/.`, (top) => top.below(steps, false, work));
+
+/** Fewer bytes if the file ends before. */
+export function readBytes(folder: string, path: string, from: number, bytes: number): Promise<Buffer | undefined> {
+  return withFile(folder, path, async (file) => {
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(bytes), 0, bytes, from);
+    return buffer.subarray(0, bytesRead);
+  });
+}
+
+/** Of a small file, with one character for each byte. */
+export const readText = async (folder: string, path: string): Promise<string | undefined> =>
+  (await readBytes(folder, path, 0, 2 ** 20))?.toString("latin1");

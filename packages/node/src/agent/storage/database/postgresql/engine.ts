@@ -1,0 +1,15 @@
+/** PostgreSQL 13 and later (docs/internals/storage/databases.md#postgresql). */
+import type { Engine } from "../engine.ts";
+import { recognise } from "./data-folder.ts";
+
+const notYet = () => Promise.reject(new Error("this agent cannot copy PostgreSQL"));
+
+export const postgresql: Engine = {
+  recognise,
+  findObstacle: async () => "this agent cannot copy PostgreSQL",
+  backUp: notYet,
+  readLog: notYet,
+  releaseLog: notYet,
+  stopKeepingLog: notYet,
+  prepare: notYet,
+};
