@@ -57,6 +57,12 @@ export const suites: readonly Suite[] = [
     ],
   },
   {
+    name: "databases",
+    about: "base backups, logs and restores of real databases",
+    process: ["packages/node/src/agent/storage/database"],
+    covers: domains("storage"),
+  },
+  {
     name: "workloads",
     about: "processes, volumes, secrets, artifacts and tenants on real agents",
     process: [
