@@ -13,9 +13,9 @@ const names = (some: readonly { readonly path: readonly string[] }[]) => some.ma
 const isPlural = (word = ""): boolean => /(?<!s|u|^chassi|^tl)s$/.test(word);
 
 describe("the grammar", () => {
-  it("has at most 50 words at the top, each under one heading", () => {
+  it("has at most 51 words at the top, each under one heading", () => {
     const top = nextWords([], commands, groups);
-    expect(top.filter((word) => !ofGuide.test(word)).length).toBeLessThanOrEqual(50);
+    expect(top.filter((word) => !ofGuide.test(word)).length).toBeLessThanOrEqual(51);
     expect(
       listHeadings(commands, groups)
         .flatMap(([, words]) => words)

@@ -541,6 +541,10 @@ export const clientRoutes = {
     create: "POST /v1/application-copies/{name}",
     get: "GET /v1/application-copies/{name}",
   },
+  databases: {
+    list: "GET /v1/databases",
+    get: "GET /v1/databases/{id}",
+  },
   alertRules: {
     list: "GET /v1/alert-rules",
     set: "PUT /v1/alert-rules/{name}",
@@ -758,6 +762,7 @@ export interface DeclaredGroups {
   proposals: typeof import("../sources/proposal/routes.ts").proposalRoutes;
   trustRules: typeof import("../identity/pipeline/routes.ts").trustRuleRoutes;
   applicationCopies: typeof import("../delivery/app-copy/routes.ts").appCopyRoutes;
+  databases: typeof import("../storage/database/routes.ts").databaseRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;

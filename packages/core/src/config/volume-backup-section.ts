@@ -1,4 +1,5 @@
 /** The keys of `[volume_backup]` in the cluster file. They are those of a workload's `[backup]`, whose rules check their values. */
+import * as Schema from "effect/Schema";
 import * as is from "./cluster-values.ts";
 import { key } from "./toml/keys.ts";
 
@@ -52,6 +53,12 @@ export const volumeBackup = is.struct({
     "10",
     String(volumeBackupDefaults.verify_percent),
     "The share of each repository that is read back after its backups.",
+  ),
+  restore_window: key(
+    is.optional({ type: "text", schema: Schema.Union([Schema.String, Schema.Literal(false)]), rule: "a time, or false" }),
+    '"14d"',
+    "7d",
+    "How far back a database can return to any second. With `false` its log is not copied, and it is backed up as any folder.",
   ),
 });
 export type VolumeBackupSection = typeof volumeBackup.Type;

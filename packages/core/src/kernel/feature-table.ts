@@ -43,6 +43,7 @@ export const featureTable = {
     level: 9,
     title: "failovers of all volumes of an instance or none, and warnings of too little room for them",
   },
+  databases: { level: 9, agents: true, title: "databases that return to any second" },
   drainedVolumes: { level: 9, title: "drains that move volumes" },
   applicationCopies: { level: 9, title: "copies of an application with its data" },
   secretReads: { level: 9, title: "readings of a secret's value" },

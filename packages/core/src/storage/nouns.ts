@@ -1,11 +1,12 @@
 import type { Domain } from "../kernel/domain.ts";
 import { vmSnapshot, volumeCatalog, volumeJob } from "./backup/nouns.ts";
+import { database } from "./database/database.ts";
 import { volumeJobGrant } from "./job/grant.ts";
 import { keptBackupsNoun } from "./kept-backups/kept-backups.ts";
 import { backupRepository } from "./backup/repositories/noun.ts";
 import { volume } from "./volume/volume.ts";
 
 export const storageDomain: Domain = {
-  nouns: [volume, volumeJob, volumeCatalog, vmSnapshot, keptBackupsNoun, backupRepository],
+  nouns: [volume, volumeJob, volumeCatalog, vmSnapshot, keptBackupsNoun, backupRepository, database],
   secretGrants: [volumeJobGrant],
 };

@@ -181,6 +181,7 @@ export class Agent {
       volumeUsage = [],
       volumeFaults = [],
       logSinks = [],
+      foundDatabases = [],
     } = this.#ports.work?.observe() ?? {};
     if (running.length >= manyWorkloads) this.#pauseReports(running.length / 2);
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
@@ -213,6 +214,7 @@ export class Agent {
       ...(poolFaults.length > 0 && { poolFaults }),
       ...(volumeUsage.length > 0 && { volumeUsage }),
       ...(levelSupports(this.#featureLevel, "guardedVolumes") && volumeFaults.length > 0 && { volumeFaults }),
+      ...(levelSupports(this.#featureLevel, "databases") && foundDatabases.length > 0 && { foundDatabases }),
       ...(logSinks.length > 0 && { logSinks }),
       ...(drbd !== undefined && lacksRestic && { lacksRestic }),
     };

@@ -10,6 +10,7 @@ import type { Work } from "./ports.ts";
 import { workloadsModule } from "./workloads/module.ts";
 import { sshFilterModule } from "./workloads/private-ports/ssh-filter.ts";
 import { factsModule } from "./sites/facts/module.ts";
+import { databaseModule } from "./storage/database/module.ts";
 import { storageModule } from "./storage/module.ts";
 import { volumeUsageModule } from "./storage/volumes/usage-module.ts";
 
@@ -18,6 +19,7 @@ const modules: readonly AgentModule[] = [
   workloadsModule,
   storageModule,
   volumeUsageModule,
+  databaseModule,
   deliveryModule,
   networkModule,
   sshFilterModule,

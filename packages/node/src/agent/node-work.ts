@@ -52,6 +52,7 @@ import type { StreamEnd } from "./workloads/streams/stream-end.ts";
 import { emptyView, ownView } from "./link/view.ts";
 import { StoragePools } from "./storage/pools/storage-pools.ts";
 import { LazyJobs } from "./storage/backup/lazy-jobs.ts";
+import { NodeDatabases } from "./storage/database/node-databases.ts";
 import { LazyMoves } from "./storage/migration/lazy-moves.ts";
 import type { StoredWork, WorkPorts } from "./workloads/tasks/ports.ts";
 import { isLaunched, reasonOf } from "./workloads/tasks/record.ts";
@@ -68,6 +69,7 @@ export class NodeWork implements Work {
   readonly pools: StoragePools;
   readonly logs: NodeLogs;
   readonly runtimes: Runtimes;
+  readonly databases: NodeDatabases;
   readonly #options: NodeWorkOptions;
   readonly #store: TaskStore;
   readonly #findLinks: FindLinks;
@@ -162,22 +164,18 @@ export class NodeWork implements Work {
       allowsUnconfined: () => this.#risks.allowsUnconfined,
       setHosts: async (task) => (await (await runtimes.of(task)).setHosts?.(task)) ?? true,
     });
-    this.privatePorts = new PrivatePorts({
-      ...options,
-      tasks: () => this.#supervisor.tasks,
-      endpoints: this.names.directory.things,
-    });
+    this.privatePorts = new PrivatePorts({ ...options, tasks: this.listTasks, endpoints: this.names.directory.things });
     const secrets = new TaskSecrets(options);
     runtimes.readLogin = (path) => readRegistryLogin(options, path);
     runtimes.keptImages = () => keptImagesOf(this.#view);
     this.#resources = this.#buildResources(secrets);
     this.#deadman = new Deadman({ ...ofNode, setting: options.watchdog ?? "off", supervisor: () => this.#supervisor });
     runtimes.launcher.guardOf = this.#deadman.guardOf;
+    const ofTasks = { ...ofNode, driver: runtimes.driver, tasks: this.listTasks, exec: this.exec.bind(this) };
+    this.databases = new NodeDatabases({ ...ofTasks, environmentOf: (task) => this.#resources.environmentOf(task) });
     this.#jobs = new LazyJobs({
-      ...ofNode,
-      driver: runtimes.driver,
-      tasks: () => this.#supervisor.tasks,
-      exec: (id, request) => this.exec(id, request),
+      ...ofTasks,
+      databases: this.databases,
       fillCommand: (task, command) => this.fillCommand(task, command),
       logFile: (id) => this.logFile(id),
     });

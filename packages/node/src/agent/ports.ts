@@ -69,7 +69,16 @@ export interface Work {
   /** Things ("noun/id") that run or are being started, and the newest state of each thing that has receipts. */
   observe(): Pick<
     Report,
-    "watchdog" | "drbd" | "lacksRestic" | "hasFacts" | "promotions" | "poolFaults" | "volumeUsage" | "volumeFaults" | "logSinks"
+    | "watchdog"
+    | "drbd"
+    | "lacksRestic"
+    | "hasFacts"
+    | "promotions"
+    | "poolFaults"
+    | "volumeUsage"
+    | "volumeFaults"
+    | "logSinks"
+    | "foundDatabases"
   > & {
     readonly running: readonly string[];
     readonly states: Readonly<Record<string, unknown>>;

@@ -7,7 +7,7 @@ import { levelFor } from "../../kernel/features.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { reasonCharsMax } from "../member/events.ts";
-import { volumeFaultsMax } from "./fault-limit.ts";
+import { foundDatabasesMax, volumeFaultsMax } from "./fault-limit.ts";
 import { hostKeyPattern } from "./ssh-host-key.ts";
 
 export const Reason = text(reasonCharsMax);
@@ -91,6 +91,10 @@ export const Report = Schema.Struct({
   ),
   /** Why it cannot delete a volume or set it aside, or that a process has lost its way to one. */
   volumeFaults: Schema.optionalKey(listOf(Schema.Struct({ volume: text(128), why: text(500) }), volumeFaultsMax)),
+  /** The databases in its volumes that its view lacks. Feature level 9. */
+  foundDatabases: Schema.optionalKey(
+    listOf(Schema.Struct({ volume: text(128), engine: text(16), version: text(16), path: text(1_024) }), foundDatabasesMax),
+  ),
   /** The log sinks that are behind with this node's lines, or have missed some. */
   logSinks: Schema.optionalKey(listOf(LogSinkReport, 16)),
   /** The kernel's name of its host, which restic writes into its locks. */

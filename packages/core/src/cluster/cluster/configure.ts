@@ -47,6 +47,8 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
   }
   if (!levelSupports(row.featureLevel, "oneBackupPolicy") && usesMergedRetention(volumeBackupIn(configuration)))
     return refuseFeature("oneBackupPolicy", "keep_all, or a keep_ rule of 0,");
+  if (!levelSupports(row.featureLevel, "databases") && volumeBackupIn(configuration)?.restore_window !== undefined)
+    return refuseFeature("databases", "restore_window");
   if (!levelSupports(row.featureLevel, "dataDisks") && changes.some(({ key }) => key.endsWith(".data_disk")))
     return refuseFeature("dataDisks");
   return (

@@ -7,7 +7,7 @@ export type NameKind = (typeof nameKinds)[number];
 /** The nouns whose ids begin with the id of a service or job. */
 export const nounsByKind = {
   workload: ["access", "app-service", "auction", "deployment", "endpoint", "placement", "routing", "vm-snapshot", "workload"],
-  volume: ["volume", "volume-backup", "volume-job"],
+  volume: ["database", "volume", "volume-backup", "volume-job"],
 };
 
 /** So many fit the line of an HTTP request. */
@@ -51,7 +51,8 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
     "import data|ingress maintenance o(?:n|ff)|app deployment show|app (?:backup|snapshot) [a-z]+|app (?!deployment|access|backup|snapshot)[a-z]+",
     "deploy (?:status|promote|rollback|complete)|rollback|scale",
   ].join("|"),
-  volume: "site replicate|volume (?:job cancel|(?:backup|snapshot) [a-z]+|(?!create|list|job|backup|snapshot)[a-z]+)",
+  volume:
+    "site replicate|database show|volume (?:job cancel|(?:backup|snapshot) [a-z]+|(?!create|list|job|backup|snapshot)[a-z]+)",
 };
 
 /** A full stop after an id ends the sentence. A word before a slash is an application, and so the start of a full name. */

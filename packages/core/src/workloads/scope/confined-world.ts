@@ -58,6 +58,7 @@ import { deployments } from "../../delivery/deployment/state.ts";
 import { hostGrants } from "../host-grant/state.ts";
 import { ownerships } from "../../sources/ownership/state.ts";
 import { catalogs } from "../../storage/backup/state.ts";
+import { databases } from "../../storage/database/state.ts";
 import { secrets } from "../secret/state.ts";
 import { secretVersions } from "../secret-version/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
@@ -127,6 +128,7 @@ const ownedTables: ReadonlyMap<string, Owns> = new Map<string, Owns>([
   [placements.name, ofPlacement],
   [volumes.name, ownsVolume],
   [catalogs.name, ofData],
+  [databases.name, ownsVolume],
   [volumeJobs.name, (world, scope, id) => ofData(world, scope, parentOf(id))],
   [secrets.name, ofSecret],
   [secretVersions.name, ofSecret],

@@ -10,6 +10,7 @@ import { workloads } from "../workload/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Workload } from "../placement/instances.ts";
 import { catalogs } from "../../storage/backup/state.ts";
+import { databases } from "../../storage/database/state.ts";
 import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { auctions } from "../auction/state.ts";
 import { accesses } from "../exec/state.ts";
@@ -18,7 +19,7 @@ import { handoversKnownFrom } from "../../old-data/unrecorded-handovers.ts";
 
 /** Their ids begin with the workload's name. */
 const workloadNouns = new Set(
-  [workloads, auctions, accesses, placements, volumes, volumeJobs, catalogs, vmSnapshots].map(({ name }) => name),
+  [workloads, auctions, accesses, placements, volumes, volumeJobs, catalogs, databases, vmSnapshots].map(({ name }) => name),
 );
 
 export function visibleWorkload(world: World, caller: Pick<Identity, "name">, name: string): Workload | undefined {
@@ -49,10 +50,10 @@ export function historyStartOf(world: World, { row }: Workload): number {
   return Math.max(row.created, row.handedOver?.index ?? 0, handoversKnownFrom(world));
 }
 
-/** The volume that the thing is, or is a job or the catalog of. */
+/** The volume that the thing is, or is a job, the catalog or the database of. */
 function findVolumeId(noun: string, id: string): string | undefined {
   if (noun === volumeJobs.name) return parentOf(id);
-  return noun === volumes.name || noun === catalogs.name ? id : undefined;
+  return [volumes.name, catalogs.name, databases.name].includes(noun) ? id : undefined;
 }
 
 /** One entry may be about many tenants, and a purged workload's name may have been another tenant's. */

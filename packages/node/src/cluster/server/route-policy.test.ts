@@ -58,7 +58,7 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
-        "privateNetwork: refusals; vmRoutes: get; applicationCopies: get; " +
+        "privateNetwork: refusals; vmRoutes: get; applicationCopies: get; databases: list get; " +
         "owners: list get; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
         "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
@@ -80,7 +80,7 @@ describe("role × route", () => {
         "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take takeTemplate remove revert clone; volumeMigrations: plan start get; " +
-        "privateNetwork: refusals check; vmRoutes: get set remove; applicationCopies: create get; " +
+        "privateNetwork: refusals check; vmRoutes: get set remove; applicationCopies: create get; databases: list get; " +
         "owners: list get remove; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
         "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +

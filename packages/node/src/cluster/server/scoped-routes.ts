@@ -17,6 +17,7 @@ const scopedRouteKeys: Readonly<Record<string, readonly string[]>> = {
   artifacts: ["list", "get", "copies", "upload", "append"],
   cluster: ["level"],
   dashboard: ["link", "end", "tunnel"],
+  databases: ["list", "get"],
   deployments: ["list", "get", "traffic", "promote", "pause", "resume", "rollback", "complete"],
   entrances: ["list"],
   feeds: ["events"],

@@ -171,7 +171,7 @@ export function findWitness(world: World, job: VolumeJobRow): string | undefined
   return listUsed(world, job).at(-1) ?? listPresent(world, world.all(backupRepositories))[0];
 }
 
-function describeKeys(world: World, name: string, isRekey: boolean): JobRepository {
+export function describeKeys(world: World, name: string, isRekey: boolean): JobRepository {
   const password = findClusterStorage(world)?.password ?? "";
   const record = findRecord(world, name);
   const former = record?.password ?? password;

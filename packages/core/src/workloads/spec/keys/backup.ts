@@ -223,6 +223,17 @@ const backupKeys = {
     stored: field("drillTimeoutMs", optional(between(1_000, dayMs))),
     tenants: free,
   },
+  restore_window: {
+    ...key(
+      is.orFalse(is.duration(3_600_000, 365 * dayMs)),
+      '"14d"',
+      inherited("7d"),
+      "How far back a database can return to any second. With `false` its log is not copied, and it is backed up as any folder.",
+    ),
+    stored: field("restoreWindowMs", optional(between(0, 365 * dayMs))),
+    tenants: free,
+    feature: "databases",
+  },
 } satisfies WorkloadKeys;
 
 export const Repository = Schema.Struct(storedFields(backupKeys, "repository."));

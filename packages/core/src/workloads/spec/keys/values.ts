@@ -72,6 +72,16 @@ export function orNone(amount: Value<number>): Value<number> {
   };
 }
 
+/** The amount, or `false`, which is stored as 0. */
+export function orFalse(amount: Value<number>): Value<number> {
+  return {
+    ...amount,
+    schema: Schema.Union([converted(Schema.Literal(false), Schema.Number, () => 0), amount.schema]),
+    rule: `${amount.rule}, or false`,
+    write: (stored: number) => (stored === 0 ? false : amount.write?.(stored as never)),
+  };
+}
+
 export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => decodedFromText(amounts.duration(minMs, maxMs));
 
 /** Any short text is accepted here. The rules of the spec check that it is a schedule. */

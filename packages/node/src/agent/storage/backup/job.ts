@@ -4,6 +4,7 @@ import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import type { AgentFolder } from "../../folder.ts";
 import type { ArtifactCache } from "../../workloads/artifacts/cache.ts";
 import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
+import type { Databases } from "../database/ports.ts";
 import type { DataNotes } from "../drivers/data-notes.ts";
 import type { OpenBeside } from "../../workloads/runtime/beside.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
@@ -19,6 +20,8 @@ export interface Instances {
   readonly fillCommand: (task: Task, command: readonly string[]) => Promise<readonly string[]>;
   readonly openBeside: OpenBeside;
   readonly logFile: (task: string) => string | undefined;
+  /** Without it no volume has a database. */
+  readonly databases?: Databases;
 }
 
 export type JobVolume = NonNullable<JobOrder["disks"]>[number];

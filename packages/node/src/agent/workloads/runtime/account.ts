@@ -171,6 +171,12 @@ export function asAccount(task: Task, program: Program): Program {
   };
 }
 
+/** The words before a command of root's task that make it run as this user. `setpriv` has an absolute path, because PATH may be the workload's. */
+export function switchUser({ account }: Task, user: Omit<Account, "name"> | undefined): readonly string[] {
+  if (user === undefined || account !== undefined || process.getuid?.() !== 0) return [];
+  return ["/usr/bin/setpriv", ...setprivOptions({ ...user, name: null })];
+}
+
 const shell = (lines: readonly string[]): readonly string[] => ["/bin/sh", "-ec", lines.join("\n"), "sh"];
 
 /** `nodev`: root unpacks artifacts and restores backups, which may bring a device file that opens the node's disk to this user. */

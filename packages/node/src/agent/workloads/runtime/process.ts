@@ -10,7 +10,7 @@ import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
-import { asAccount, handOver, homeOf, lackOfUser, openUp } from "./account.ts";
+import { asAccount, handOver, homeOf, lackOfUser, openUp, switchUser } from "./account.ts";
 import { hasOwnUser, isConfined, ownUserName, tmpFolderOf } from "./confinement.ts";
 import { isInitShell, startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
@@ -130,9 +130,9 @@ export class ProcessRuntime implements Runtime {
     await removeTree(workFolderOf(task));
   }
 
-  async exec(task: Task, inputs: Inputs, { command, terminal }: ExecRequest): Promise<Execution> {
+  async exec(task: Task, inputs: Inputs, { command, terminal, user }: ExecRequest): Promise<Execution> {
     const words = command.length > 0 ? command : [(await lackOfProgram("/bin/bash")) === null ? "/bin/bash" : "/bin/sh"];
-    const program = inNetwork(task, asAccount(task, buildProgram(task, inputs, words)));
+    const program = inNetwork(task, asAccount(task, buildProgram(task, inputs, [...switchUser(task, user), ...words])));
     const { cgroups, mark, pid = 0, start } = this.#launcher.locate(task);
     const singleton = needsLease(task.template) ? [String(pid), String(start)] : ["", ""];
     const joined = ["/bin/sh", "-c", joinTaskSource, "sh", ...singleton, ...cgroups, "--", ...program.command];

@@ -223,6 +223,11 @@ export interface ExecRequest {
   /** Empty: a shell. */
   readonly command: readonly string[];
   readonly terminal?: TerminalSize & { readonly name: string };
+  /**
+   * By the node's numbers. Default: the instance's user. A process that has an account keeps that. Under Docker the command then lacks the
+   * variables that hold secrets, because only the instance's user may read their file.
+   */
+  readonly user?: { readonly uid: number; readonly gid: number };
 }
 
 /** Without a terminal the streams pass any bytes unchanged. With one, all output is on `stdout`. */

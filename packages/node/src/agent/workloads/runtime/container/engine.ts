@@ -24,8 +24,14 @@ export interface Engine {
   sourceAddressOf(task: Task): Promise<string>;
   /** The file of the node that is its /etc/hosts. */
   hostsFileOf(task: Task): Promise<string>;
-  /** The command line that runs `command` in it. `variables` are NAME=VALUE, and no secrets. */
-  execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[];
+  /** The command line that runs `command` in it. `variables` are NAME=VALUE, and no secrets. `user` is UID:GID. */
+  execCommand(
+    task: Task,
+    command: readonly string[],
+    variables: readonly string[],
+    hasTerminal: boolean,
+    user?: string,
+  ): readonly string[];
   /** Takes down the network and the mounts of a container that has ended, if its engine's command could not. */
   cleanUp?(task: Task): Promise<void>;
   /** Removes a container that has ended, with the anonymous volumes of its image. */

@@ -110,8 +110,15 @@ export class PodmanEngine implements Engine {
 
   hostsFileOf = (task: Task): Promise<string> => podman("container", "inspect", "--format={{.HostsPath}}", containerName(task));
 
-  execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[] {
+  execCommand(
+    task: Task,
+    command: readonly string[],
+    variables: readonly string[],
+    hasTerminal: boolean,
+    user?: string,
+  ): readonly string[] {
     const options = ["--interactive", "--detach-keys=", ...(hasTerminal ? ["--tty"] : [])];
+    if (user !== undefined) options.push(`--user=${user}`);
     return ["podman", "exec", ...options, ...variables.map((each) => `--env=${each}`), containerName(task), ...command];
   }
 

@@ -21,6 +21,7 @@ import type { Engine } from "./engine.ts";
 import { withFilledVolumes } from "./filling/fill.ts";
 import { unmountParts } from "./filling/parts.ts";
 import { Images, unusedMsMax } from "./images.ts";
+import { formatInsideUser } from "./inside-user.ts";
 import { PodmanEngine } from "./podman-engine.ts";
 import { requireProcessor } from "./processor.ts";
 import { noteStopSignal, readStopSignal } from "./stop-signal.ts";
@@ -200,11 +201,18 @@ export class ContainerRuntime implements Runtime {
     await this.#launcher.remove(task);
   }
 
-  async exec(task: Task, _inputs: Inputs, { command, terminal }: ExecRequest): Promise<Execution> {
+  async exec(task: Task, _inputs: Inputs, { command, terminal, user }: ExecRequest): Promise<Execution> {
     const mark = `AETHER_EXEC=${randomUUID()}`;
     const variables = [mark, ...(terminal === undefined ? [] : [`TERM=${terminal.name}`])];
+    const insideUser = user && formatInsideUser(this.#engine.pidOf(task), user);
     const execution = await execute({
-      command: this.#engine.execCommand(task, command.length === 0 ? shell : command, variables, terminal !== undefined),
+      command: this.#engine.execCommand(
+        task,
+        command.length === 0 ? shell : command,
+        variables,
+        terminal !== undefined,
+        insideUser,
+      ),
       environment: toolEnvironment(),
       cwd: task.folder,
       terminal,

@@ -141,10 +141,18 @@ export class DockerEngine implements Engine {
 
   hostsFileOf = async (task: Task): Promise<string> => (await describe(task)).HostsPath;
 
-  execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[] {
+  execCommand(
+    task: Task,
+    command: readonly string[],
+    variables: readonly string[],
+    hasTerminal: boolean,
+    user?: string,
+  ): readonly string[] {
     const options = ["--interactive", ...(hasTerminal ? ["--tty", `--detach-keys=${detachKeys}`] : [])];
+    if (user !== undefined) options.push(`--user=${user}`);
     // The file tells how this run was started. The template may have been reworded since.
-    const inside = existsSync(this.#secretsFileOf(task)) ? withSecrets(command, hasLentShell(this.pidOf(task))) : command;
+    const readsSecrets = user === undefined && existsSync(this.#secretsFileOf(task));
+    const inside = readsSecrets ? withSecrets(command, hasLentShell(this.pidOf(task))) : command;
     return [...dockerCommand(), "exec", ...options, ...variables.map((each) => `--env=${each}`), containerName(task), ...inside];
   }
 

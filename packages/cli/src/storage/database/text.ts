@@ -1,0 +1,34 @@
+/** A database in words. */
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { EngineName } from "@aether/core/internal/storage/database/kinds";
+import type { DatabaseShown } from "@aether/core/internal/storage/database/shapes";
+import { momentText } from "../../base/terminal/moment.ts";
+
+const titles: Readonly<Record<EngineName, string>> = { postgresql: "PostgreSQL", mariadb: "MariaDB", mysql: "MySQL" };
+
+export const engineText = ({ engine, version }: DatabaseShown): string => `${titles[engine]} ${version}`;
+
+/** For a table. */
+export function logWord({ windowMs, obstacle, log, needsBase }: DatabaseShown): string {
+  if (windowMs === null) return "off";
+  if (obstacle !== null) return "blocked";
+  if (log.kind === "behind" || log.kind === "stopped") return log.kind;
+  if (needsBase?.cause === "gap") return "gap";
+  return needsBase !== null || log.kind === "off" ? "starting" : "copying";
+}
+
+function logText(database: DatabaseShown): string {
+  const { windowMs, obstacle, log, needsBase } = database;
+  if (windowMs === null) return "not copied: it has no scheduled backups, or restore_window is false";
+  if (obstacle !== null) return `not copied: ${obstacle}`;
+  if (log.kind === "behind") return `behind: ${log.why}`;
+  if (log.kind === "stopped") return "the server does not run";
+  if (needsBase?.cause === "gap") return `a gap was found ${momentText(needsBase.since)}; it waits for a new base backup`;
+  if (needsBase !== null || log.kind === "off") return "it waits for its first base backup";
+  return `copied within a minute, and kept for ${spanText(windowMs)}`;
+}
+
+export function databaseFacts(database: DatabaseShown): Record<string, string> {
+  const spans = database.spans.map(({ from, until }) => `${momentText(from)} to ${momentText(until)}`);
+  return { database: engineText(database), log: logText(database), restorable: spans.join("; ") };
+}

@@ -1,0 +1,29 @@
+import type { Stored, World } from "../../kernel/world.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
+import { isResponding } from "../failover/volume-failover.ts";
+import { volumes } from "../volume/state.ts";
+import type { LogState } from "./events.ts";
+import type { DatabaseShown } from "./shapes.ts";
+import { restorableSpans } from "./spans.ts";
+import type { DatabaseRow } from "./state.ts";
+
+export function showDatabase(world: World, { id, row }: Stored<DatabaseRow>, now: number): DatabaseShown {
+  return {
+    id,
+    ...fullNameField(world, id),
+    ...row.database,
+    node: row.node,
+    tenant: world.get(volumes, id)?.row.tenant ?? null,
+    obstacle: row.obstacle,
+    windowMs: row.terms?.windowMs ?? null,
+    log: showLog(world, row),
+    needsBase: row.terms === null ? null : row.needsBase,
+    spans: restorableSpans(world, id, now),
+  };
+}
+
+function showLog(world: World, { terms, log, node, incarnation }: DatabaseRow): LogState {
+  if (terms === null) return { kind: "off" };
+  const isUnknown = log.kind === "copying" && !isResponding(world, node, incarnation);
+  return isUnknown ? { kind: "behind", why: `${node} does not answer` } : log;
+}

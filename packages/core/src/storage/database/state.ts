@@ -1,0 +1,35 @@
+/** A database that an agent has recognised in a volume. Its id is the volume's. */
+import { foreignEvent } from "../../kernel/event.ts";
+import type { Stamp } from "../../kernel/view.ts";
+import type { Table } from "../../kernel/world.ts";
+import type { DatabaseEvent, DatabaseReport, LogTerms } from "./events.ts";
+
+export interface DatabaseRow extends DatabaseReport {
+  /** The volume's node. With the incarnation, it names the host that gets the terms and their secrets. */
+  readonly node: string;
+  readonly incarnation: number;
+  /** Null: no policy with a repository and a restore window covers the volume. */
+  readonly terms: LogTerms | null;
+  /** Of the last report. */
+  readonly stamp: Stamp | null;
+}
+
+export const databases: Table<DatabaseRow, "view"> = { name: "database", indexes: { view: ({ node }) => [node] } };
+
+export function evolveDatabase(row: DatabaseRow | undefined, event: DatabaseEvent): DatabaseRow | undefined {
+  if (event.type === "DatabaseFound") {
+    const unassigned = { node: "", incarnation: 0, terms: null, stamp: null };
+    return { database: event.database, obstacle: null, log: { kind: "off" }, needsBase: null, spans: [], ...unassigned };
+  }
+  if (row === undefined) throw new Error(`${event.type} of database ${event.id}, which does not exist`);
+  switch (event.type) {
+    case "DatabaseAssigned":
+      return { ...row, node: event.node, incarnation: event.incarnation, terms: event.terms };
+    case "DatabaseReported":
+      return { ...row, ...event.state, stamp: event.stamp };
+    case "DatabaseForgotten":
+      return undefined;
+    default:
+      throw foreignEvent("database", event);
+  }
+}
