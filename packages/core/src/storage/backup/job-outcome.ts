@@ -77,10 +77,11 @@ function withoutNewFields(outcome: Outcome): Outcome {
     isAfterRestore: _isAfterRestore,
     isLeftBehind: _isLeftBehind,
     listedBytes: _listedBytes,
+    database: _database,
     ...backup
   }: Backup) => backup;
-  const { backups, foreign } = outcome;
-  return { ...outcome, ...(backups && { backups: backups.map(strip) }), ...(foreign && { foreign: foreign.map(strip) }) };
+  const { backups, foreign, spans: _spans, ...rest } = outcome;
+  return { ...rest, ...(backups && { backups: backups.map(strip) }), ...(foreign && { foreign: foreign.map(strip) }) };
 }
 
 /** Only a `list` job keeps the lists of backups and snapshots in its own row, because they are its answer. */

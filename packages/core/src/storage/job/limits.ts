@@ -48,6 +48,11 @@ export const ownerListMax = 200;
 export const jobRepositoriesMax = 32;
 export const deadHostsMax = 8;
 
+/** The newest spans of a database that are reported. */
+export const spansMax = 100;
+/** Why a restore could not replay a database's log (docs/internals/storage/databases.md#a-restore). */
+export const replayFaults = ["no_log", "before_window", "in_gap", "after_log", "damaged_log", "replay_failed"] as const;
+
 /** When a node set data aside, by its own clock. */
 export const asideTimePattern = /^\d{8}T\d{6}\.\d{3}Z$/;
 /** That time ends the data's name on every driver. Undefined for other leftovers, such as a former replica's copy. */

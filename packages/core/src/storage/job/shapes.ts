@@ -4,6 +4,8 @@ import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../k
 import { SecretPath, Sealed } from "../../workloads/secret/events.ts";
 import { SecretReference } from "../../workloads/spec/backup.ts";
 import { Name, Template } from "../../workloads/spec/spec.ts";
+import { engineNames } from "../database/kinds.ts";
+import { pieceIdPattern } from "../database/pieces.ts";
 import { repositoryNamePattern } from "./repository-names.ts";
 import {
   asideTimePattern,
@@ -20,6 +22,8 @@ import {
   snapshotNamePattern,
   snapshotsMax,
   carriedSecretsMax,
+  replayFaults,
+  spansMax,
 } from "./limits.ts";
 
 const optional = Schema.optionalKey;
@@ -34,6 +38,27 @@ export const Fault = text(faultCharsMax);
 export const BackupPath = text(4_096);
 
 const kind = Schema.Literal;
+
+/** See ../database/kinds.ts. */
+export const ReplayTarget = Schema.Union([
+  Schema.Struct({ kind: kind("time"), at: Timestamp }),
+  Schema.Struct({ kind: kind("end") }),
+]);
+/** Oldest first. What lies between two of them is a gap. */
+export const Spans = listOf(Schema.Struct({ from: Timestamp, until: Timestamp }), spansMax);
+
+/** Makes a backup the base backup of a database (docs/internals/storage/databases.md). */
+export const BackupDatabase = Schema.Struct({
+  engine: Schema.Literals(engineNames),
+  version: text(16),
+  /** The data folder below the top of the volume, or "". */
+  path: text(1_024),
+  /** The newest piece of the log that was stored before the backup began to end. Without one, no log follows the backup. */
+  logAfter: optional(matching(pieceIdPattern, "the id of a piece of a database's log")),
+  /** The moment that the backup holds. */
+  endedAt: Timestamp,
+});
+export type BackupDatabase = typeof BackupDatabase.Type;
 
 /** `from`: the volume of which the backups were made. */
 export const JobTask = Schema.Union([
@@ -59,6 +84,8 @@ export const JobTask = Schema.Union([
     path: optional(BackupPath),
     /** Those besides `path`. */
     morePaths: optional(listOf(BackupPath, pathsMax - 1)),
+    /** The node replays the database's log, from the newest base backup that serves. That may be another than `backup`. Feature level 9. */
+    replay: optional(ReplayTarget),
   }),
   /** Goes on with the data that this node has set aside. */
   Schema.Struct({
@@ -179,6 +206,8 @@ export const Backup = Schema.Struct({
   isLeftBehind: optional(Schema.Literal(true)),
   /** The folder below the address of `[volume_backup]` that has it. Without one, it is at the policy's address itself. Feature level 9. */
   repository: optional(RepositoryName),
+  /** Feature level 9. */
+  database: optional(BackupDatabase),
   /** Its dump has failed, so a restore takes it only by its id. Only in answers, and never stored. */
   isIncomplete: optional(Schema.Literal(true)),
   /** It is older than the volume, so no recovery takes it. Only in answers, and never stored. */
@@ -268,7 +297,15 @@ export type DeadHost = typeof DeadHost.Type;
 export const Outcome = Schema.Struct({
   fault: optional(Fault),
   backup: optional(
-    Schema.Struct({ id: BackupId, bytes: Index, addedBytes: Index, consistency: Consistency, root: optional(Root) }),
+    Schema.Struct({
+      id: BackupId,
+      bytes: Index,
+      addedBytes: Index,
+      consistency: Consistency,
+      root: optional(Root),
+      /** Feature level 9. */
+      database: optional(BackupDatabase),
+    }),
   ),
   /** Of a machine's backup: what was read of its disks. */
   readBytes: optional(Index),
@@ -279,6 +316,12 @@ export const Outcome = Schema.Struct({
   snapshots: optional(listOf(SnapshotName, 2 * snapshotsMax)),
   /** The newest, oldest first. */
   backups: optional(listOf(Backup, backupsListedMax)),
+  /** Of a list or a verification, if there are base backups: the times to which the database can return. Feature level 9. */
+  spans: optional(Spans),
+  /** Of a restore with `replay`: the moment that the data has. Feature level 9. */
+  replayedTo: optional(Timestamp),
+  /** The kind of `fault`, if the replay has failed. Feature level 9. */
+  replayFault: optional(Schema.Literals(replayFaults)),
   /** Of a list: those of other applications under the same id. */
   foreign: optional(listOf(Backup, backupsListedMax)),
   /** Of a list: the newest sets whose labels name the volume, and that have no part of it. */

@@ -10,7 +10,11 @@ import { jobsInView, type JobOrder } from "./view-key.ts";
 export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   key: jobsInView,
   to: { index: "view" },
-  needs: ({ order }) => (order?.storage === undefined ? 0 : levelFor("ownRepositories")),
+  needs({ order, task }) {
+    // An older agent would restore the base backup alone, and report success.
+    if ("replay" in task) return levelFor("databases");
+    return order?.storage === undefined ? 0 : levelFor("ownRepositories");
+  },
   render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm, set }, _level, world): JobOrder | undefined =>
     order === null || world.get(agents, order.node)?.row.incarnation !== order.incarnation
       ? undefined
