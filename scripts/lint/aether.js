@@ -159,8 +159,8 @@ const agentApartRule = importRule(({ from, to }) => {
   if (!agent.test(from) || isTest(from) || agent.test(to) || /^(core|system)\//.test(to)) return null;
   // An agent loads these only in a cluster with a log sink.
   if (from.startsWith("node/src/host/sinks/") && /^cloud\/src\/http\/(outbound|system-authorities)\.ts$/.test(to)) return null;
-  // And these only for the first backup into a repository on S3.
-  if (from.endsWith("/put-object.ts") && to === "cloud/src/aws/s3-bucket.ts") return null;
+  // And this one only for the keys of a repository on S3, and for a database's log there.
+  if (from.endsWith("/bucket-files.ts") && to === "cloud/src/aws/s3-bucket.ts") return null;
   // And this one only for jobs on volumes, so that restic takes the same proxy.
   if (from.endsWith("/backup/restic.ts") && to === "cloud/src/http/proxy.ts") return null;
   return `the agent may import only itself, core, system and libraries, not ${to}: have it passed in`;

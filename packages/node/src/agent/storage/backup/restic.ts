@@ -15,6 +15,7 @@ import { explainMissingProgram } from "../../workloads/runtime/missing-program.t
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 import { forwardOnce } from "./forward-once.ts";
 import { writeSparse } from "./holes.ts";
+import { openFiles, type RepositoryFiles } from "./repositories/files.ts";
 import {
   countIn,
   faultIn,
@@ -259,6 +260,11 @@ export class Restic {
     const { mac, encrypt } = parseMessage(await this.run(["cat", "masterkey", "--no-lock", "--quiet"]));
     if (typeof encrypt !== "string") throw new Error("restic has printed no master key");
     return { mac, encrypt };
+  }
+
+  /** For what lies beside restic's own files. */
+  openFiles(): Promise<RepositoryFiles> {
+    return openFiles(this.#setting);
   }
 
   /** A node that may make no namespaces waits for a dead host's lock, as for any other. */

@@ -16,7 +16,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { folderDriver } from "../drivers/folder.ts";
 import { VolumeJobs } from "./jobs.ts";
-import { putObject } from "./repositories/put-object.ts";
+import { openFiles } from "./repositories/files.ts";
 import { silenceLimits } from "./silence.ts";
 import { orderOf, portsOf } from "./testing/backup-story.ts";
 import { makeQuickRepository } from "./testing/quick-repository.ts";
@@ -234,7 +234,14 @@ it.skipIf(pathOf("restic") === undefined || !canRunS3() || !hasProxy)(
 
     expect((await node.run(backup, `s3:https://store.test:${httpsPort}/bucket/db`)).fault).toBeUndefined();
     const repository = { location: `s3:http://store.test:${httpPort}/bucket/db`, region: "us-east-1" };
-    await putObject({ repository, secret: () => Promise.resolve(secret), signal: AbortSignal.timeout(20_000) }, "note", "text");
+    const setting = {
+      repository,
+      secret: () => Promise.resolve(secret),
+      runFolder: node.folder,
+      signal: AbortSignal.timeout(20_000),
+    };
+    fs.writeFileSync(join(node.folder, "note"), "text");
+    await (await openFiles(setting)).put("note", join(node.folder, "note"));
     expect(fs.readFileSync(at("s3/bucket/db/note"), "utf8")).toBe("text");
   },
 );

@@ -2,13 +2,16 @@
  * The repositories that one attempt of a job may open (docs/internals/storage/repositories.md). A job whose policy names its own repository
  * has just that one, which is at the address itself like the shared one.
  */
+import { randomUUID } from "node:crypto";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import type { JobRepository } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { locateRepository, repositoryOf, sharedRepository } from "@aether/core/internal/storage/job/repository-names";
 import type { Stored } from "../restic-output.ts";
 import { isWrongPassword, lacksRepository, Restic, type ResticSetting } from "../restic.ts";
+import { openFiles } from "./files.ts";
 import { nodePasswordOf } from "./key-file.ts";
-import { putFile } from "./put-file.ts";
 
 export interface RepositoryPorts extends Omit<ResticSetting, "repository" | "passwords" | "runFolder"> {
   readonly runFolder: () => string;
@@ -61,8 +64,12 @@ export class Repositories {
     return this.#ports.fetchKey(this.#current, password);
   }
 
-  putFile(path: string, content: string): Promise<void> {
-    return putFile(this.#settingOf(this.#current), path, content);
+  /** restic has no command for that, and `restic key add` would need the operator's password. */
+  async putFile(path: string, content: string): Promise<void> {
+    const setting = this.#settingOf(this.#current);
+    const local = join(setting.runFolder, randomUUID());
+    await writeFile(local, content, { mode: 0o600 });
+    await (await openFiles(setting)).put(path, local);
   }
 
   /** It needs no key: restic looks for the repository before it tries the password. */
