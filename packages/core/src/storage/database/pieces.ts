@@ -19,7 +19,6 @@ export interface Piece {
 }
 
 const idPattern = String.raw`\d{13}-[0-9a-f]{8}`;
-export const pieceIdPattern = new RegExp(`^${idPattern}$`);
 const namePattern = new RegExp(
   String.raw`^(${idPattern})\.(?:continues|(begins)|forks-(0|[1-9]\d{0,12}))(?:\.(${idPattern}))?\.age$`,
 );

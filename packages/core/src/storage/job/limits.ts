@@ -48,6 +48,8 @@ export const ownerListMax = 200;
 export const jobRepositoriesMax = 32;
 export const deadHostsMax = 8;
 
+/** The time of a piece of a database's log, and eight random digits. */
+export const pieceIdPattern = /^\d{13}-[0-9a-f]{8}$/;
 /** The newest spans of a database that are reported. */
 export const spansMax = 100;
 /** Why a restore could not replay a database's log (docs/internals/storage/databases.md#a-restore). */

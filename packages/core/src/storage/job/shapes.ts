@@ -4,8 +4,6 @@ import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../k
 import { SecretPath, Sealed } from "../../workloads/secret/events.ts";
 import { SecretReference } from "../../workloads/spec/backup.ts";
 import { Name, Template } from "../../workloads/spec/spec.ts";
-import { engineNames } from "../database/kinds.ts";
-import { pieceIdPattern } from "../database/pieces.ts";
 import { repositoryNamePattern } from "./repository-names.ts";
 import {
   asideTimePattern,
@@ -22,6 +20,7 @@ import {
   snapshotNamePattern,
   snapshotsMax,
   carriedSecretsMax,
+  pieceIdPattern,
   replayFaults,
   spansMax,
 } from "./limits.ts";
@@ -49,7 +48,7 @@ export const Spans = listOf(Schema.Struct({ from: Timestamp, until: Timestamp })
 
 /** Makes a backup the base backup of a database (docs/internals/storage/databases.md). */
 export const BackupDatabase = Schema.Struct({
-  engine: Schema.Literals(engineNames),
+  engine: Schema.Literals(["postgresql", "mariadb", "mysql"]),
   version: text(16),
   /** The data folder below the top of the volume, or "". */
   path: text(1_024),

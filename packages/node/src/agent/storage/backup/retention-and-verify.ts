@@ -4,6 +4,7 @@ import { listUnkept, withRecentBackups } from "@aether/core/internal/storage/bac
 import { repositoryOf } from "@aether/core/internal/storage/job/repository-names";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isAfterRestore, listSpentBackups } from "./after-restore.ts";
+import { databaseOf } from "./database-tags.ts";
 import { hostOf, type Job } from "./job.ts";
 import { machineOf, volumesOf } from "./machine-tags.ts";
 import { applicationOf, backupsFor, claimBackups, isRemovable, listMissedSets, type Claimed } from "./ownership.ts";
@@ -159,10 +160,12 @@ export const listed = (stored: readonly Claimed[]) =>
     const machine = machineOf(each);
     const { set } = setLabelOf(each);
     const listedBytes = sizeOf(each);
+    const database = databaseOf(each);
     const labels = {
       ...(listedBytes !== undefined && { listedBytes }),
       ...(set && { set: each.keptFor === undefined ? set : { ...set, application: each.keptFor } }),
       ...(machine && { machine }),
+      ...(database && { database }),
       ...(each.repository !== undefined && { repository: each.repository }),
       ...(isAfterRestore(each) && { isAfterRestore: true as const }),
       ...(each.isLeftBehind && { isLeftBehind: each.isLeftBehind }),
