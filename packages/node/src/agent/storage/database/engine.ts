@@ -20,7 +20,16 @@ export interface Engine {
   /** Nobody copies the log any more, so the server keeps none for that. */
   stopKeepingLog(server: Server): Promise<void>;
   /** Turns a downloaded base backup into data that the service can start on. With `log` it first replays that. */
-  prepare(stage: Stage, log: { readonly folder: string; readonly target: ReplayTarget } | null): Promise<void>;
+  prepare(stage: Stage, log: FetchedLog | null): Promise<void>;
+}
+
+/** The files of the log, with holes where no piece has a range. An engine may change them. */
+export interface FetchedLog {
+  /** As the programs see it. */
+  readonly folder: string;
+  /** The same folder, as the agent may open it. */
+  readonly onNode: string;
+  readonly target: ReplayTarget;
 }
 
 /** The programs of a database's image or host, and data that they can reach. */
@@ -30,6 +39,8 @@ export interface Workplace {
   readonly folder: { readonly onNode: string; readonly inside: string };
   /** The service's variables, with the values of secrets. They go into no command line, log or error. */
   readonly environment: Readonly<Record<string, string>>;
+  /** The service's command, whose options may be needed to reach the server or to open the data. */
+  readonly command: readonly string[];
   /** The programs run as the owner of the data folder. */
   readonly exec: (command: readonly string[]) => Promise<Execution>;
   readonly signal: AbortSignal;
@@ -40,8 +51,6 @@ export type Server = Workplace;
 
 /** Data that no instance has yet. Its programs run beside the instance, without a network. */
 export interface Stage extends Workplace {
-  /** The service's command, whose options may be needed to open the data. */
-  readonly command: readonly string[];
   readonly reportStep: (step: string) => void;
 }
 

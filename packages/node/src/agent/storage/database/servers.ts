@@ -6,6 +6,7 @@ import { posix } from "node:path";
 import type { Database } from "@aether/core/internal/storage/database/kinds";
 import { volumePathOf } from "../../workloads/runtime/account.ts";
 import { OpenFolder } from "../../workloads/runtime/container/filling/open-folder.ts";
+import { fillWord } from "../../workloads/runtime/references.ts";
 import { listDataFolders } from "./data-folders.ts";
 import type { Engine, Server } from "./engine.ts";
 import { engines } from "./engines.ts";
@@ -72,7 +73,8 @@ export function useServer<T>(
       return execution;
     };
     const environment = await ports.environmentOf(task);
-    return work({ database, folder: { onNode: pathOf(folder), inside }, environment, exec, signal });
+    const command = [...task.template.command, ...(task.template.container?.args ?? [])].map((word) => fillWord(task, word));
+    return work({ database, folder: { onNode: pathOf(folder), inside }, environment, command, exec, signal });
   });
 }
 

@@ -74,12 +74,12 @@ export class TestPostgres {
       database: { engine: "postgresql", version: this.#version, path: options.path ?? "" },
       folder: { onNode: this.folder, inside: this.folder },
       environment: options.environment ?? {},
+      command: ["postgres", ...(options.options ?? [])],
       exec: (command) => this.#exec(command),
       signal: new AbortController().signal,
     };
     this.stage = {
       ...this.server,
-      command: ["postgres", ...(options.options ?? [])],
       reportStep: (step) => this.steps.push(step),
     };
   }
