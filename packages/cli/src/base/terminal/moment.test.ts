@@ -17,6 +17,13 @@ describe("a moment on the command line", () => {
     expect(read("2026-11-21t11:58:07z")).toBe("2026-11-21T11:58:07.999Z");
   });
 
+  it("is also what PostgreSQL prints for now(), and in its log", () => {
+    expect(read("2026-11-21 12:58:07.250913+01")).toBe("2026-11-21T11:58:07.250Z");
+    expect(read("2026-11-21 17:28:07.2+05:30")).toBe("2026-11-21T11:58:07.200Z");
+    expect(read("2026-11-21 06:58:07.250 -0500")).toBe("2026-11-21T11:58:07.250Z");
+    expect(read("2026-11-21 11:58:07.250 UTC")).toBe("2026-11-21T11:58:07.250Z");
+  });
+
   it("or so long ago, with or without the word", () => {
     expect(read("10m ago")).toBe("2026-11-21T11:50:00.000Z");
     expect(read("2h")).toBe("2026-11-21T10:00:00.000Z");

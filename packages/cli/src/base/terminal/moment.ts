@@ -2,6 +2,9 @@
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 
 const daysMax = 3_650;
+/** A zone's abbreviation, such as CST, is left out: several zones have the same. PostgreSQL prints "+01", and `date -R` "+0100". */
+const calendarPattern =
+  /^(\d{4}-\d{2}-\d{2})(?:[T ](\d{2}:\d{2})(?::(\d{2})(?:[.,](\d{1,3})\d{0,6})?)?\s*(?:Z|UTC|GMT|([+-]\d{2})(?::?(\d{2}))?)?)?$/i;
 
 /**
  * Unix milliseconds of "2026-11-21 12:01:07", "2026-11-21T12:01:07.250+01:00", "2026-11-21", or of a time ago: "10m ago", "2h", "1d 6h", "1h30m".
@@ -12,18 +15,16 @@ const daysMax = 3_650;
 export function parseMoment(text: string, nowMs: number, ofSecond: "start" | "end" = "end"): number | null {
   const ago = parseAgo(text.trim().replace(/\s+ago$/, ""));
   if (ago !== null) return nowMs - ago;
-  const match = /^(\d{4}-\d{2}-\d{2})(?:[T ](\d{2}:\d{2})(?::(\d{2})(?:[.,](\d{1,3})\d{0,6})?)?\s*(Z|[+-]\d{2}:\d{2})?)?$/i.exec(
-    text.trim(),
-  );
+  const match = calendarPattern.exec(text.trim());
   if (match === null) return null;
-  const [, day = "", minutes = "00:00", second, digits, zone = "Z"] = match;
+  const [, day = "", minutes = "00:00", second, digits, zoneHours = "+00", zoneMinutes = "00"] = match;
   const seconds = second ?? "00";
   const meansEndOfSecond = second !== undefined && ofSecond === "end";
   const fraction = digits ?? (meansEndOfSecond ? "999" : "0");
   // Date.parse takes 31 February for 3 March.
   const there = Date.parse(`${day}T00:00:00Z`);
   if (Number.isNaN(there) || new Date(there).toISOString().slice(0, 10) !== day) return null;
-  const at = Date.parse(`${day}T${minutes}:${seconds}.${fraction.padEnd(3, "0")}${zone.toUpperCase()}`);
+  const at = Date.parse(`${day}T${minutes}:${seconds}.${fraction.padEnd(3, "0")}${zoneHours}:${zoneMinutes}`);
   return Number.isNaN(at) ? null : at;
 }
 

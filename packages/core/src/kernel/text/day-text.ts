@@ -24,8 +24,13 @@ export function parseCompactTime(text: string): number {
 }
 
 /** "2026-11-21 12:04 UTC". */
-export function minuteText(at: number): string {
-  const minutes = Math.floor(at / 60_000) % (24 * 60);
-  const clock = [Math.floor(minutes / 60), minutes % 60].map((part) => String(part).padStart(2, "0")).join(":");
-  return `${dayText(at)} ${clock} UTC`;
+export const minuteText = (at: number): string => `${dayText(at)} ${clockText(at).slice(0, 5)} UTC`;
+
+/** "2026-11-21 12:04:07 UTC". */
+export const secondText = (at: number): string => `${dayText(at)} ${clockText(at)} UTC`;
+
+function clockText(at: number): string {
+  const seconds = Math.floor(at / 1_000) % 86_400;
+  const parts = [Math.floor(seconds / 3_600), Math.floor(seconds / 60) % 60, seconds % 60];
+  return parts.map((part) => String(part).padStart(2, "0")).join(":");
 }
