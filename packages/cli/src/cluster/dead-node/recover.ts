@@ -7,6 +7,7 @@ import {
   hasReadyPeerBesides,
   isLostWith,
   planRecovery,
+  warnOfOlderFiles,
   type VolumeRecovery,
 } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -127,6 +128,7 @@ function formatPlan(node: string, volumes: readonly VolumeRecovery[], newHost: s
   const steps = [
     `${node} counts as off, so its instances start on other nodes`,
     ...volumes.map((volume) => formatRecovery(volume, Date.now())),
+    ...warnOfOlderFiles(volumes),
     ...(newHost === undefined ? [] : [`${node} moves to ${newHost}, and its old disk is given up`]),
   ];
   return `plan:\n${steps.map((step) => `  ${step}\n`).join("")}`;

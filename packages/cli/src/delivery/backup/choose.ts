@@ -1,12 +1,29 @@
 /** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
-import { explainNoNewest, findNewestSet } from "@aether/core/internal/storage/backup/newest";
+import { explainNoNewest, findWhole } from "@aether/core/internal/storage/backup/newest";
+import { explainGap } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
+import type { ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { noBackup, parseSelector } from "../../storage/backup/choose.ts";
+import { noBackup, parseSecond, parseSelector } from "../../storage/backup/choose.ts";
 import { newerForeignText } from "../../storage/backup/text.ts";
-import { refreshSets, refreshUnfilled, type Target } from "./target.ts";
+import { readSets, refreshSets, refreshUnfilled, type Target } from "./target.ts";
+
+/** The restore to the time of `--at`, if all databases can return to it. Otherwise a backup is to be chosen. */
+export async function chooseReplay(target: Target): Promise<ReplayPlan | undefined> {
+  const at = parseSecond(target);
+  if (at === undefined) return undefined;
+  let sets = await readSets(target, at);
+  // The repository may have more than the cluster knows: a new cluster knows no backup, and a dead node has not told where its log ends.
+  const mayHaveMore = sets.timePlan?.kind !== "replay" && (sets.logs !== undefined || sets.backups.length === 0);
+  if (mayHaveMore) await refreshSets(target, sets);
+  else await refreshUnfilled(target, sets);
+  sets = await readSets(target, at);
+  if (sets.timePlan?.kind !== "gap") return sets.timePlan;
+  target.shell.err(`warning: ${explainGap(sets.timePlan)}\nso the newest whole backup up to that time is taken\n`);
+  return undefined;
+}
 
 export async function chooseSet(target: Target, sets: SetsShown): Promise<SetShown> {
   const { name } = target;
@@ -31,12 +48,4 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
   }
   if (named === undefined) target.shell.err(newerForeignText(known.backups, found.at, until));
   return found;
-}
-
-/** Another application's data is taken only if a person names its backup. */
-export function findWhole(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
-  const whole = backups.filter(({ missing }) => missing.length === 0);
-  if (named !== undefined) return whole.find(({ id }) => id === named);
-  const own = whole.filter(({ madeFor }) => madeFor === undefined);
-  return until === Infinity ? findNewestSet(own) : own.findLast(({ at }) => at <= until);
 }

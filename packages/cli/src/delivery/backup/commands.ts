@@ -52,6 +52,7 @@ export const backupCommands = defineBackupCommands({
         "and all start. See docs/guides/storage/volume-restore.md.",
       examples: [
         { line: "aether app restore shop", about: "the newest whole backup; asks first" },
+        { line: "aether app restore shop --at '90s ago'", about: "its database to that second" },
         { line: "aether app restore shop/db --at '2h ago'", about: "one service" },
         { line: "aether app restore shop --undo", about: "back to what was replaced" },
         { line: "aether app restore shop --as shop-copy", about: "a copy beside production" },

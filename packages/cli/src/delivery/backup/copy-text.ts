@@ -12,6 +12,7 @@ const networkTexts: Readonly<Record<AppCopyPlan["closedTo"], string>> = {
 
 export function formatSource({ source }: Pick<AppCopyPlan, "source">): string {
   if (source.kind === "present") return "the present data";
+  if (source.kind === "time") return `the state of ${momentText(source.at)}`;
   return `${source.kind} ${source.kind === "backup" ? source.id : source.name} of ${momentText(source.at)}`;
 }
 

@@ -11,7 +11,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { checkedSnapshot, pollPatiently } from "../../storage/backup/api.ts";
 import { progressText } from "../../storage/backup/text.ts";
-import { chooseSet } from "./choose.ts";
+import { chooseReplay, chooseSet } from "./choose.ts";
 import { formatCopyPlan, formatNextSteps, formatPhase, formatSource } from "./copy-text.ts";
 import { readSets, type Target } from "./target.ts";
 
@@ -69,7 +69,9 @@ async function chooseSource(target: Target): Promise<Request["source"]> {
   const sets = await readSets(target);
   if (sets.volumes.length === 0)
     throw new Failure(exit.notFound, `no volume of ${target.name} has backups`, "to copy the present data, add --now");
-  return { kind: "backup", id: (await chooseSet(target, sets)).id };
+  const replay = await chooseReplay(target);
+  if (replay !== undefined) return { kind: "time", at: replay.at };
+  return { kind: "backup", id: (await chooseSet(target, await readSets(target))).id };
 }
 
 async function deleteEarlierCopy(target: Target, name: string): Promise<void> {

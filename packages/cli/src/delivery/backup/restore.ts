@@ -1,5 +1,12 @@
 /** The restores of all volumes of an application or a service. */
-import { repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
+import { secondText } from "@aether/core/internal/kernel/text/day-text";
+import {
+  formatLogsAfterBackup,
+  formatReplayPlan,
+  listRestored,
+} from "@aether/core/internal/storage/backup/point-in-time/plan-text";
+import type { ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
+import { isLost, repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
 import { formatSetRestorePlan, planUndo as describeUndo } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
@@ -10,10 +17,10 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { findCause } from "../../storage/backup/api.ts";
-import { requireSnapshot } from "../../storage/backup/choose.ts";
+import { parseSelector, requireSnapshot } from "../../storage/backup/choose.ts";
 import type { Restore, Work } from "../../storage/backup/subject.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
-import { chooseSet } from "./choose.ts";
+import { chooseReplay, chooseSet } from "./choose.ts";
 import {
   countText,
   formatLeftOutDisks,
@@ -27,13 +34,18 @@ import {
 
 interface Choice {
   /** The request names one backup, so that a later one cannot take the place of the one that was confirmed. */
-  readonly source: { readonly backup: string; readonly undo?: true } | { readonly snapshot: string };
+  readonly source:
+    | { readonly backup: string; readonly undo?: true; readonly toEndOfLog?: true }
+    | { readonly at: number }
+    | { readonly snapshot: string };
   readonly what: string;
   readonly volumes: readonly string[];
   readonly plan: string;
 }
 
 export async function planRestore(target: Target): Promise<Restore> {
+  const replay = await chooseReplay(target);
+  if (replay !== undefined) return planReplay(target, replay);
   const sets = await readSets(target);
   const { id, at, oneMoment, madeFor, obstacle, volumes: parts } = await chooseSet(target, sets);
   refuseBy(obstacle ?? sets.obstacle);
@@ -41,12 +53,27 @@ export async function planRestore(target: Target): Promise<Restore> {
   const known = await readSets(target);
   const volumes = parts.map(({ volume }) => volume);
   const origin = madeFor === undefined ? "" : `, made for the application ${printable(madeFor)}`;
+  const { named, until } = parseSelector(target);
+  const restored = known.volumes.filter(({ volume }) => volumes.includes(volume));
+  const logs = named === undefined && until === Infinity ? (known.logs ?? {}) : {};
+  const isRecovery = Object.keys(logs).length > 0 && restored.every(isLost);
   const plan = formatSetRestorePlan(known.volumes, volumes, madeFor === undefined ? at : undefined);
   return planChoice(target, known, {
-    source: { backup: id },
-    what: `backup ${id} of ${momentText(at)} (${momentsText(oneMoment)}${origin})`,
+    source: { backup: id, ...(isRecovery && { toEndOfLog: true }) },
+    what: `backup ${id} of ${momentText(at)} (${momentsText(oneMoment)}${origin})${isRecovery ? " and the log since" : ""}`,
     volumes,
-    plan: plan + leftOutText(known, "the restore does not change"),
+    plan: plan + formatLogsAfterBackup(logs, isRecovery) + leftOutText(known, "the restore does not change"),
+  });
+}
+
+async function planReplay(target: Target, replay: ReplayPlan): Promise<Restore> {
+  const sets = await readSets(target);
+  refuseBy(sets.obstacle);
+  return planChoice(target, sets, {
+    source: { at: replay.at },
+    what: `the state of ${secondText(replay.at)}`,
+    volumes: listRestored(replay),
+    plan: formatReplayPlan(replay, sets.volumes) + leftOutText(sets, "the restore does not change"),
   });
 }
 

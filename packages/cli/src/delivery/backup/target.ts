@@ -29,8 +29,8 @@ export async function openTarget(session: ConnectedSession): Promise<Target> {
   };
 }
 
-export const readSets = ({ api, application, scope }: Target): Promise<SetsShown> =>
-  clientOf(api).applicationBackups.list(application, { query: scope });
+export const readSets = ({ api, application, scope }: Target, at?: number): Promise<SetsShown> =>
+  clientOf(api).applicationBackups.list(application, { query: { ...scope, ...(at !== undefined && { time: at }) } });
 
 export const readSnapshots = ({ api, application, scope }: Target): Promise<SnapshotsShown> =>
   clientOf(api).applicationBackups.snapshots(application, { query: scope });

@@ -53,7 +53,8 @@ export function checkedSnapshot(name: string): string {
 /** "20261225-183000", in UTC. */
 export const timeName = (): string => new Date().toISOString().replaceAll(/[-:]/g, "").replace("T", "-").slice(0, 15);
 
-export const readCatalog = (api: Api, volume: string): Promise<CatalogShown> => clientOf(api).volumeBackups.get(volume);
+export const readCatalog = (api: Api, volume: string, at?: number): Promise<CatalogShown> =>
+  clientOf(api).volumeBackups.get(volume, at === undefined ? {} : { query: { time: at } });
 
 /** By volume, each with its newest backup only. */
 export async function readCatalogs(api: Api, prefix: string | undefined): Promise<ReadonlyMap<string, CatalogShown>> {

@@ -36,6 +36,8 @@ export interface BackupChoice extends Pick<Series, "volume" | "from"> {
   readonly disk?: string;
 }
 
+const timeHint = "for example: --at '2026-11-21 12:00:07', which is UTC, --at '2026-11-21 13:00:07+01:00', or --at '90s ago'";
+
 export function parseSelector(subject: Subject): Selector {
   const { call } = subject;
   const named = parseBackupId(subject);
@@ -43,8 +45,14 @@ export function parseSelector(subject: Subject): Selector {
   if (named !== undefined && at !== undefined)
     throw usage("--backup and --at do not go together", `see: aether ${call.command.path.join(" ")} --help`);
   const until = at === undefined ? Infinity : parseMoment(at, Date.now());
-  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
+  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, timeHint);
   return { named, until };
+}
+
+/** The time of `--at` for a database. A whole second means its start, so that a mistake in the second that a person names is undone. */
+export function parseSecond(subject: Subject): number | undefined {
+  if (parseSelector(subject).until === Infinity) return undefined;
+  return Math.max(0, parseMoment(subject.call.text("at") ?? "", Date.now(), "start") ?? 0);
 }
 
 export function parseBackupId({ call, noun, name }: Subject): string | undefined {

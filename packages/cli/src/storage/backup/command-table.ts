@@ -36,7 +36,7 @@ export function defineBackupCommands({ noun, argument, help, load }: SubjectComm
     flags: [...flags.filter((flag) => !isGeneral(flag)), ...(help[verb].flags ?? []), ...flags.filter(isGeneral)],
     load: async () => ({ run: (await load()).runVerb(verb) }),
   });
-  const whichBackup = [backupFlag(noun), text("at", "TIME", "the newest backup up to this time: '2026-11-21 12:00', '2h ago'")];
+  const backupAt = text("at", "TIME", "the newest backup up to this time: '2026-11-21 12:00', '2h ago'");
   const refresh: Flag = { name: "refresh", kind: "switch", about: "have a node read the repository" };
   const undo: Flag = { name: "undo", kind: "switch", about: "go back to the data that the last restore has replaced" };
   // An argument would hide a flag of its name.
@@ -45,7 +45,8 @@ export function defineBackupCommands({ noun, argument, help, load }: SubjectComm
     define("createBackup", "backup create", following),
     define("listBackups", "backup list", [refresh, timeout("how long to wait for a node (default 2m)")]),
     define("showBackup", "backup show", [
-      ...whichBackup,
+      backupFlag(noun),
+      backupAt,
       timeout("how long to wait for a node (default 24h; 2m for its list of backups)"),
     ]),
     define("verify", "backup verify", following),
@@ -53,7 +54,8 @@ export function defineBackupCommands({ noun, argument, help, load }: SubjectComm
     define("listSnapshots", "snapshot list", []),
     define("removeSnapshot", "snapshot remove", [yes, ...following], [argument, snapshotArgument(noun)]),
     define("restore", "restore", [
-      ...whichBackup,
+      backupFlag(noun),
+      noun === "workload" ? backupAt : text("at", "TIME", "a database's second, or the newest backup up to it: '90s ago'"),
       text("snapshot", "NAME", "go back to this snapshot instead"),
       undo,
       yes,

@@ -60,6 +60,8 @@ export interface Listing extends Omit<Result, "words"> {
   readonly rows: readonly Row[];
   /** Whose backups or snapshots these are. Default: the subject's. */
   readonly owner?: string;
+  /** Lines that follow the table. */
+  readonly below?: string;
   /** Whether `--refresh` could find more. */
   readonly mayBeStale?: boolean;
 }

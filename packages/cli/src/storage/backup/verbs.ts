@@ -67,10 +67,15 @@ const columns: readonly (Column<Row> & { readonly field: keyof Row })[] = [
   { field: "holds", title: "HOLDS", cell: ({ holds }) => holds },
 ];
 
-function printListing({ call, shell }: Subject, { json, rows, notes = "" }: Listing, idTitle: string, none: string): void {
+function printListing(
+  { call, shell }: Subject,
+  { json, rows, below = "", notes = "" }: Listing,
+  idTitle: string,
+  none: string,
+): void {
   const filled = columns.filter(({ field }) => rows.some((row) => field in row));
   const shown = [{ title: idTitle, cell: ({ id }: Row) => id }, ...filled];
   const table = renderTable(shown, rows, call.output === "wide", shell.columns).trimEnd();
-  printResult(call, shell, json, rows.length > 0 ? table : none);
+  printResult(call, shell, json, rows.length > 0 ? `${table}\n\n${below}`.trimEnd() : none);
   shell.err(notes);
 }

@@ -1,15 +1,19 @@
 /** The restores of one volume. */
+import { secondText } from "@aether/core/internal/kernel/text/day-text";
+import { explainGap, formatLogsAfterBackup } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
+import { isLost } from "@aether/core/internal/storage/backup/restore-consent";
 import { beforeRenameHint } from "@aether/core/internal/storage/backup/sets/plan-text";
 import { pathsMax } from "@aether/core/internal/storage/job/limits";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import { isPartial } from "@aether/core/internal/storage/job/state";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { nullIfNotFound } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { checkedVolume, readCatalog, requestJob } from "./api.ts";
-import { findBackup, noBackup, parseSelector, pickBackup, requireSnapshot, type BackupChoice } from "./choose.ts";
+import { checkedVolume, listBackups, readCatalog, requestJob } from "./api.ts";
+import { findBackup, noBackup, parseSecond, parseSelector, pickBackup, requireSnapshot, type BackupChoice } from "./choose.ts";
 import { downloadPaths } from "./download.ts";
 import { readPlan, requireUndo } from "./plan.ts";
 import { replaceData } from "./restore.ts";
@@ -28,11 +32,45 @@ export async function planRestore(volume: Subject): Promise<Restore> {
   // A script's empty variable must not turn the restore of one path into that of the whole volume.
   if (paths.includes("")) throw usage("--path names the whole volume", "for that, leave out --path");
   if (paths.length > pathsMax) throw usage(`a restore takes at most ${pathsMax} paths`, "name the folder that holds them");
-  const { from, backup, what, at } = await chooseBackup(volume);
   const node = volume.call.text("node");
+  const place = node === undefined ? {} : { node };
+  const replay = paths.length === 0 ? await chooseReplay(volume) : undefined;
+  if (replay !== undefined)
+    return planTask(volume, { ...replay.task, ...place }, `the state of ${secondText(replay.at)}`, replay.at);
+
+  const { from, backup, what, at } = await chooseBackup(volume);
   const [path, ...morePaths] = paths;
   const part = { ...(path !== undefined && { path }), ...(morePaths.length > 0 && { morePaths }) };
-  return planTask(volume, { kind: "restore", from, backup, ...(node !== undefined && { node }), ...part }, what, at);
+  const task = { kind: "restore", from, backup, ...place, ...part } as const;
+  const { named, until } = parseSelector(volume);
+  const isNewest = named === undefined && until === Infinity && path === undefined && from === volume.name;
+  const catalog = isNewest ? await readCatalog(volume.api, from) : undefined;
+  if (catalog?.log?.recovery === undefined) return planTask(volume, task, what, at);
+
+  // A person who has lost the data wants all of it back. One who replaces present data wants to go back, and names the time for that.
+  const isRecovery = isLost(catalog);
+  volume.shell.err(formatLogsAfterBackup({ [from]: catalog.log }, isRecovery));
+  if (!isRecovery) return planTask(volume, task, what, at);
+  return planTask(volume, { ...task, replay: catalog.log.recovery.replay }, `${what} and the log since`, Infinity);
+}
+
+/** The restore to the time of `--at`, if the volume has a database that can return to it. */
+async function chooseReplay(subject: Subject) {
+  const { api, call, shell, name } = subject;
+  const at = parseSecond(subject);
+  if (at === undefined) return undefined;
+  const from = checkedVolume(call.text("from-volume") ?? name);
+  let catalog = await readCatalog(api, from, at).catch(nullIfNotFound);
+  if (catalog === null || catalog.repository === null) return undefined;
+  // A new cluster knows no backup, and a dead node has not told where its log ends.
+  if (catalog.timePlan?.kind !== "replay" && (catalog.log !== undefined || catalog.backups.length === 0)) {
+    await listBackups(subject, from, from);
+    catalog = await readCatalog(api, from, at);
+  }
+  const { timePlan } = catalog;
+  if (timePlan?.kind === "gap") shell.err(`warning: ${explainGap(timePlan)}\nso the newest backup up to that time is taken\n`);
+  const task = timePlan?.kind === "replay" ? timePlan.volumes[0]?.task : undefined;
+  return timePlan !== undefined && task?.kind === "restore" ? { task, at: timePlan.at } : undefined;
 }
 
 export async function planRevert(volume: Subject, name: string): Promise<Restore> {

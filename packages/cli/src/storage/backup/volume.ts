@@ -10,6 +10,7 @@ import type { Listing, Removal, Row, Subject, SubjectKind, Work } from "./subjec
 import { consistencyText, describeSnapshot, foreignText, holdsText, warningsOf } from "./text.ts";
 import { bindVerbs } from "./verbs.ts";
 import { chooseBackup, otherRestores, planRestore, planRevert, planUndo } from "./volume-restore.ts";
+import { formatWindow } from "./window-text.ts";
 import { oneJob } from "./work.ts";
 
 export const volumeKind: SubjectKind<Subject> = {
@@ -52,6 +53,7 @@ async function listBackups(volume: Subject): Promise<Listing> {
   const catalog = await readCatalog(api, name);
   const { backups = [], snapshots, setAside = [] } = from === name ? catalog : { backups: listed?.backups, snapshots: [] };
   const { others = [], foreign = [] } = listed ?? {};
+  const window = from === name ? catalog.log?.window : undefined;
   const rows: Row[] = [
     ...backups.map((backup) => ({ ...backup, kind: "backup", holds: holdsText(backup) })),
     ...snapshots.map((each) => ({ id: each.name, at: each.at, kind: "snapshot", bytes: null, holds: describeSnapshot(each) })),
@@ -63,7 +65,8 @@ async function listBackups(volume: Subject): Promise<Listing> {
     warningsOf(catalog),
   ];
   return {
-    json: { volume: from, backups, snapshots, setAside, others, foreign },
+    json: { volume: from, backups, snapshots, setAside, others, foreign, ...(window && { window }) },
+    below: formatWindow(window, `aether volume restore ${name}`, Date.now()),
     rows: rows.toSorted((a, b) => a.at - b.at),
     owner: from,
     mayBeStale: listed === undefined && catalog.repository !== null,

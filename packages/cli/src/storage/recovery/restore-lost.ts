@@ -6,11 +6,13 @@
  * 2. Nodes read the repositories, because a new cluster knows no backup.
  * 3. An application that has lost all its volumes comes back from its newest whole backup, which holds one moment of them.
  * 4. Every other volume comes back from its own newest backup.
+ *
+ * In both cases a database replays its log to the end.
  */
 import { findNewestSet } from "@aether/core/internal/storage/backup/newest";
 import { repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
-import { formatRecovery, planRecovery, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
+import { formatRecovery, planRecovery, warnOfOlderFiles, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -76,7 +78,8 @@ async function planFromRepository(session: Session, volume: VolumeShown): Promis
     if (newest === undefined && doubt !== undefined) throw new Failure(exit.notFound, doubt, "");
     shell.err(newerForeignText(foreign, newest?.at ?? 0, Infinity));
     // Only the catalog marks the backups of a deleted volume of this name.
-    return planRecovery(volume, { ...nothing, backups: (await readCatalog(api, id)).backups });
+    const catalog = await readCatalog(api, id);
+    return planRecovery(volume, { ...nothing, backups: catalog.backups, log: catalog.log });
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // Its backups may well exist, so nothing suggests giving the data up.
@@ -96,6 +99,7 @@ async function restoreTogether(
   const whole = sets === null ? undefined : chooseWholeBackup(sets, newest);
   const volumes = newest.map((each) => takeFromWhole(each, whole));
   for (const volume of volumes) shell.err(`${formatRecovery(volume, Date.now())}\n`);
+  for (const warning of warnOfOlderFiles(volumes)) shell.err(`${warning}\n`);
   for (const volume of newest) shell.err(noteNewerBackup(volume, whole));
   if (application !== undefined && sets !== null && whole !== undefined) await restoreWhole(session, application, sets, whole);
   const isLost = async (id: string) => (await readCatalog(api, id)).isDataGone === true;
@@ -113,7 +117,9 @@ export function chooseWholeBackup(
   const lagMs = whole.volumes.length === 1 ? 0 : wholeBackupLagMs;
   const isReplaceable = (part: SetShown["volumes"][number]): boolean => {
     const source = lost.find(({ volume }) => volume === part.volume)?.source;
-    return source?.kind === "backup" && (source.backup === part.backup || source.at <= whole.at + lagMs);
+    return (
+      source?.kind === "backup" && (source.backup === part.backup || source.replay !== undefined || source.at <= whole.at + lagMs)
+    );
   };
   return whole.volumes.every(isReplaceable) ? whole : undefined;
 }
@@ -121,14 +127,14 @@ export function chooseWholeBackup(
 /** Empty unless the volume's newest backup is left unused for the sake of the whole one. */
 export function noteNewerBackup({ volume, name, source }: VolumeRecovery, whole: SetShown | undefined): string {
   const part = whole?.volumes.find((each) => each.volume === volume);
-  if (part === undefined || source.kind !== "backup" || source.backup === part.backup) return "";
+  if (part === undefined || source.kind !== "backup" || source.backup === part.backup || source.replay !== undefined) return "";
   const command = `aether volume restore ${volume} --backup ${source.backup}`;
   return `note: ${name} has a newer backup, which may not fit the application's other volumes; to take it: ${command}\n`;
 }
 
 function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): VolumeRecovery {
   const part = whole?.volumes.find(({ volume }) => volume === recovery.volume);
-  if (whole === undefined || part === undefined) return recovery;
+  if (whole === undefined || part === undefined || "replay" in recovery.source) return recovery;
   const newest = recovery.source.kind === "backup" ? recovery.source : undefined;
   return { ...recovery, source: { ...newest, kind: "backup", backup: part.backup, at: whole.at, set: whole.id } };
 }
@@ -136,7 +142,7 @@ function takeFromWhole(recovery: VolumeRecovery, whole: SetShown | undefined): V
 /** After a failure the volumes are still lost. They are then tried one by one from the same backup, which shows whose fault it is. */
 async function restoreWhole(session: Session, application: string, sets: SetsShown, whole: SetShown): Promise<void> {
   const restored = whole.volumes.map(({ volume }) => volume);
-  const body = { backup: whole.id, ...repeatPlan(sets.volumes, restored) };
+  const body = { backup: whole.id, ...(sets.logs && { toEndOfLog: true as const }), ...repeatPlan(sets.volumes, restored) };
   const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body })));
   const ended = [];
   for (const job of requested?.answer.jobs ?? []) ended.push(await orNull(awaitJob(session, job)));

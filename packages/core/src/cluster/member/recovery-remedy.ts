@@ -3,6 +3,7 @@ import type { Cost, Remedy } from "../../kernel/remedy.ts";
 import { minuteText } from "../../kernel/text/day-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { findLastBackupTime } from "../../storage/backup/state.ts";
+import { hasCurrentLog } from "../../storage/database/state.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 
@@ -10,12 +11,15 @@ import { volumes, type Volume } from "../../storage/volume/state.ts";
 export function recoveryRemedy(world: World, node: string): Remedy | undefined {
   const held = world.by(volumes, "kept", node);
   const unmirrored = held.filter(({ row }) => !peersOf(row).some((copy) => isCurrent(world, copy)));
-  const copyTimes = unmirrored.flatMap((volume) => newestCopyAt(world, volume) ?? []);
+  const withoutLog = unmirrored.filter(({ id }) => !hasCurrentLog(world, id));
+  const copyTimes = withoutLog.flatMap((volume) => newestCopyAt(world, volume) ?? []);
   const remedy = {
     when: "if its host will not come back, to bring its data back on other nodes",
     command: `aether node recover ${node}`,
   };
   if (copyTimes.length > 0) return { ...remedy, cost: writesSince(Math.min(...copyTimes)) };
+  if (withoutLog.length < unmirrored.length)
+    return { ...remedy, cost: { kind: "recent-writes", text: "its last minute of writes" } };
   return unmirrored.length < held.length ? remedy : undefined;
 }
 

@@ -1,7 +1,7 @@
 /** What can be asked of copies with data. The id is the copy's name. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
-import { listOf, text } from "../../kernel/fields.ts";
+import { listOf, text, Timestamp } from "../../kernel/fields.ts";
 import { privateField } from "../../kernel/private-fields.ts";
 import { SetId, SnapshotName } from "../../storage/job/shapes.ts";
 import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
@@ -30,6 +30,8 @@ export const copyRequestFields = {
     Schema.Struct({ kind: Schema.Literal("backup"), id: SetId }),
     Schema.Struct({ kind: Schema.Literal("snapshot"), name: SnapshotName }),
     Schema.Struct({ kind: Schema.Literal("present") }),
+    /** As a restore of the original to this time would give it. */
+    Schema.Struct({ kind: Schema.Literal("time"), at: Timestamp }),
   ]),
   mask: optional(Mask),
   /** The copy may reach the outside. It is required where the network cannot prevent that. */

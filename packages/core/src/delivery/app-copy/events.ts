@@ -4,7 +4,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { setVolumesMax } from "../../storage/job/limits.ts";
-import { BackupId, SetId, SnapshotName, VolumeId } from "../../storage/job/shapes.ts";
+import { BackupId, ReplayTarget, SetId, SnapshotName, VolumeId } from "../../storage/job/shapes.ts";
 import { SecretPath } from "../../workloads/secret/events.ts";
 import { projectSecretsMax } from "../../workloads/secret/names.ts";
 import { Name } from "../../workloads/spec/spec.ts";
@@ -25,11 +25,21 @@ export const CopySource = Schema.Union([
   Schema.Struct({ kind: Schema.Literal("backup"), id: SetId, at: Timestamp }),
   Schema.Struct({ kind: Schema.Literal("snapshot"), name: SnapshotName, at: Timestamp }),
   Schema.Struct({ kind: Schema.Literal("present"), name: SnapshotName, at: Timestamp, volumes: listOf(VolumeId, setVolumesMax) }),
+  /** The databases return to `at`. The snapshot is of the volumes that have no later backup. */
+  Schema.Struct({ kind: Schema.Literal("time"), name: SnapshotName, at: Timestamp, volumes: listOf(VolumeId, setVolumesMax) }),
 ]);
 export type CopySource = typeof CopySource.Type;
 
-/** Without `backup` the data comes from the source's snapshot. `node`: the volume is that node's own, of a service with `per_node`. */
-export const Filling = Schema.Struct({ from: VolumeId, into: VolumeId, backup: optional(BackupId), node: optional(NodeName) });
+export const Filling = Schema.Struct({
+  from: VolumeId,
+  into: VolumeId,
+  /** Without it the data comes from `snapshot`, or else from the source's snapshot. */
+  backup: optional(BackupId),
+  replay: optional(ReplayTarget),
+  snapshot: optional(SnapshotName),
+  /** The node that must get the backup: the volume is that node's own, or its siblings are cloned there. */
+  node: optional(NodeName),
+});
 export type Filling = typeof Filling.Type;
 
 export const CopyIntent = Schema.Struct({

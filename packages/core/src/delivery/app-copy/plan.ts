@@ -27,7 +27,11 @@ export interface CopiedVolume {
   readonly filling: Filling | undefined;
 }
 
-export function pairVolumes(world: World, copied: readonly CopiedService[], { parts }: SourceData): readonly CopiedVolume[] {
+export function pairVolumes(
+  world: World,
+  copied: readonly CopiedService[],
+  { parts, details }: SourceData,
+): readonly CopiedVolume[] {
   const byId = new Map<string, CopiedVolume>();
   for (const { original, id, template, instances } of copied) {
     const { type, template: originalTemplate } = original.release.spec;
@@ -42,7 +46,13 @@ export function pairVolumes(world: World, copied: readonly CopiedService[], { pa
         const into = volumeIdOf(id, slot, entry);
         // What the original only reads is another's data.
         const backup = isReader(originalEntry) ? undefined : parts.get(from);
-        const filling = { from, into, ...(backup && { backup: backup.id }), ...(isOfNode && { node: slot }) };
+        const filling = {
+          from,
+          into,
+          ...(backup && { backup: backup.id }),
+          ...details?.get(from),
+          ...(isOfNode && { node: slot }),
+        };
         const name = entry.ofApplication === undefined ? `${original.name}.${slot}.${entry.name}` : entry.name;
         const usedBytes = backup === undefined ? 0 : (backup?.bytes ?? measure(world, from));
         const shown = { name, from: backup === undefined ? null : from, sizeBytes: entry.sizeBytes, usedBytes };
@@ -70,13 +80,18 @@ export function findClosure(world: World, { internet }: CopyRequest): AppCopyPla
   return internet === true ? "applications" : "everything";
 }
 
-export function listWarnings(world: World, { originals, secrets }: CopyBlueprint, { source }: SourceData): readonly string[] {
+export function listWarnings(
+  world: World,
+  { originals, secrets }: CopyBlueprint,
+  { source, warnings = [] }: SourceData,
+): readonly string[] {
   const tenant = originals[0]?.row.tenant;
   // A backup has the values of its own time.
   const asked = source.kind === "snapshot" ? secrets.copied : [];
   const lost = asked.filter((path) => findValueOfData(world, inTenant(path, tenant), source.at) === undefined);
   const named = originals.filter(({ release: { spec } }) => spec.template.kind === "process" && spec.template.user !== undefined);
   return [
+    ...warnings,
     ...lost.map((path) => `the value that the secret ${path} had then is not known, so the copy gets the present one`),
     ...named.map(({ name }) => `${name} is a process with the original's user, so it can change that user's files on its node`),
   ];

@@ -1,12 +1,13 @@
 /** What happens to data if the nodes never return. Each volume comes back from where `aether node recover` would take it. */
 import { spanText } from "../../kernel/text/span-text.ts";
 import type { World } from "../../kernel/world.ts";
+import { showLog } from "../../storage/backup/point-in-time/window.ts";
 import { showCatalog } from "../../storage/backup/show.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
 import { isAwaited } from "../../storage/drbd/order.ts";
 import { peersOf } from "../../storage/drbd/state.ts";
 import { isResponding, usersOfVolume } from "../../storage/failover/volume-failover.ts";
-import { planRecovery } from "../../storage/recovery/plan.ts";
+import { olderFilesText, planRecovery } from "../../storage/recovery/plan.ts";
 import { showVolume } from "../../storage/volume/show.ts";
 import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
@@ -24,15 +25,22 @@ export interface DataLoss {
   readonly since: number | null;
   readonly cause: string;
   readonly improvement: string;
+  readonly isReplayed?: true;
 }
 
 /** The largest loss first. */
 export function listDataLosses(aftermath: Aftermath, now: number): readonly DataLoss[] {
-  return aftermath.nodes
+  const losses = aftermath.nodes
     .flatMap((node) => aftermath.silent.by(volumes, "kept", node))
     .filter(({ row }) => row.used)
     .flatMap((volume) => findDataLoss(aftermath, volume, now) ?? [])
     .toSorted((one, other) => (one.since ?? 0) - (other.since ?? 0));
+  return losses.map((loss) => {
+    const database = losses.find(({ application, isReplayed }) => application === loss.application && isReplayed === true);
+    if (loss.isReplayed === true || database?.since == null) return loss;
+    const note = `its database loses only the last ${spanText(now - database.since)}, so ${olderFilesText}`;
+    return { ...loss, cause: `${loss.cause}; ${note}` };
+  });
 }
 
 function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number): DataLoss | undefined {
@@ -42,6 +50,7 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
   const { backups, repository } = showCatalog(before, volume.id);
   const { name, source } = planRecovery(showVolume(before, volume, now), {
     backups,
+    log: showLog(before, volume.id, now),
     answeringNodes: viewersOf(volume.row).filter((node) => isResponding(silent, node)),
     hasReadyPeers: false,
   });
@@ -61,6 +70,10 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
     case "backup": {
       const improvement = adviseFailover(application);
       const doubt = repository?.startsWith("/") === true ? `, if other nodes have the same folder ${repository}` : "";
+      if (source.replay !== undefined) {
+        const cause = `the database in ${name} comes back from its last backup and its log${doubt}`;
+        return { application, since: source.at, cause, improvement, isReplayed: true };
+      }
       const cause = `volume ${name} comes back from its last backup${doubt}; ${describeSchedule(before, volume.id, source.at)}`;
       return { application, since: source.at, cause, improvement };
     }

@@ -7,7 +7,12 @@ import { findNamedBackup, findSharedOnlyFault } from "./repositories/access.ts";
 
 /** Why the node's agent cannot do the job, or null. */
 export const findAgentFault = (world: World, job: VolumeJobRow, node: string): string | null =>
-  findSharedOnlyFault(world, job, node) ?? findFirstPartFault(world, job, node);
+  findSharedOnlyFault(world, job, node) ?? findFirstPartFault(world, job, node) ?? findReplayFault(world, job, node);
+
+function findReplayFault(world: World, { task }: VolumeJobRow, node: string): string | null {
+  const isTooOld = "replay" in task && !agentSupports(world, node, "databases");
+  return isTooOld ? `the agent of ${node} is too old to replay a database's log; upgrade it` : null;
+}
 
 /**
  * An agent without `capturesInPasses` lists the first of a backup's two parts as a backup with the consistency `none`, and would restore it

@@ -23,6 +23,7 @@ import { type VolumeJobRow, volumeJobs, isPartial, replacesData, replacedBy } fr
 import { scopeOfVolume, isCovered, listMembers } from "./sets/scope.ts";
 import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
+import { continuesBackups } from "./timeline.ts";
 import { findEndOfService } from "./set-aside.ts";
 import { lastRotation, runningRotation } from "../../identity/rotation/state.ts";
 import { volumes } from "../volume/state.ts";
@@ -75,7 +76,10 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
   // A secret that the cluster never had may be a file on the nodes. A setting that has never changed is only newer than the data.
   const mayDiffer = secret !== undefined && !(isSetting(path, secret) && secret.changes.length === 1);
   const unknown: RestoredSecret | undefined = mayDiffer ? { outcome: { path, state: "unknown" }, events: [] } : undefined;
-  const ofBackup = reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
+  const replay = "replay" in job.task ? job.task.replay : undefined;
+  // The end of the log has the password that the cluster has now. Only a cluster that was set up anew needs that of the backup.
+  if (replay?.kind === "end" && secret?.sealed != null && continuesBackups(world, job.volume)) return undefined;
+  const ofBackup = isChangedByReplay(world, job) ? undefined : reported.sealedSecrets?.find((each) => each.path === path)?.sealed;
   const time = findTimeOfData(world, job);
   const value = ofBackup ?? (secret === undefined || time === undefined ? undefined : findValueBefore(secret, time));
   if (value === undefined) return unknown;
@@ -92,6 +96,15 @@ function restoreSecret(world: World, job: VolumeJobRow, path: string, reported: 
   if (volume !== undefined) return { outcome: { path, state: "waiting", volume, fingerprint }, events: [] };
   const events = setToValueOfData(world, path, value);
   return events === undefined ? unknown : { outcome: { path, state: "restored" }, events };
+}
+
+/** Whether a secret of the restored data got another value between the base backup and the time of the replay. */
+function isChangedByReplay(world: World, { task }: VolumeJobRow): boolean {
+  if (task.kind !== "restore" || task.replay?.kind !== "time") return false;
+  const { at } = task.replay;
+  const baseAt = catalogOf(world, task.from).backups.find(({ id }) => id === task.backup)?.at ?? at;
+  const changes = listHeldSecrets(world, task.from).flatMap((path) => world.get(secrets, path)?.row.changes ?? []);
+  return changes.some((change) => baseAt < change.at && change.at <= at);
 }
 
 function overlapsRotation(world: World, { requested }: VolumeJobRow): boolean {
@@ -119,6 +132,7 @@ function findTimeOfData(world: World, { volume, task }: VolumeJobRow): number | 
   if (task.kind === "reclaim") return findEndOfService(world, volume, task);
   if (task.kind === "rollback") return listSnapshots(world, volume).find(({ name }) => name === task.name)?.at;
   if (task.kind !== "restore" || task.from !== volume) return undefined;
+  if (task.replay?.kind === "time") return task.replay.at;
   return catalogOf(world, volume).backups.find(({ id, madeFor }) => task.backup.startsWith(id) && madeFor === undefined)?.at;
 }
 

@@ -59,6 +59,7 @@ import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, setLabelTerms, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
 import { ownerTerms, replacedClusterTerms } from "./owner.ts";
+import { serviceTerms } from "./point-in-time/service-terms.ts";
 import { timelineTerms } from "./timeline.ts";
 import { findAgentFault } from "./agent-fault.ts";
 import { findWitness, isInClusterStorage, storageTerms } from "./repositories/access.ts";
@@ -231,6 +232,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(capturesInPasses(world, job.row, node) && { inPasses: true as const }),
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row),
+    ...serviceTerms(world, job.row),
     ...setLabelTerms(world, job, node),
     ...ownerTerms(world, job.row),
     ...replacedClusterTerms(world),

@@ -21,6 +21,14 @@ export function findNewestSet<Shown extends Pick<SetShown, "volumes" | "replaced
   return newest?.replaced === undefined ? newest : undefined;
 }
 
+/** The set that an id or a time means. Another application's data is taken only if a person names its backup. */
+export function findWhole(backups: readonly SetShown[], named: string | undefined, until: number): SetShown | undefined {
+  const whole = backups.filter(({ missing }) => missing.length === 0);
+  if (named !== undefined) return whole.find(({ id }) => id === named);
+  const own = whole.filter(({ madeFor }) => madeFor === undefined);
+  return until === Infinity ? findNewestSet(own) : own.findLast(({ at }) => at <= until);
+}
+
 /** Why `name` has backups, and no newest one. */
 export const explainNoNewest = (name: string): string =>
   `each backup of ${name} would undo a restore that was made since, or lacks its dump`;

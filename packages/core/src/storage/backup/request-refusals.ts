@@ -11,8 +11,10 @@
  *   The others can do without the volume's present data.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import { refuseFeature } from "../../kernel/features.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { findCandidate, mismatch } from "../../workloads/placement/eligibility.ts";
@@ -52,6 +54,7 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
     foreignBackupRefusal(world, context, workload, id, task) ??
     backupToolsRefusal(world, id, task) ??
     morePathsRefusal(task) ??
+    replayRefusal(world, task) ??
     ("afterRestore" in task ? reject("invalid", "only the cluster ends a restore", "leave out afterRestore") : null) ??
     (task.kind === "reclaim" ? reclaimRefusal(world, id, task) : null) ??
     wholeMachineRefusal(world, id, task) ??
@@ -99,6 +102,12 @@ function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection 
 function morePathsRefusal(task: JobTask): Rejection | null {
   if (!("morePaths" in task) || task.path !== undefined) return null;
   return reject("invalid", "morePaths needs path", "give the first path as path");
+}
+
+function replayRefusal(world: World, task: JobTask): Rejection | null {
+  if (!("replay" in task)) return null;
+  if (isPartial(task)) return reject("invalid", "a log is replayed only on a whole database", "leave out path or replay");
+  return supports(world, "databases") ? null : refuseFeature("databases");
 }
 
 /** A restore from another volume's backup chooses what the workload's volume holds. Only a caller who may declare the workload may do that. */

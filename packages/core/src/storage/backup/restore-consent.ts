@@ -28,3 +28,6 @@ export function repeatPlan(planned: readonly PlannedVolume[], restored: readonly
   });
   return { plannedVolumes };
 }
+
+/** Whether the volume has no present data, or has it only on a node that does not answer. */
+export const isLost = ({ restorePlan }: PlannedVolume): boolean => restorePlan === undefined || restorePlan.staysOn !== undefined;

@@ -7,6 +7,9 @@ import { volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { noJob } from "./decide.ts";
 import { findNewest } from "./newest.ts";
+import { planTime } from "./point-in-time/plan.ts";
+import { timeQuery } from "./point-in-time/shapes.ts";
+import { showLog } from "./point-in-time/window.ts";
 import { planRestore } from "./replaced-data.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
 import { showBackup, showCatalog, showJob } from "./show.ts";
@@ -44,10 +47,13 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     summary: "One volume's backups and snapshots",
     description: "Also of a volume that is removed, or only declared. A job of the kind `list` reads the repository again.",
     params,
-    query: consistency,
+    query: { ...consistency, ...timeQuery },
     success: CatalogShown,
-    read: (world, { params: { id }, caller }) => {
+    read: (world, { params: { id }, query: { time }, caller, now }) => {
       if (!maySeeVolume(world, caller, id) || !(world.get(volumes, id) ?? declarationOf(world, id))) return noVolume(id);
+      const timePlan = time === undefined ? undefined : planTime(world, [id], time, now);
+      if (timePlan !== undefined && "rejected" in timePlan) return timePlan;
+      const log = showLog(world, id, now);
       const restorePlan = planRestore(world, id);
       const undo = listUndos(world, id).at(-1);
       const { foreign = [] } = catalogOf(world, id);
@@ -57,6 +63,8 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
         ...(foreign.length > 0 && { foreign: foreign.map(showBackup) }),
         ...(undo && { undo }),
         ...(restorePlan && { restorePlan }),
+        ...(log && { log }),
+        ...(timePlan && { timePlan }),
       };
     },
   }),

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { Backup, JobTask, Outcome, Progress, Snapshot } from "../job/shapes.ts";
 import { jobStates } from "../job/state.ts";
+import { LogShown, TimePlan } from "./point-in-time/shapes.ts";
 
 const Text = Schema.String;
 const Time = Schema.NullOr(Count);
@@ -79,6 +80,10 @@ export const CatalogShown = named(
     isDataGone: Schema.optionalKey(Schema.Literal(true)),
     /** When a restore gave the volume data that its last backup does not have. */
     restoredAt: Schema.optionalKey(Count),
+    /** Of a database whose log is in the repository. Not in lists. */
+    log: Schema.optionalKey(LogShown),
+    /** With `time`, for such a database: the restore to that time. */
+    timePlan: Schema.optionalKey(TimePlan),
     /** What a restore would replace. Only of one volume that has data, and not in lists. */
     restorePlan: Schema.optionalKey(RestorePlan),
     /** These three are not in lists either. `foreign`: the backups of other applications under this id, if there are any. */

@@ -66,7 +66,8 @@ export function findRestoreAfterBackup(world: World, volume: string): VolumeJob 
   const last = catalogOf(world, volume).backups.at(-1);
   const restore = listRestoresSinceBackup(world, volume).at(-1);
   if (restore === undefined || restore.row.task.kind === "empty") return undefined;
-  return isFrom(restore.row.task, last) ? undefined : restore;
+  // The log of a database goes on after its last backup, so the restore of that backup leaves data behind too.
+  return isFrom(restore.row.task, last) && last?.database === undefined ? undefined : restore;
 }
 
 /** The jobs that the timeline needs until the next backup: the last few whole restores, and the last few of single paths. */
@@ -120,7 +121,7 @@ export function listJobsOn(world: World, volume: string): readonly VolumeJob[] {
 }
 
 /** The order to swap is a restore's commit point, so a restore counts from then on, also if its node is fenced before it reports. */
-const listRestores = (world: World, volume: string): readonly VolumeJob[] =>
+export const listRestores = (world: World, volume: string): readonly VolumeJob[] =>
   listJobsOn(world, volume).filter(({ row }) => replacesData(row.task) && isCommitted(row));
 
 const isCommitted = ({ state, outcome }: VolumeJob["row"]): boolean =>

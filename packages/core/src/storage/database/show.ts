@@ -1,10 +1,10 @@
 import type { Stored, World } from "../../kernel/world.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
+import { restorableSpans } from "../backup/point-in-time/spans.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { volumes } from "../volume/state.ts";
 import type { LogState } from "./events.ts";
 import type { DatabaseShown } from "./shapes.ts";
-import { restorableSpans } from "./spans.ts";
 import type { DatabaseRow } from "./state.ts";
 
 export function showDatabase(world: World, { id, row }: Stored<DatabaseRow>, now: number): DatabaseShown {

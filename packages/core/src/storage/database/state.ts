@@ -1,8 +1,9 @@
 /** A database that an agent has recognised in a volume. Its id is the volume's. */
 import { foreignEvent } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
-import type { Table } from "../../kernel/world.ts";
+import type { Table, World } from "../../kernel/world.ts";
 import type { DatabaseEvent, DatabaseReport, LogTerms } from "./events.ts";
+import { logLagMsMax } from "./limits.ts";
 
 export interface DatabaseRow extends DatabaseReport {
   /** The volume's node. With the incarnation, it names the host that gets the terms and their secrets. */
@@ -33,3 +34,12 @@ export function evolveDatabase(row: DatabaseRow | undefined, event: DatabaseEven
       throw foreignEvent("database", event);
   }
 }
+
+/** Whether its node's last word was that the repository gets each write in time, and has a base backup that leads there. */
+export function hasCurrentLog(world: World, volume: string): boolean {
+  const row = world.get(databases, volume)?.row;
+  return row?.terms != null && row.log.kind === "copying" && row.needsBase === null;
+}
+
+/** What the repository surely has of a current log, if its node is lost now. */
+export const surelyCopiedUntil = (now: number): number => now - logLagMsMax;

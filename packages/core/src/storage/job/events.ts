@@ -5,7 +5,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { levelFor } from "../../kernel/features.ts";
 import { hex, Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
-import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { Bytes, MountOptions, Name, Template, VolumeDriver, VolumeLocation, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import {
   backupsListedMax,
   excludedMax,
@@ -93,6 +93,10 @@ export const Terms = Schema.Struct({
   setNodeVolumes: Schema.optionalKey(listOf(hex(8, 8), setVolumesMax)),
   /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. */
   definition: Schema.optionalKey(WorkloadSpec),
+  /** Of a restore with `replay`: the service in whose image the log is replayed, and the volume's name there. Feature level 9. */
+  service: Schema.optionalKey(
+    Schema.Struct({ workload: text(128), template: Template, userId: Schema.optionalKey(Index), volumeName: text(128) }),
+  ),
   owner: Schema.optionalKey(Owner),
   /** Of a restore: each volume's last backup, and the one that is the newest after the swap, if any. Feature level 9. */
   timeline: Schema.optionalKey(

@@ -1,6 +1,7 @@
 import { agents } from "../../cluster/agent/state.ts";
+import { loginPathsOf } from "../../workloads/secret/registry-login.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
-import { referencesIn, referenceText } from "../../workloads/spec/secrets.ts";
+import { referencesIn, referenceText, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
@@ -10,7 +11,10 @@ import type { World } from "../../kernel/world.ts";
 import { repositoryKeyPath } from "./repository-names.ts";
 import { defaultPolicyOf } from "../../workloads/spec/default-backup.ts";
 
-/** A node may have the secrets of a repository and of its data only while it has a job there, and the key of a TPM only for a drill. */
+/**
+ * A node may have the secrets of a repository and of its data only while it has a job there, those of a service only to replay its log, and
+ * the key of a TPM only for a drill.
+ */
 export const volumeJobGrant: SecretGrant = {
   pathsFor: (world, agent) =>
     listRepositoryJobs(world, agent).flatMap((row) => {
@@ -18,7 +22,10 @@ export const volumeJobGrant: SecretGrant = {
       const tpmKey = task.kind === "drill" ? order?.definition?.template.vm?.tpmKey : undefined;
       const others = [...referencesIn([tpmKey ?? ""], tenant), ...(order?.secrets ?? [])];
       const ofRepository = order?.storage === undefined ? repositorySecretsOf(order?.policy, repositoryTenantOf(row)) : [];
-      return [...ofRepository, ...others.map(({ path }) => path)];
+      const { template } = order?.service ?? {};
+      const ofReplay =
+        template === undefined ? [] : [...secretPathsOf(template, tenant), ...loginPathsOf(template.image, tenant)];
+      return [...ofRepository, ...ofReplay, ...others.map(({ path }) => path)];
     }),
   usersOf: (world, path) => [
     ...(repositorySecretsOf(defaultPolicyOf(world), null).includes(path) ? ["the default backup policy"] : []),

@@ -6,7 +6,7 @@ import { consentToLoss, type LossConsent } from "../backup/restore-consent.ts";
 import type { CatalogShown } from "../backup/shapes.ts";
 import type { JobTask } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";
-import { findOpenRestore, orderRecoveries, type VolumeRecovery } from "./plan.ts";
+import { findOpenRestore, orderRecoveries, type BackupSource, type VolumeRecovery } from "./plan.ts";
 
 /** How a client of the API asks and waits. A wait rejects unless its work succeeds. */
 export interface RecoveryClient {
@@ -34,7 +34,7 @@ export async function bringVolumesBack(client: RecoveryClient, plan: readonly Vo
   for (const { volume, name, source } of orderRecoveries(plan)) {
     try {
       if (source.kind === "replica" && (await client.isLost(volume))) await promote(client, volume, source.node);
-      if (source.kind === "backup") await restoreIfLost(client, volume, source.backup);
+      if (source.kind === "backup") await restoreIfLost(client, volume, source);
       if (source.kind === "none") notBack.push({ volume, what: `${name}: ${source.why}`, command: source.command });
     } catch (error) {
       notBack.push({
@@ -55,10 +55,10 @@ async function promote(client: RecoveryClient, volume: string, to: string): Prom
   await client.awaitPromotion(volume, from, to);
 }
 
-async function restoreIfLost(client: RecoveryClient, volume: string, backup: string): Promise<void> {
+async function restoreIfLost(client: RecoveryClient, volume: string, { backup, replay }: BackupSource): Promise<void> {
   // The catalog is read first, so that a node which returns after `isLost` is refused by the member.
   const catalog = await client.readCatalog(volume);
   if (!(await client.isLost(volume))) return;
-  const task = { kind: "restore", from: volume, backup } as const;
+  const task = { kind: "restore", from: volume, backup, ...(replay && { replay }) } as const;
   await client.awaitRestore(findOpenRestore(catalog)?.id ?? (await client.requestJob(volume, task, consentToLoss([catalog]))));
 }

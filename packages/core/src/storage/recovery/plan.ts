@@ -5,11 +5,14 @@
  * 1. A current synchronous copy, which loses nothing.
  * 2. The other instances of its group. A member with old data would contradict what it has acknowledged to them.
  * 3. The newer of the replica and the newest backup, which is never one that a restore has left behind, or that of a deleted volume.
+ *    The backup of a database is as new as the end of its log.
  */
+import { secondText } from "../../kernel/text/day-text.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { WorkloadShown } from "../../workloads/workload/shapes.ts";
 import { findRecoverable } from "../backup/newest.ts";
+import type { LogShown } from "../backup/point-in-time/shapes.ts";
 import { listPlannedSecrets } from "../backup/sets/plan-text.ts";
 import type { CatalogShown, JobShown, RestorePlan } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
@@ -18,10 +21,19 @@ import type { VolumeShown } from "../volume/shapes.ts";
 export type RecoverySource =
   | { readonly kind: "copy"; readonly node: string }
   | { readonly kind: "replica"; readonly node: string; readonly at: number }
-  /** `set`: the id under which `aether app backup list` shows it. */
-  | { readonly kind: "backup"; readonly backup: string; readonly at: number; readonly set?: string }
+  | BackupSource
   /** Each way on gives up data that the volume's node may still have, so a person takes it by the volume's name. */
   | { readonly kind: "none"; readonly why: string; readonly command: string };
+
+/** With `replay`, the fields are those of the log's `recovery`. */
+export interface BackupSource extends Partial<Recovery> {
+  readonly kind: "backup";
+  readonly backup: string;
+  readonly at: number;
+  /** The id under which `aether app backup list` shows it. */
+  readonly set?: string;
+}
+type Recovery = NonNullable<LogShown["recovery"]>;
 
 export interface VolumeRecovery {
   readonly volume: string;
@@ -36,6 +48,7 @@ export interface Survivors {
   /** Oldest first. */
   readonly backups: readonly Pick<Backup, "id" | "at" | "set" | "isLeftBehind" | "isIncomplete" | "isOfDeletedVolume">[];
   readonly restorePlan?: RestorePlan | undefined;
+  readonly log?: LogShown | undefined;
   readonly answeringNodes: readonly string[];
   /** Its workload has `[peers]`, and a ready instance on another node. */
   readonly hasReadyPeers: boolean;
@@ -52,7 +65,9 @@ export const hasReadyPeerBesides = (node: string, workload: WorkloadShown | null
 
 export function planRecovery(volume: LostVolume, survivors: Survivors): VolumeRecovery {
   const source = chooseSource(volume, survivors);
-  const secrets = "at" in source ? listPlannedSecrets([survivors.restorePlan], source.at) : [];
+  // The end of a database's log has the present passwords.
+  const goesBack = "at" in source && !(source.kind === "backup" && source.replay?.kind === "end");
+  const secrets = goesBack ? listPlannedSecrets([survivors.restorePlan], source.at) : [];
   return { volume: volume.id, name: volume.fullName ?? volume.id, source, ...(secrets.length > 0 && { secrets }) };
 }
 
@@ -72,21 +87,27 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   const remove = `aether volume remove ${id}`;
   if (hasReadyPeers) return { kind: "none", why: "its peers have the data, and fill an empty volume", command: remove };
 
-  const backup = findRecoverable(backups);
+  const backup = chooseBackup(survivors);
   if (replication?.node != null && replication.asOf !== null) {
     const { node, asOf, maxLossMs } = replication;
-    const isNewest = asOf >= (backup?.at ?? 0);
+    const isNewest = backup?.isCurrent !== true && asOf >= (backup?.at ?? 0);
     // With `max_loss` the cluster may promote the replica by itself, and a restore would then replace new writes.
     if (answeringNodes.includes(node) && (isNewest || maxLossMs !== null)) return { kind: "replica", node, at: asOf };
     if (backups.length === 0)
       return { kind: "none", why: `its only replica is on ${node}, which does not answer`, command: `aether node show ${node}` };
   }
-  if (backup !== undefined)
-    return { kind: "backup", backup: backup.id, at: backup.at, ...(backup.set && { set: backup.set.id }) };
+  if (backup !== undefined) return backup;
   const last = backups.at(-1);
   if (last !== undefined)
     return { kind: "none", why: explainUnfitBackups(backups), command: `aether volume restore ${id} --backup ${last.id}` };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
+}
+
+function chooseBackup({ backups, log }: Survivors): BackupSource | undefined {
+  const backup = findRecoverable(backups);
+  if (backup === undefined) return undefined;
+  const source = { kind: "backup", backup: backup.id, at: backup.at, ...(backup.set && { set: backup.set.id }) } as const;
+  return { ...source, ...log?.recovery };
 }
 
 function explainUnfitBackups(backups: Survivors["backups"]): string {
@@ -115,7 +136,23 @@ export function formatRecovery({ name, source, secrets = [] }: VolumeRecovery, n
   if (source.kind === "none") return `${name}: does not come back: ${source.why}`;
   if (source.kind === "copy") return `${name}: from its current copy on ${source.node}; nothing is lost`;
   const origin = source.kind === "replica" ? `its replica on ${source.node}` : `backup ${source.backup}`;
-  const whole = source.kind === "backup" && source.set !== undefined ? `, part of the application's backup ${source.set}` : "";
   const earlier = secrets.map((path) => `; the secret ${path} goes back to its value of that time`).join("");
-  return `${name}: from ${origin}${whole}, ${spanText(Math.max(0, now - source.at))} old; later writes are lost${earlier}`;
+  const age = spanText(Math.max(0, now - source.at));
+  if (source.kind === "backup" && source.isCurrent === true)
+    return `${name}: from ${origin} and its log; at most the last minute before its node fell silent is lost`;
+  if (source.kind === "backup" && source.replay !== undefined)
+    return `${name}: from ${origin} and its log up to ${secondText(source.at)}, ${age} ago; later writes are lost${earlier}`;
+  const whole = source.kind === "backup" && source.set !== undefined ? `, part of the application's backup ${source.set}` : "";
+  return `${name}: from ${origin}${whole}, ${age} old; later writes are lost${earlier}`;
 }
+
+/** One line for each application in which a database comes back newer than another volume. */
+export function warnOfOlderFiles(plan: readonly VolumeRecovery[]): readonly string[] {
+  return [...Map.groupBy(plan, ({ name }) => name.split("/")[0]).values()].flatMap((own) => {
+    if (own.every(({ source }) => !("replay" in source))) return [];
+    const older = own.filter(({ source }) => "at" in source && !("replay" in source)).map(({ name }) => name);
+    return older.length === 0 ? [] : `warning: the database comes back newer than ${older.join(", ")}, so ${olderFilesText}`;
+  });
+}
+
+export const olderFilesText = "its last rows may name files that are lost";

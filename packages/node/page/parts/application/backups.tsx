@@ -10,15 +10,18 @@ import { Callout, Card, Empty, Time } from "../basics.tsx";
 import { Table } from "../table.tsx";
 import { rowTools } from "../guards.tsx";
 import { holdsText, RestoreApplication } from "./restore.tsx";
+import { RestoreWindow } from "./restore-window.tsx";
 import { whyLeftOut } from "@aether/core/internal/storage/backup/sets/plan-text";
 
-const nouns = ["volume-backup", "volume-job", "volume", "workload"];
+const nouns = ["volume-backup", "volume-job", "volume", "workload", "database"];
+/** No event says that the window has grown. */
+const windowAgeMs = 10_000;
 
 /** An application none of whose volumes has a `[backup]` gets no card. */
 export function ApplicationBackups({ name }: { readonly name: string }) {
-  const { value } = useWorld<SetsShown>(apiPaths.applicationBackups.list(name), nouns);
+  const { value } = useWorld<SetsShown>(apiPaths.applicationBackups.list(name), nouns, windowAgeMs);
   if (value === undefined || value.volumes.length === 0) return null;
-  const { backups, leftOut, restoring, undo } = value;
+  const { backups, leftOut, restoring, undo, window: spans } = value;
   const newest = findNewestSet(backups.filter(({ obstacle }) => obstacle === null));
   const backUp = (
     <Action
@@ -33,6 +36,7 @@ export function ApplicationBackups({ name }: { readonly name: string }) {
     <Card title="Backups" tools={[undo !== null && <RestoreApplication name={name} undo />, backUp]}>
       {restoring.length > 0 && <Restoring jobs={restoring} />}
       {leftOut.length > 0 && <Callout tone="warn" text={`Backups lack ${cut(leftOut.join(", "), 200)}, ${whyLeftOut}.`} />}
+      {spans !== undefined && <RestoreWindow name={name} spans={spans} backupTimes={backups.map(({ at }) => at)} />}
       <Table
         label="Backups, the newest first"
         rows={backups.toReversed()}

@@ -1,7 +1,13 @@
 /** The restore of all volumes of an application, and its undo. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { explainNoNewest, findNewestSet } from "@aether/core/internal/storage/backup/newest";
-import { repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
+import { explainNoNewest, findWhole } from "@aether/core/internal/storage/backup/newest";
+import {
+  explainGap,
+  formatLogsAfterBackup,
+  formatReplayPlan,
+  listRestored,
+} from "@aether/core/internal/storage/backup/point-in-time/plan-text";
+import { isLost, repeatPlan } from "@aether/core/internal/storage/backup/restore-consent";
 import {
   formatSetRestorePlan,
   hintAtFormerName,
@@ -11,6 +17,8 @@ import {
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { call, failure, request } from "../../data/api.ts";
 import { aether } from "../../text/command.ts";
+import { withQuery } from "../../text/place.ts";
+import { momentText } from "../../text/words.ts";
 import { Callout, Time } from "../basics.tsx";
 import { TypedName } from "../guards.tsx";
 import { PlanLines, PlannedAction } from "../planned-action.tsx";
@@ -19,24 +27,33 @@ interface Props {
   readonly name: string;
   /** Default: the newest that was made for this application. */
   readonly backup?: string | undefined;
+  /** In place of a backup: the time to which its databases return. */
+  readonly at?: number;
   readonly undo?: boolean;
 }
 
+interface Plan {
+  readonly sets: SetsShown;
+  /** In lines. */
+  readonly plan: string;
+  readonly restored: readonly string[];
+  /** The source, as the request names it and as the question does. */
+  readonly body: object;
+  readonly source: { readonly what: string; readonly at: number };
+}
+
 export function RestoreApplication(props: Props) {
-  const { name, backup, undo = false } = props;
+  const { name, backup, at, undo = false } = props;
   const path = apiPaths.applicationBackups.restore(name);
   return (
     <PlannedAction
       label={undo ? "Undo the restore" : "Restore"}
       question={undo ? `Undo the restore of ${name}?` : `Restore ${name}?`}
-      command={aether`app restore ${name} --backup ${backup} --undo?${undo}`}
+      command={aether`app restore ${name} --backup ${backup} --at ${at && momentText(at)} --undo?${undo}`}
       path={path}
       read={() => readPlan(props)}
-      apply={({ sets, source, restored }) =>
-        request(path, {
-          method: "POST",
-          body: { backup: source.id, ...(undo && { undo }), ...repeatPlan(sets.volumes, restored) },
-        })
+      apply={({ sets, body, restored }) =>
+        request(path, { method: "POST", body: { ...body, ...repeatPlan(sets.volumes, restored) } })
       }
       done="The restore has begun."
     >
@@ -56,26 +73,56 @@ export function RestoreApplication(props: Props) {
   );
 }
 
-async function readPlan({ name, backup, undo }: Props) {
-  const sets = await call<SetsShown>(apiPaths.applicationBackups.list(name));
-  const hint = aether`app backup list ${name} --refresh`;
+async function readPlan({ name, backup, at, undo }: Props): Promise<Plan> {
+  const sets = await call<SetsShown>(withQuery(apiPaths.applicationBackups.list(name), { time: at }));
   if (undo === true) {
+    const hint = aether`app backup list ${name} --refresh`;
     if (sets.undo === null) throw failure("the data that a restore has replaced is no longer there", hint);
     const { plan, volumes } = planUndo(sets);
-    return { sets, plan, restored: volumes, source: { ...sets.undo, what: "what it held until" } };
+    return {
+      sets,
+      plan,
+      restored: volumes,
+      body: { backup: sets.undo.id, undo },
+      source: { at: sets.undo.at, what: "what it held until" },
+    };
   }
   if (sets.obstacle !== null) throw failure(sets.obstacle.message, sets.obstacle.hint);
-  const whole = sets.backups.filter(({ missing }) => missing.length === 0);
-  const own = whole.filter(({ madeFor }) => madeFor === undefined);
-  const found = backup === undefined ? findNewestSet(own) : whole.find(({ id }) => id === backup);
-  if (found === undefined && backup === undefined && own.length > 0)
-    throw failure(explainNoNewest(name), "choose one on the application's page");
-  if (found === undefined)
-    throw failure(`no backup of ${name} is known`, `${hintAtFormerName(name, sets)}; to read the repository: ${hint}`);
-  if (found.obstacle !== null) throw failure(found.obstacle.message, found.obstacle.hint);
+  const { timePlan } = sets;
+  if (timePlan?.kind === "replay") {
+    const plan = formatReplayPlan(timePlan, sets.volumes);
+    return {
+      sets,
+      plan,
+      restored: listRestored(timePlan),
+      body: { at: timePlan.at },
+      source: { at: timePlan.at, what: "its state of" },
+    };
+  }
+
+  const found = chooseBackup(name, sets, backup, at);
   const restored = found.volumes.map(({ volume }) => volume);
-  const plan = formatSetRestorePlan(sets.volumes, restored, found.madeFor === undefined ? found.at : undefined);
-  return { sets, plan, restored, source: { ...found, what: `backup ${found.id} (${holdsText(found)}) of` } };
+  const logs = backup === undefined && at === undefined ? (sets.logs ?? {}) : {};
+  const isRecovery = Object.keys(logs).length > 0 && sets.volumes.filter(({ volume }) => restored.includes(volume)).every(isLost);
+  const lines = [
+    timePlan === undefined ? "" : `${explainGap(timePlan)}\n`,
+    formatSetRestorePlan(sets.volumes, restored, found.madeFor === undefined ? found.at : undefined),
+    formatLogsAfterBackup(logs, isRecovery),
+  ];
+  const source = { at: found.at, what: `backup ${found.id} (${holdsText(found)}) of` };
+  return { sets, plan: lines.join(""), restored, body: { backup: found.id, ...(isRecovery && { toEndOfLog: true }) }, source };
+}
+
+function chooseBackup(name: string, sets: SetsShown, backup: string | undefined, at: number | undefined): SetShown {
+  // A backup that was made in the chosen second counts.
+  const found = findWhole(sets.backups, backup, at === undefined ? Infinity : at + 999);
+  if (found?.obstacle === null) return found;
+  if (found !== undefined) throw failure(found.obstacle.message, found.obstacle.hint);
+  if (sets.timePlan?.kind === "gap") throw failure(explainGap(sets.timePlan), "no backup is that old; choose another time");
+  if (backup === undefined && sets.backups.some(({ missing, madeFor }) => missing.length === 0 && madeFor === undefined))
+    throw failure(explainNoNewest(name), "choose one on the application's page");
+  const refresh = aether`app backup list ${name} --refresh`;
+  throw failure(`no backup of ${name} is known`, `${hintAtFormerName(name, sets)}; to read the repository: ${refresh}`);
 }
 
 export function holdsText({ oneMoment, obstacle, madeFor }: SetShown): string {

@@ -8,6 +8,7 @@ import {
   isLostWith,
   isUnplaceable,
   planRecovery,
+  warnOfOlderFiles,
   type VolumeRecovery,
 } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -34,7 +35,7 @@ export const RecoverNode = ({ node }: { readonly node: string }) => (
     {(plan) => (
       <>
         <p>This takes your word that the host of {node} is off, and stays off. Its instances start on other nodes.</p>
-        <PlanLines lines={plan.map((volume) => formatRecovery(volume, shown().now))} />
+        <PlanLines lines={[...plan.map((volume) => formatRecovery(volume, shown().now)), ...warnOfOlderFiles(plan)]} />
         <TypedName name={node} />
       </>
     )}

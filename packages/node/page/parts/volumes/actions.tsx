@@ -3,6 +3,7 @@ import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
 import { findNewest } from "@aether/core/internal/storage/backup/newest";
+import { isLost } from "@aether/core/internal/storage/backup/restore-consent";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -72,12 +73,14 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
   );
 }
 
-/** `source` is "snapshot NAME" or "backup ID". Without it the person chooses one. */
+/** `source` is "snapshot NAME", "backup ID" or "log", which is offered for a database whose data is lost. Without it the person chooses one. */
 export function Restore({ volume, catalog, source }: VolumeProps & { readonly source?: string }) {
   const { volume: id, snapshots, backups } = catalog;
   // The first is the default. That is neither a backup with a wrong date, nor what a restore has replaced or left behind.
   const newestAt = findNewest(backups)?.at ?? 0;
+  const recovery = isLost(catalog) ? catalog.log?.recovery : undefined;
   const sources = [
+    ...(recovery === undefined ? [] : [["log", recovery.at, Infinity] as const]),
     ...snapshots.map(({ name, at, keptUntil }) => [`snapshot ${name}`, at, keptUntil === undefined ? at : 0] as const),
     ...backups.map(({ id: backup, at }) => [`backup ${backup}`, at, at > newestAt ? 0 : at] as const),
   ].toSorted((a, b) => b[2] - a[2]);
@@ -90,12 +93,14 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
       kind="danger"
       command={(answers) => {
         const [kind, name] = chosen(answers);
+        if (kind === "log") return aether`volume restore ${id}`;
         return kind === "backup"
           ? aether`volume restore ${id} --backup ${name}`
           : aether`volume restore ${id} --snapshot ${name}`;
       }}
       {...jobOf(id, (answers) => {
         const [kind, name] = chosen(answers);
+        if (kind === "log" && recovery) return { kind: "restore", from: id, backup: recovery.backup, replay: recovery.replay };
         return kind === "backup" ? { kind: "restore", from: id, backup: name } : { kind: "rollback", name };
       })}
       done="The restore has begun."
@@ -104,7 +109,10 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
         <Select
           label="From"
           name="source"
-          options={sources.map(([name, at]) => [name, `${name}, ${durationText(shown().now - at)} ago`])}
+          options={sources.map(([name, at]) => [
+            name,
+            name === "log" ? "the last backup, and all of the log since" : `${name}, ${durationText(shown().now - at)} ago`,
+          ])}
         />
       )}
       <p>

@@ -1,6 +1,7 @@
 /** The commands on all volumes of an application, or of one of its services. Their id is the application's name. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../../kernel/define.ts";
+import { Timestamp } from "../../../kernel/fields.ts";
 import { Name } from "../../../workloads/spec/spec.ts";
 import { lossConsentFields, SetId, SnapshotName } from "../../job/shapes.ts";
 
@@ -11,7 +12,11 @@ export const scopeFields = { service: Schema.optionalKey(Name) };
 /** With `undo`, `backup` is the id of a restore, and the volumes go back to the data that this restore has replaced. */
 export const restoreFields = {
   ...scopeFields,
-  backup: SetId,
+  backup: Schema.optionalKey(SetId),
+  /** In place of `backup`: the databases return to this time. */
+  at: Schema.optionalKey(Timestamp),
+  /** With `backup`, after a loss: each database comes back with all of its log. */
+  toEndOfLog: Schema.optionalKey(Schema.Literal(true)),
   undo: Schema.optionalKey(Schema.Literal(true)),
   ...lossConsentFields,
 };

@@ -14,7 +14,10 @@ import { findSetHold, isInStep, isOpen, jobsOfSet, parentOf, replacesData, type 
 import { volumes } from "../../volume/state.ts";
 import { lapsedConsentRefusal } from "../absent-node.ts";
 import { cancelJobsInTheWay } from "../decide.ts";
+import { planTime, requireReplay } from "../point-in-time/plan.ts";
+import { showLog } from "../point-in-time/window.ts";
 import { requestRefusal } from "../request-refusals.ts";
+import { catalogOf } from "../state.ts";
 import { cancelAll, pass } from "./advance.ts";
 import { AcceptPartialRestore, BackUpApplication, RestoreApplication } from "./commands.ts";
 import { explainUnfit, findHoldOn, listOpenSetJobs, requestBackups, requestJob, setIdOf } from "./jobs.ts";
@@ -122,10 +125,23 @@ const findSet = (world: World, command: typeof RestoreApplication.Type): KnownSe
   listKnownSets(world, listMembers(world, scopeOf(command))).find(({ id }) => id === command.backup);
 
 function listRestored(world: World, command: typeof RestoreApplication.Type): readonly Member[] {
-  if (command.undo === true) return listUndoMembers(world, listSnapshotMembers(world, scopeOf(command)).members, command.backup);
+  if (command.undo === true)
+    return listUndoMembers(world, listSnapshotMembers(world, scopeOf(command)).members, command.backup ?? "");
+  if (command.at !== undefined) return listTimeMembers(world, scopeOf(command));
   const { members, unfilled } = listMembers(world, scopeOf(command));
   const known = findSet(world, command);
   return [...listReplacedBy(known, members), ...unfilled.filter(({ volume }) => known?.backups.has(volume) === true)];
+}
+
+/** The volume of a job that has not run in this cluster takes part if it has backups. */
+function listTimeMembers(world: World, scope: Scope): readonly Member[] {
+  const { members, unfilled } = listMembers(world, scope);
+  return [...members, ...unfilled.filter(({ volume }) => catalogOf(world, volume).backups.length > 0)];
+}
+
+export function planTimeOf(world: World, scope: Scope, at: number, now: number): ReturnType<typeof planTime> {
+  const ids = listTimeMembers(world, scope).map(({ volume }) => volume);
+  return planTime(world, ids, at, now);
 }
 
 function listAllVolumes(world: World, command: ScopedCommand): readonly Member[] {
@@ -139,17 +155,43 @@ function decideRestore(
   context: DecideContext,
   members: readonly Member[],
 ): Decision {
+  const { backup, at, undo, toEndOfLog } = command;
+  const hasOneSource =
+    [at, undo, toEndOfLog].filter((each) => each !== undefined).length <= 1 && (at === undefined) !== (backup === undefined);
+  if (!hasOneSource)
+    return reject("invalid", "a restore needs one source", "give at, or backup with at most one of undo and toEndOfLog");
+  if (backup === undefined) return decideRestoreToTime(world, command, context, members);
+
   const scope = scopeOf(command);
   const known = findSet(world, command);
-  const obstacle =
-    (command.undo === true ? null : backupRefusal(world, scope, known, command.backup)) ?? restoreRefusal(world, scope, members);
+  const obstacle = (undo === true ? null : backupRefusal(world, scope, known, backup)) ?? restoreRefusal(world, scope, members);
   if (obstacle !== null) return obstacle;
 
-  const taskOf = (volume: string): JobTask =>
-    command.undo === true
-      ? undoTaskOf(world, volume, command.backup)
-      : { kind: "restore", from: volume, backup: known?.backups.get(volume)?.id ?? "" };
+  const taskOf = (volume: string): JobTask => {
+    if (undo === true) return undoTaskOf(world, volume, backup);
+    const recovery = toEndOfLog === true ? showLog(world, volume, context.at)?.recovery : undefined;
+    if (recovery !== undefined) return { kind: "restore", from: volume, backup: recovery.backup, replay: recovery.replay };
+    return { kind: "restore", from: volume, backup: known?.backups.get(volume)?.id ?? "" };
+  };
   return requestRestores(world, context, members, taskOf, command.plannedVolumes);
+}
+
+/** The users of a volume that keeps its data run on, and connect to the database again, as services without volumes do. */
+function decideRestoreToTime(
+  world: World,
+  command: typeof RestoreApplication.Type,
+  context: DecideContext,
+  members: readonly Member[],
+): Decision {
+  const scope = scopeOf(command);
+  const plan = requireReplay(planTimeOf(world, scope, command.at ?? 0, context.at), nameOf(world, scope));
+  if ("rejected" in plan) return plan;
+  const tasks = new Map(plan.volumes.flatMap(({ volume, task }) => (task === null ? [] : [[volume, task] as const])));
+  const replaced = members.filter(({ volume }) => tasks.has(volume));
+  return (
+    restoreRefusal(world, scope, replaced) ??
+    requestRestores(world, context, replaced, (volume) => tasks.get(volume)!, command.plannedVolumes)
+  );
 }
 
 /** The members are chosen again for the request, and the volume of a node that has returned since the plan is then among them. */

@@ -6,6 +6,8 @@ import { sees } from "../../../kernel/tenancy.ts";
 import type { World } from "../../../kernel/world.ts";
 import { jobsOfSet, volumeJobs } from "../../job/state.ts";
 import { noJob } from "../decide.ts";
+import { timeQuery } from "../point-in-time/shapes.ts";
+import { intersectWindows, showLog } from "../point-in-time/window.ts";
 import { planRestore } from "../replaced-data.ts";
 import { JobShown } from "../shapes.ts";
 import { showBackup, showJob } from "../show.ts";
@@ -21,7 +23,7 @@ import {
   SnapshotApplication,
   snapshotFields,
 } from "./commands.ts";
-import { backupRefusal, restoreRefusal, unknownScopeRefusal } from "./decide.ts";
+import { backupRefusal, planTimeOf, restoreRefusal, unknownScopeRefusal } from "./decide.ts";
 import { findHoldOn } from "./jobs.ts";
 import { listKnownSets, listMembers, type KnownSet, type Member, type Scope, listSnapshotMembers, servicesOf } from "./scope.ts";
 import { SetsShown, type SetShown, SnapshotsShown } from "./shapes.ts";
@@ -41,11 +43,15 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
     path: "/v1/applications/{name}/backups",
     summary: "The backups of an application, or of its service with the id `service`",
     params,
-    query: { ...consistency, service: Schema.optionalKey(Schema.String) },
+    query: { ...consistency, ...timeQuery, service: Schema.optionalKey(Schema.String) },
     success: SetsShown,
-    read: (world, { params: { name }, query: { service }, caller }) => {
+    read: (world, { params: { name }, query: { service, time }, caller, now }) => {
       const scope = { application: name, service };
-      return unknownScopeRefusal(world, caller, scope) ?? showSets(world, scope);
+      const refusal = unknownScopeRefusal(world, caller, scope);
+      if (refusal !== null) return refusal;
+      const timePlan = time === undefined ? undefined : planTimeOf(world, scope, time, now);
+      if (timePlan !== undefined && "rejected" in timePlan) return timePlan;
+      return { ...showSets(world, scope), ...showLogs(world, scope, now), ...(timePlan && { timePlan }) };
     },
   }),
   create: route({
@@ -61,7 +67,10 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
     ...write,
     path: "/v1/applications/{name}/restore",
     summary: "Stop the instances, restore all their volumes, and start them",
-    description: `With \`undo\`, \`backup\` is the id of a restore, and the volumes go back to what that has replaced. ${plannedText}`,
+    description:
+      "With `undo`, `backup` is the id of a restore, and the volumes go back to what that has replaced. With `toEndOfLog`, each database " +
+      "replays all of its log. `at`, in place of `backup`, carries out the `timePlan` of the list, and is refused for a gap. " +
+      plannedText,
     payload: Schema.Struct(restoreFields),
     success: requested,
     command: (_world, request) => RestoreApplication.unparsed(request.params.name, request.payload),
@@ -135,6 +144,15 @@ export function showSets(world: World, scope: Scope): SetsShown {
     obstacle: showObstacle(restoreRefusal(world, scope, members)),
     checksPlan: true,
   };
+}
+
+function showLogs(world: World, scope: Scope, now: number): Pick<SetsShown, "logs" | "window"> {
+  const logs = listMembers(world, scope).members.flatMap(({ volume }) => {
+    const log = showLog(world, volume, now);
+    return log === undefined ? [] : [[volume, log] as const];
+  });
+  if (logs.length === 0) return {};
+  return { logs: Object.fromEntries(logs), window: intersectWindows(logs.map(([, { window }]) => window)) };
 }
 
 function showSet(

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../../kernel/route-shapes.ts";
 import { Consistency } from "../../job/shapes.ts";
+import { LogShown, RestorableWindow, TimePlan } from "../point-in-time/shapes.ts";
 import { JobShown, RestorePlan } from "../shapes.ts";
 
 const Text = Schema.String;
@@ -41,6 +42,12 @@ export const SetsShown = named(
     leftOut: Schema.Array(Text),
     /** Oldest first. */
     backups: Schema.Array(SetShown),
+    /** By volume: the databases whose logs are in the repository. These three fields are absent without one. */
+    logs: Schema.optionalKey(Schema.Record(Text, LogShown)),
+    /** The seconds to which all of them can return. */
+    window: Schema.optionalKey(RestorableWindow),
+    /** With `time`: the restore to that time. */
+    timePlan: Schema.optionalKey(TimePlan),
     /** The last restore whose replaced data all `volumes` still have. An undo leaves the others as they are. */
     undo: Schema.NullOr(Schema.Struct({ id: Text, at: Count, volumes: Schema.Array(Text) })),
     /** The jobs of a restore that is under way, or has failed part-way. Their instances do not start. */

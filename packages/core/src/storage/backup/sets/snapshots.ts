@@ -36,7 +36,12 @@ export function listKnownSnapshots(world: World, scope: Scope): readonly KnownSn
   return sets.map((set) => ({ ...set, name: [...set.backups.values()][0]?.name ?? "" }));
 }
 
-function decideSnapshot(world: World, command: SnapshotCommand, context: DecideContext, members: readonly Member[]): Decision {
+export function decideSnapshot(
+  world: World,
+  command: SnapshotCommand,
+  context: DecideContext,
+  members: readonly Member[],
+): Decision {
   const name = nameOf(world, scopeOf(command));
   const ids = members.map(({ volume }) => volume);
   const unfit = explainUnfit(world, members) ?? snapshotExcess(world, ids[0] ?? "", false, ids);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findWhole } from "./choose.ts";
+import { findWhole } from "./newest.ts";
 
 const whole = { bytes: null, oneMoment: true, volumes: [], missing: [], obstacle: null };
 const own = { ...whole, id: "0000000a", at: 1 };

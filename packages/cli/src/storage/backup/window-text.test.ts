@@ -1,0 +1,24 @@
+import { expect, it } from "vitest";
+import { formatWindow } from "./window-text.ts";
+
+const hour = (hours: number): number => Date.UTC(2026, 10, 21) + hours * 3_600_000;
+
+it("draws a gap of one second, and the time since the log has ended", () => {
+  const window = [
+    { from: hour(0), until: hour(2) },
+    { from: hour(2) + 2_000, until: hour(5) },
+  ];
+  expect(formatWindow(window, "aether app restore shop", hour(6)).split("\n")).toEqual([
+    "restorable window, in UTC:",
+    "  [####################.#############################..........] now",
+    "  any second  2026-11-21 00:00:00 to 2026-11-21 02:00:00",
+    "  gap         2026-11-21 02:00:00 to 2026-11-21 02:00:02",
+    "  any second  2026-11-21 02:00:02 to 2026-11-21 05:00:00",
+    "  gap         2026-11-21 05:00:00 to 2026-11-21 06:00:00",
+    "to return to a second: aether app restore shop --at TIME",
+  ]);
+});
+
+it("draws no gap after a log that is being copied", () => {
+  expect(formatWindow([{ from: hour(0), until: hour(1) }], "", hour(1) + 1_200)).not.toContain("gap");
+});

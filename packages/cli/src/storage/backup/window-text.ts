@@ -1,0 +1,35 @@
+/** The seconds to which a database can return, as a picture and as exact times. */
+import type { RestorableWindow } from "@aether/core/internal/storage/backup/point-in-time/shapes";
+import { momentText } from "../../base/terminal/moment.ts";
+
+const columns = 60;
+/** The last span of a log that is being copied ends with the answer, which is a little older than its printing. */
+const presentMs = 5_000;
+
+/** Empty without a database. `restore` is the command that takes `--at`. */
+export function formatWindow(window: RestorableWindow | undefined, restore: string, now: number): string {
+  if (window === undefined) return "";
+  const [first] = window;
+  const last = window.at(-1);
+  if (first === undefined || last === undefined)
+    return "no second can be restored yet, only the backups; see: aether database list";
+
+  const end = now - last.until < presentMs ? last.until : now;
+  const gaps = window.flatMap(({ until }, index) => {
+    const next = window[index + 1]?.from ?? end;
+    return next > until ? { from: until, until: next } : [];
+  });
+  const lines = [...window.map((span) => ({ ...span, label: "any second" })), ...gaps.map((gap) => ({ ...gap, label: "gap" }))]
+    .toSorted((a, b) => a.from - b.from || a.until - b.until)
+    .map(({ label, from, until }) => `  ${label.padEnd(12)}${momentText(from)} to ${momentText(until)}`);
+  const picture = `  [${drawGaps(gaps, first.from, end)}] now`;
+  return ["restorable window, in UTC:", picture, ...lines, `to return to a second: ${restore} --at TIME`].join("\n");
+}
+
+/** A gap takes at least one column, however short it is. */
+function drawGaps(gaps: RestorableWindow, start: number, end: number): string {
+  const columnMs = Math.max(1, end - start) / columns;
+  const hasGap = (column: number): boolean =>
+    gaps.some(({ from, until }) => from < start + (column + 1) * columnMs && until > start + column * columnMs);
+  return Array.from({ length: columns }, (_, column) => (hasGap(column) ? "." : "#")).join("");
+}

@@ -1,0 +1,318 @@
+/** Restores of a database to a time, and after a loss: the real rules and controllers, with nodes that report what the test says. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { recoveryRemedy } from "@aether/core/internal/cluster/member/recovery-remedy";
+import { explainGap, formatReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
+import type { GapPlan, ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
+import { intersectWindows, showLog } from "@aether/core/internal/storage/backup/point-in-time/window";
+import { planTimeOf } from "@aether/core/internal/storage/backup/sets/decide";
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { databaseController } from "@aether/core/internal/storage/database/decide";
+import { DatabaseFound } from "@aether/core/internal/storage/database/events";
+import type { Span } from "@aether/core/internal/storage/database/kinds";
+import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
+import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
+import { formatRecovery, planRecovery, warnOfOlderFiles } from "@aether/core/internal/storage/recovery/plan";
+import { VolumeDated } from "@aether/core/internal/storage/volume/events";
+import { volumes } from "@aether/core/internal/storage/volume/state";
+import { sealedAt } from "@aether/core/internal/workloads/secret/state";
+import { describe, expect, it } from "vitest";
+import { fromPure } from "../../cluster/runner/controller.ts";
+import { deriveSealingKey, seal, unseal } from "../../workloads/secrets/seal.ts";
+import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
+import { ask, refusal, report } from "./testing/job-market.ts";
+import { Shop } from "./testing/shop.ts";
+
+const blueprint = `
+[backup]
+repository = "/backups"
+password = "\${secrets:restic}"
+method = "live"
+[[volumes]]
+name = "uploads"
+size = "1GiB"
+[[services]]
+name = "db"
+command = ["run"]
+cpu = 0.1
+volumes = [{ name = "data", path = "data", size = "1GiB" }]
+environment = { POSTGRES_PASSWORD = "\${secrets:shop/db}", LOCALE_API_KEY = "\${secrets:shop/locale}" }
+[[services]]
+name = "web"
+command = ["run"]
+cpu = 0.1
+volumes = [{ name = "uploads", path = "uploads" }]
+`;
+const data = "db.0.data";
+const uploads = "shop._app.uploads";
+const database = { engine: "postgresql", version: "17", path: "" } as const;
+const key = deriveSealingKey(caKeys.old);
+const sealPassword = (value: string) => seal(key, "shop/db", Buffer.from(value));
+
+class DatabaseShop extends Shop {
+  #backups = 0;
+
+  static async open(): Promise<DatabaseShop> {
+    const shop = new DatabaseShop();
+    shop.apply([FeatureLevelRaised.of("home", { from: 8, level: 9 })]);
+    for (const node of ["a1", "a2"]) shop.reportAgent(node, { level: 9 });
+    shop.must("SetSecret", "restic", { sealed: seal(key, "restic", Buffer.from("tuna")) });
+    shop.must("SetSecret", "shop/db", { sealed: sealPassword("first") });
+    await shop.deploy(blueprint);
+    await shop.pass(20_000);
+    shop.apply([DatabaseFound.of(data, { database })]);
+    await shop.backUpAll();
+    await shop.reportLog([{ from: shop.now, until: shop.now }]);
+    return shop;
+  }
+
+  protected override moreControllers() {
+    return [fromPure(databaseController)];
+  }
+
+  get now(): number {
+    return this.clock.now();
+  }
+
+  get password(): string | undefined {
+    return unseal(key, "shop/db", sealedAt(this.world, "shop/db")!)?.toString();
+  }
+
+  nodeOf(volume: string): string {
+    return this.world.get(volumes, volume)!.row.node;
+  }
+
+  /** Resolves with a time at which nothing else has happened. */
+  async mark(): Promise<number> {
+    await this.pass(2_000);
+    const at = Math.floor(this.now / 1_000) * 1_000;
+    await this.pass(2_000);
+    return at;
+  }
+
+  async reportLog(spans: readonly Span[], log: object = { kind: "copying" }): Promise<void> {
+    this.receipt(this.nodeOf(data), "ReportDatabase", data, { database, obstacle: null, log, needsBase: null, spans });
+    await this.pass();
+  }
+
+  async backUpAll(): Promise<void> {
+    await this.order("BackUpApplication", "shop");
+    await this.finishBackups();
+  }
+
+  async finishBackups(): Promise<void> {
+    for (;;) {
+      const job = this.open("backup").find(({ row }) => row.order !== null);
+      if (job === undefined) break;
+      const base = job.row.volume === data && {
+        database: { ...database, logAfter: "1795161500000-0000000a", endedAt: this.now },
+      };
+      const id = String(++this.#backups).padStart(8, "0");
+      await report(this, job.id, { outcome: { backup: { id, bytes: 1, addedBytes: 1, consistency: "none", ...base } } });
+    }
+    await this.finishUpkeep();
+  }
+
+  plan(at: number) {
+    return planTimeOf(this.world, { application: "shop" }, at, this.now);
+  }
+
+  uploadsAt(at: number) {
+    return (this.plan(at) as ReplayPlan).volumes.find(({ volume }) => volume === uploads);
+  }
+
+  /** The base backup has the first password. Resolves with the tasks, by volume. */
+  async restore(source: object): Promise<Record<string, object>> {
+    await this.order("RestoreApplication", "shop", source);
+    await this.pass(5_000);
+    const jobs = [...this.open("restore"), ...this.open("rollback")];
+    await this.reportAll(jobs, { staged: true });
+    await this.pass(2_000);
+    for (const { id, row } of jobs) {
+      const secrets = row.task.kind === "restore" && { sealedSecrets: [{ path: "shop/db", sealed: sealPassword("first") }] };
+      await report(this, id, { outcome: { kept: { name: keptSnapshotName(id), volumes: [row.volume] }, ...secrets } });
+    }
+    await this.pass(5_000);
+    return Object.fromEntries(jobs.map(({ row }) => [row.volume, row.task]));
+  }
+
+  recoveryOf(id: string) {
+    const survivors = { ...showCatalog(this.world, id), answeringNodes: [], hasReadyPeers: false };
+    return planRecovery(
+      { id, fullName: `shop/${id}`, replication: null },
+      { ...survivors, log: showLog(this.world, id, this.now) },
+    );
+  }
+}
+
+describe("a restore to a time", () => {
+  it("replays the database, leaves a volume without a later backup alone, and can be undone twice", async () => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    expect(formatReplayPlan(shop.plan(at) as ReplayPlan, [])).toContain(`${uploads} keeps its present data`);
+    expect(await shop.restore({ at })).toEqual({ [data]: expect.objectContaining({ replay: { kind: "time", at } }) });
+    for (const _round of [1, 2]) {
+      await shop.finishBackups();
+      const { undo } = shop.sets();
+      expect(undo?.at).toBeGreaterThan(shop.now - 10_000);
+      expect(Object.keys(await shop.restore({ backup: undo?.id, undo: true }))).toEqual([data]);
+    }
+  });
+
+  it("gives another volume its first backup since that time", async () => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    await shop.backUpAll();
+    await shop.backUpAll();
+    const [, first] = showCatalog(shop.world, uploads).backups;
+    expect((await shop.restore({ at }))[uploads]).toEqual({ kind: "restore", from: uploads, backup: first?.id });
+  });
+
+  it("to a later time brings back the uploads that the first restore has taken away", async () => {
+    const shop = await DatabaseShop.open();
+    const early = await shop.mark();
+    await shop.backUpAll();
+    const late = await shop.mark();
+    await shop.restore({ at: early });
+    await shop.finishBackups();
+    expect((await shop.restore({ at: late }))[uploads]).toMatchObject({ kind: "rollback" });
+  });
+
+  it("warns once those uploads are no longer kept", async () => {
+    const shop = await DatabaseShop.open();
+    const early = await shop.mark();
+    await shop.backUpAll();
+    const late = await shop.mark();
+    await shop.restore({ at: early });
+    await shop.finishBackups();
+    const { name } = showCatalog(shop.world, uploads).snapshots[0]!;
+    await report(shop, await ask(shop, { kind: "remove-snapshot", name }, uploads), { outcome: { snapshots: [] } });
+    expect(shop.uploadsAt(late)).toMatchObject({ doubt: "replaced" });
+  });
+
+  it.for(["is on a dead node", "has begun empty since"])("says so if a volume %s, and has only older backups", async (fate) => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    await shop.reportLog([{ from: at, until: shop.now }]);
+    if (fate === "is on a dead node") await shop.contact(shop.nodeOf(uploads), "lost");
+    else shop.apply([VolumeDated.of(uploads, { begunAt: shop.now })]);
+    expect(shop.uploadsAt(at)).toMatchObject({ task: { kind: "restore" }, doubt: "lost" });
+    expect(formatReplayPlan(shop.plan(at) as ReplayPlan, [])).toMatch(
+      /warning: .* is gone, .* rows may name files that it lacks/,
+    );
+  });
+
+  it("names the nearest seconds for a time in a gap, and is refused for it and for the future", async () => {
+    const shop = await DatabaseShop.open();
+    const first = await shop.mark();
+    const last = await shop.mark();
+    const inGap = await shop.mark();
+    const next = await shop.mark();
+    await shop.reportLog([
+      { from: first, until: last + 400 },
+      { from: next - 400, until: next },
+    ]);
+    expect(shop.plan(inGap)).toEqual({ kind: "gap", at: inGap, volume: data, before: last, after: next });
+    expect(explainGap(shop.plan(first - 1) as GapPlan)).toMatch(/does not reach back to .*; the nearest second that/);
+    expect(refusal(shop, "RestoreApplication", "shop", { at: inGap })).toContain("has a gap at");
+    expect(refusal(shop, "RestoreApplication", "shop", { at: shop.now + 3_600_000 })).toContain("is in the future");
+  });
+
+  it("is refused if a backup since the plan would replace a volume that was to keep its data", async () => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    await shop.backUpAll();
+    expect(refusal(shop, "RestoreApplication", "shop", { at, plannedVolumes: [{ volume: data }] })).toContain("did not name");
+  });
+
+  it("gives the password of that time, and not that of the base backup", async () => {
+    const shop = await DatabaseShop.open();
+    const setPassword = async (value: string) => {
+      shop.must("SetSecret", "shop/db", { sealed: sealPassword(value) });
+      await shop.pass(30_000);
+    };
+    const early = await shop.mark();
+    await setPassword("second");
+    const late = await shop.mark();
+    await setPassword("third");
+    await shop.restore({ at: late });
+    expect(shop.password).toBe("second");
+    await shop.finishBackups();
+    await shop.restore({ at: early });
+    expect(shop.password).toBe("first");
+  });
+
+  it("tells the node of the service whose programs replay the log, and lets it read that service's secrets", async () => {
+    const shop = await DatabaseShop.open();
+    await shop.order("RestoreApplication", "shop", { at: await shop.mark() });
+    expect(shop.open("restore")[0]?.row.order?.service).toMatchObject({ workload: "db", volumeName: "data" });
+    expect(volumeJobGrant.pathsFor(shop.world, shop.nodeOf(data))).toContain("shop/locale");
+  });
+
+  it("is not ordered of an agent that would restore the base backup alone", async () => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    shop.reportAgent(shop.nodeOf(data), { level: 8 });
+    await shop.order("RestoreApplication", "shop", { at });
+    expect(shop.events("VolumeJobEnded").at(-1)).toMatchObject({ outcome: { fault: expect.stringContaining("upgrade") } });
+  });
+
+  it("as a copy takes a snapshot only of the volume that has no later backup", async () => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    await shop.order("CopyApplication", "trial", { original: "shop", source: { kind: "time", at }, internet: true });
+    expect(shop.open("snapshot").map(({ row }) => row.volume)).toEqual([uploads]);
+    expect(shop.events("ApplicationCopyRequested")).toMatchObject([
+      { fillings: [{ from: data, replay: { kind: "time", at } }, { from: uploads }] },
+    ]);
+  });
+});
+
+describe("the recovery of a database", () => {
+  it("replays the log to its end, keeps the present password, and tells the true loss", async () => {
+    const shop = await DatabaseShop.open();
+    shop.must("SetSecret", "shop/db", { sealed: sealPassword("second") });
+    await shop.pass(30_000);
+    const plan = [shop.recoveryOf(data), shop.recoveryOf(uploads)];
+    expect(formatRecovery(plan[0]!, shop.now)).toMatch(
+      /and its log; at most the last minute before its node fell silent is lost$/,
+    );
+    expect(warnOfOlderFiles(plan)).toEqual([expect.stringContaining(`newer than shop/${uploads}`)]);
+    const tasks = await shop.restore({ backup: shop.sets().backups[0]?.id, toEndOfLog: true });
+    expect(tasks[data]).toMatchObject({ replay: { kind: "end" } });
+    expect(shop.password).toBe("second");
+  });
+
+  it("claims only the copied part of a log that is behind", async () => {
+    const shop = await DatabaseShop.open();
+    const until = await shop.mark();
+    await shop.reportLog([{ from: until - 1_000, until }], { kind: "behind", why: "the store does not answer" });
+    expect(shop.recoveryOf(data).source).toEqual(expect.objectContaining({ replay: { kind: "end" }, at: until }));
+    expect(shop.recoveryOf(data).source).not.toHaveProperty("isCurrent");
+    expect(recoveryRemedy(shop.world, shop.nodeOf(data))?.cost?.text).toContain("the writes since");
+  });
+
+  it("does not undo a restore whose backup is still to come", async () => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    await shop.restore({ at });
+    expect(shop.open("backup").map(({ row }) => row.task)).toEqual([{ kind: "backup", afterRestore: true }]);
+    expect(shop.recoveryOf(data).source).toMatchObject({ replay: { kind: "time", at } });
+    await shop.finishBackups();
+    expect(shop.recoveryOf(data).source).toMatchObject({ replay: { kind: "end" } });
+  });
+
+  it("does not replay the log that the restore of the last backup has left behind", async () => {
+    const shop = await DatabaseShop.open();
+    await shop.restore({ backup: shop.sets().backups[0]?.id });
+    expect(shop.recoveryOf(data).source).not.toHaveProperty("replay");
+    expect(shop.open("backup").map(({ row }) => row.volume)).toContain(data);
+  });
+});
+
+it("the window of two databases has the seconds that both have", () => {
+  const one = [
+    { from: 1, until: 4 },
+    { from: 6, until: 9 },
+  ];
+  expect(intersectWindows([one, [{ from: 3, until: 5 }]])).toEqual([{ from: 3, until: 4 }]);
+});
