@@ -545,6 +545,9 @@ export const clientRoutes = {
     list: "GET /v1/databases",
     get: "GET /v1/databases/{id}",
   },
+  standbys: {
+    switchOver: "POST /v1/volumes/{id}/switchover",
+  },
   alertRules: {
     list: "GET /v1/alert-rules",
     set: "PUT /v1/alert-rules/{name}",
@@ -763,6 +766,7 @@ export interface DeclaredGroups {
   trustRules: typeof import("../identity/pipeline/routes.ts").trustRuleRoutes;
   applicationCopies: typeof import("../delivery/app-copy/routes.ts").appCopyRoutes;
   databases: typeof import("../storage/database/routes.ts").databaseRoutes;
+  standbys: typeof import("../storage/standby/routes.ts").standbyRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;

@@ -47,4 +47,5 @@ export const featureTable = {
   drainedVolumes: { level: 9, title: "drains that move volumes" },
   applicationCopies: { level: 9, title: "copies of an application with its data" },
   secretReads: { level: 9, title: "readings of a secret's value" },
+  standby: { level: 9, agents: true, title: "standbys of databases" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -5,8 +5,9 @@ import { volumeJobGrant } from "./job/grant.ts";
 import { keptBackupsNoun } from "./kept-backups/kept-backups.ts";
 import { backupRepository } from "./backup/repositories/noun.ts";
 import { volume } from "./volume/volume.ts";
+import { standby, standbyGrant } from "./standby/standby.ts";
 
 export const storageDomain: Domain = {
-  nouns: [volume, volumeJob, volumeCatalog, vmSnapshot, keptBackupsNoun, backupRepository, database],
-  secretGrants: [volumeJobGrant],
+  nouns: [volume, volumeJob, volumeCatalog, vmSnapshot, keptBackupsNoun, backupRepository, database, standby],
+  secretGrants: [volumeJobGrant, standbyGrant],
 };

@@ -20,6 +20,8 @@ export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefi
   if (isShared(driver)) return { tone: "idle", text: "nothing", why: "its data is on shared storage" };
   const copy = copies.find((each) => each.node !== node && each.state === "current" && !each.onTrial);
   if (copy !== undefined) return { tone: "good", text: "nothing", why: `${copy.node} has a synchronous copy` };
+  if (replication?.standby?.isInSync === true)
+    return { tone: "good", text: "nothing", why: `${replication.node} has its standby` };
   const backup = catalog?.backups.at(-1);
   const backupMs = backup === undefined ? Infinity : now - backup.at;
   const replicaMs = replication?.lossMs ?? Infinity;

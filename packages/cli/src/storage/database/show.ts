@@ -7,6 +7,7 @@ import { factLines } from "../../workloads/workload/spec-text.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { readDatabase } from "./api.ts";
 import { databaseFacts } from "./text.ts";
+import { standbyText } from "@aether/core/internal/storage/failover/standby-text";
 
 /** `aether database show VOLUME`. */
 export const run: Run = (call, shell) =>
@@ -16,8 +17,15 @@ export const run: Run = (call, shell) =>
     const database = await readDatabase(api, volume);
     if (database === undefined)
       throw new Failure(exit.notFound, `no database is known in volume ${JSON.stringify(volume)}`, "see: aether database list");
-    const { id, fullName, node, path, tenant } = database;
-    const facts = { volume: shownName(id, fullName), node, folder: path, tenant: tenant ?? "", ...databaseFacts(database) };
+    const { id, fullName, node, path, tenant, standby } = database;
+    const facts = {
+      volume: shownName(id, fullName),
+      node,
+      standby: standby ? standbyText(standby) : "",
+      folder: path,
+      tenant: tenant ?? "",
+      ...databaseFacts(database),
+    };
     printResult(call, shell, database, factLines(facts).trimEnd());
     return exit.done;
   });

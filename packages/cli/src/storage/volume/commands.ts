@@ -61,8 +61,9 @@ export const volumeCommands: readonly CommandSpec[] = [
   },
   {
     path: ["volume", "promote"],
-    summary: "Go on with the replica of a fenced node's volume",
-    about: "It states what is lost, and asks. If the old node returns, it sets its data aside.",
+    summary: "Go on with a database's standby, or with the replica of a fenced node's volume",
+    about:
+      "It states what is lost, and asks. If the old node returns, it sets its data aside. A database that runs switches over, and loses nothing.",
     examples: [{ line: "aether volume promote db.0.data", about: "" }],
     args: [volumeArgument],
     flags: [yes, detach, timeout("how long to wait for the replica (default 30m)")],

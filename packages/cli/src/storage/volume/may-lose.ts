@@ -12,7 +12,7 @@ const hasBackup = (catalog: Catalog): boolean => catalog !== null && catalog.bac
 /** For `volume list`. A replica comes before a backup, because a failover takes the replica. */
 export function mayLoseCell({ driver, replication, copies = [] }: VolumeShown, catalog: Catalog): string {
   if (isShared(driver)) return "-";
-  if (copies.slice(1).some(({ state }) => state === "current")) return "nothing";
+  if (copies.slice(1).some(({ state }) => state === "current") || replication?.standby?.isInSync === true) return "nothing";
   if (replication?.lossMs != null) return spanText(replication.lossMs);
   return hasBackup(catalog) ? "since backup" : "all";
 }

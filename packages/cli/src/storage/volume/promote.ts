@@ -10,17 +10,24 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume } from "../../base/placement/volumes.ts";
 import { readCatalog, type Session } from "../backup/api.ts";
 import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { switchOver } from "./switch-over.ts";
 
 /** `aether volume promote ID`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
-    const { node: from, replication } = await requireVolume(api, id);
+    const volume = await requireVolume(api, id);
+    const { node: from, replication } = volume;
     const hint = `see: aether volume show ${id}`;
     if (replication === null) throw new Failure(exit.rejected, `volume ${id} is not replicated`, hint);
     const { node, asOf, lossMs, promotable, promoting } = replication;
-    const copy = `the copy of ${momentText(asOf ?? 0)} on ${node}, which lacks ${lossText(lossMs)}`;
-    if (promotable) shell.err(formatPlannedSecrets([(await readCatalog(api, id)).restorePlan], asOf ?? undefined));
+    if (replication.standby !== undefined && !promotable) {
+      await switchOver({ api, call, shell }, volume);
+      return exit.done;
+    }
+    const isInSync = replication.standby?.isInSync === true;
+    const copy = `${isInSync ? "its standby" : `the copy of ${momentText(asOf ?? 0)}`} on ${node}, which lacks ${lossText(lossMs)}`;
+    if (promotable && !isInSync) shell.err(formatPlannedSecrets([(await readCatalog(api, id)).restorePlan], asOf ?? undefined));
     if (promotable && !promoting) await confirmByName(shell, `${id} would go on with ${copy}`, id, call.switched("yes"));
     // If the replica is not promotable, the user confirmed nothing, so no loss is accepted. The leader's refusal gives the reason.
     const options = once({ body: { maxLossMs: promotable ? (lossMs ?? 0) : 0 } });

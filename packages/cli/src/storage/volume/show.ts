@@ -18,6 +18,7 @@ import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import { warnOfFindings } from "../../base/context/findings.ts";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 import { isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
+import { standbyText } from "@aether/core/internal/storage/failover/standby-text";
 
 /** `aether volume show ID`. */
 export const run: Run = (call, shell) =>
@@ -115,6 +116,14 @@ function replicationFacts(
   catalog: CatalogShown | null,
 ): Record<string, string> {
   const { node, everyMs, asOf, bytes, lossMs, maxLossMs, fault, promotable, promoting } = replication;
+  const next = promotable && !promoting ? `aether volume promote ${id}` : "";
+  if (replication.standby !== undefined)
+    return {
+      standby: standbyText(replication.standby),
+      "may lose": mayLoseFact(lossMs, catalog),
+      problem: node === null ? "" : (fault ?? ""),
+      next,
+    };
   const occasion = replication.failover ? "when its node is lost" : "after a fence";
   return {
     replica: `${node ?? "none"}, ${everyMs === null ? "no longer copied" : `copied every ${spanText(everyMs)}`}`,
@@ -122,6 +131,6 @@ function replicationFacts(
     "may lose": mayLoseFact(lossMs, catalog),
     promotion: `${occasion}, by ${maxLossMs === null ? "an operator" : `itself if at most ${spanText(maxLossMs)} are lost`}`,
     problem: fault ?? "",
-    next: promotable && !promoting ? `aether volume promote ${id}` : "",
+    next,
   };
 }

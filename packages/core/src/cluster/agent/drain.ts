@@ -9,12 +9,13 @@ import { volumes } from "../../storage/volume/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import * as events from "./events.ts";
 import { agents, type AgentRow } from "./state.ts";
+import { standbys } from "../../storage/standby/state.ts";
 
 const hasPlacements = (world: World, id: string): boolean => world.countBy(placements, "node", id) > 0;
 
 /** Whether its drain begins with an evacuation. */
 export const needsEvacuation = (world: World, id: string): boolean =>
-  hasPlacements(world, id) || world.countBy(volumes, "is", `drbd/on/${id}`) > 0;
+  hasPlacements(world, id) || world.countBy(volumes, "is", `drbd/on/${id}`) > 0 || world.countBy(standbys, "view", id) > 0;
 
 export const isEvacuated = (world: World, id: string): boolean =>
   world.get(agents, id)?.row.evacuating === true && !hasPlacements(world, id);

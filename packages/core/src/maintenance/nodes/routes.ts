@@ -31,6 +31,8 @@ import { listTiedVolumes } from "../../storage/volume/state.ts";
 import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { operatorAddressIn } from "../../config/hosts-settings.ts";
 import { RetryInstance } from "../../cluster/cloud-instance/commands.ts";
+import { listStandbysOn } from "../../storage/standby/state.ts";
+import { whyDrainAwaitsStandby } from "../../storage/standby/maintenance.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
 export const DrainRequest = named(
@@ -156,7 +158,8 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
 function chooseDrain(world: World, name: string, request: typeof DrainRequest.Type) {
   const { keepVolumes = false, deadlineMs, ...rest } = request;
   const isOrdered = world.get(agents, name)?.row.volumeMoves !== undefined;
-  const concernsVolumes = keepVolumes ? isOrdered : listTiedVolumes(world, name).length > 0;
+  const hasData = listTiedVolumes(world, name).length > 0 || listStandbysOn(world, name).length > 0;
+  const concernsVolumes = keepVolumes ? isOrdered : hasData;
   if (concernsVolumes && supports(world, "drainedVolumes")) return DrainWithVolumes.unparsed(name, request);
   if (deadlineMs !== undefined) return DrainWithin.unparsed(name, { ...rest, deadlineMs });
   return (isOnlyAgent(world, name) ? DrainAgent : DrainNode).unparsed(name, rest);
@@ -194,7 +197,10 @@ function listPublicEndpoints(world: World): readonly string[] {
 function withDrainWait(world: World, node: NodeAnswer | undefined, now: number): NodeAnswer | undefined {
   if (node?.agent === undefined || world.get(agents, node.name)?.row.evacuating !== true) return node;
   const drainWaits =
-    explainHeldDrain(world, node.name, now) ?? whyDrainWaits(world, node.name) ?? explainVolumeMoves(world, node.name);
+    explainHeldDrain(world, node.name, now) ??
+    whyDrainWaits(world, node.name) ??
+    whyDrainAwaitsStandby(world, node.name) ??
+    explainVolumeMoves(world, node.name);
   return drainWaits === null ? node : { ...node, agent: { ...node.agent, drainWaits } };
 }
 

@@ -4,6 +4,7 @@ import { copiesOf, copyOn } from "../../storage/drbd/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { isResponding } from "../../storage/failover/volume-failover.ts";
 import type { Conflict } from "./kind.ts";
+import { findStandbyConflict } from "../../storage/standby/maintenance.ts";
 
 export const copyConflict =
   (world: World): Conflict =>
@@ -13,5 +14,5 @@ export const copyConflict =
       const others = row.drbd?.copies.filter((copy) => copy.node !== node && copy.state === "current") ?? [];
       return others.every((copy) => busy.has(copy.node) || !isResponding(world, copy.node));
     });
-    return needed === undefined ? null : `no other current copy of ${needed.id} would be up`;
+    return needed === undefined ? findStandbyConflict(world, node, busy) : `no other current copy of ${needed.id} would be up`;
   };

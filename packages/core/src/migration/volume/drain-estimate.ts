@@ -21,6 +21,7 @@ import type { MovePlan } from "./plan.ts";
 import { keepsImage } from "./protocol.ts";
 import { openMoveOf } from "./state.ts";
 import { roomBytesOf } from "../../storage/volume/usage.ts";
+import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
 
 /** A set with a `demand` needs an auction. For any other, `move` is complete. */
 export interface VolumeSet {
@@ -33,7 +34,7 @@ export function listVolumeSets(world: World, node: string): readonly VolumeSet[]
   const sets: VolumeSet[] = [];
   const listed = new Set<string>();
   for (const volume of listTiedVolumes(world, node).toSorted((a, b) => byText(a.id, b.id))) {
-    if (listed.has(volume.id)) continue;
+    if (listed.has(volume.id) || explainComingSwitchover(world, volume) !== null) continue;
     const set = findSet(world, volume);
     for (const { id } of set.move.volumes) listed.add(id);
     sets.push(set);

@@ -36,6 +36,7 @@ import type { MoveRequest } from "./commands.ts";
 import { describeMove, holdsOfMove, volumeMigration, whyWait, type MoveSpec } from "./kind.ts";
 import { findOwner, findUsers, planMove, type MovePlan } from "./plan.ts";
 import { volumeMigrations, type VolumeMigrationRow } from "./state.ts";
+import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
 
 export const DrainMove = Schema.Struct({
   volumes: Schema.Array(Schema.String),
@@ -204,7 +205,9 @@ function whyNotYet(world: World, volume: Volume): string | null {
   const holder = holderOfThing(world, `volume/${volume.id}`);
   if (holder !== undefined) return `operation ${holder} comes first`;
   const machine = findMachine(world, volume);
-  return machine === undefined ? null : `the machine ${instanceOf(machine.id)} has yet to migrate or to stop`;
+  return machine === undefined
+    ? explainComingSwitchover(world, volume)
+    : `the machine ${instanceOf(machine.id)} has yet to migrate or to stop`;
 }
 
 /** The same limits as for any instance that a drain stops. */

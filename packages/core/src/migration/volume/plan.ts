@@ -398,6 +398,8 @@ export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" |
   for (const { id } of plan.volumes) {
     const row = world.get(volumes, id)?.row;
     // A node with a replica or with leftovers would set the arriving data aside.
+    if (row?.replica?.node === node && row.replica.standbySince !== undefined)
+      return `it has the standby of ${id}; to switch over: aether volume promote ${id}`;
     if (row?.replica?.node === node)
       return `it has the replica of ${id}; name another node, or leave replicate_every out meanwhile`;
     if (row?.leftovers.some((leftover) => leftover.node === node)) return `it has earlier data of ${id}; delete that there`;

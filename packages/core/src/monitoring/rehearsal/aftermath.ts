@@ -87,7 +87,8 @@ function ageReplicas(stage: Stage, nodes: readonly string[]): void {
   for (const { id, row } of nodes.flatMap((node) => stage.world.by(volumes, "kept", node))) {
     const copy = row.replica?.copy;
     const asOf = stage.now - (replicationOf(stage.world, id)?.everyMs ?? 0);
-    if (copy != null && asOf < copy.asOf) stage.apply([VolumeCopied.of(id, { ...copy, asOf })]);
+    if (copy != null && row.replica?.standbySince === undefined && asOf < copy.asOf)
+      stage.apply([VolumeCopied.of(id, { ...copy, asOf })]);
   }
 }
 

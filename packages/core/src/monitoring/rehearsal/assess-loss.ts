@@ -8,6 +8,7 @@ import { estimateStartMs, listInstanceImpacts } from "./instance-impact.ts";
 import type { Loss, Outcome } from "./routes.ts";
 import { returns, type Impact, type Subject } from "./subjects.ts";
 import { longestDowntimeFirst, worstOutcomeFirst } from "./verdicts.ts";
+import { describeRowsAtRisk } from "./rows-at-risk.ts";
 
 /** The subjects that use or wait for each service. */
 export type Dependents = ReadonlyMap<string, readonly { readonly subject: Subject }[]>;
@@ -43,7 +44,8 @@ export function assessLoss(aftermath: Aftermath, subjects: readonly Subject[], d
     .toSorted(byText)
     .map((application) => buildOutcome(application, impacts.get(application)?.[0], dataLosses.get(application)?.[0]))
     .toSorted(worstOutcomeFirst);
-  return { nodes: aftermath.nodes, keepsQuorum: aftermath.keepsQuorum, outcomes, notes: entrances.notes };
+  const notes = [...describeRowsAtRisk(aftermath, now), ...entrances.notes];
+  return { nodes: aftermath.nodes, keepsQuorum: aftermath.keepsQuorum, outcomes, notes };
 }
 
 /** Follows the chain of `uses` upwards. The worst outage goes first, so each subject needs only one visit. */

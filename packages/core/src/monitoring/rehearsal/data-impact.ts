@@ -18,6 +18,9 @@ import { workloads } from "../../workloads/workload/state.ts";
 import type { Aftermath } from "./aftermath.ts";
 import { adviseFailover, moreMembers } from "./instance-impact.ts";
 import { returns, waits, type Impact } from "./subjects.ts";
+import { isSetInSync, wantsStandby } from "../../storage/failover/with-standby.ts";
+import { mustWait, silenceMs } from "../../storage/standby/order.ts";
+import { standbyOf } from "../../storage/standby/state.ts";
 
 export interface DataLoss {
   readonly application: string;
@@ -59,7 +62,11 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
     case "copy":
       return undefined;
     case "replica": {
-      const improvement = `shorten replicate_every of ${name}, or give it synchronous copies`;
+      // An image's unused VOLUME beside a database.
+      if (volume.row.replica?.copy?.bytes === 0 && isSetInSync(before, volume)) return undefined;
+      const improvement = wantsStandby(before, volume.id)
+        ? `bring its standby back in sync: aether volume show ${volume.id}`
+        : `shorten replicate_every of ${name}, or give it synchronous copies`;
       return {
         application,
         since: source.at,
@@ -93,13 +100,19 @@ function describeSchedule(world: World, volume: string, lastBackupAt: number): s
   return `with its schedule, a loss just before a backup can cost ${spanText(gapMs)}`;
 }
 
-/** By workload. A DRBD primary holds all writes from the loss of a peer until the leader has marked that copy as outdated. */
+/** The silence, the report, and the way of the release to the primary. */
+const releaseMs = silenceMs + 2_000;
+
+/** By workload. A primary holds all writes from the loss of a DRBD peer or a standby until the leader has given that copy up. */
 export function findFrozenWriters({ nodes, before, keepsQuorum, untilLostMs }: Aftermath): ReadonlyMap<string, Impact> {
   const frozen = new Map<string, Impact>();
   for (const { id, row } of nodes.flatMap((node) => before.by(volumes, "copied", node))) {
-    if (nodes.includes(row.node) || !peersOf(row).some((copy) => isAwaited(copy) && nodes.includes(copy.node))) continue;
+    const standby = standbyOf(before, { id, row });
+    const losesStandby = standby !== undefined && mustWait(standby);
+    const losesPeer = peersOf(row).some((copy) => isAwaited(copy) && nodes.includes(copy.node));
+    if (nodes.includes(row.node) || !(losesStandby || losesPeer)) continue;
     const cause = `writes to ${volumeFullName(before, id)} pause until a leader gives up its lost copy`;
-    const impact = keepsQuorum ? returns(untilLostMs, cause, null) : waits(cause, moreMembers);
+    const impact = keepsQuorum ? returns(losesStandby ? releaseMs : untilLostMs, cause, null) : waits(cause, moreMembers);
     for (const user of usersOfVolume(before, id)) frozen.set(user.row.workload, impact);
   }
   return frozen;

@@ -82,7 +82,8 @@ function assessPlay(subject: Subject, aftermath: Aftermath, play: SchedulerPlay)
 function findDelay({ ready, workload }: Subject, aftermath: Aftermath): { readonly delayMs: number; readonly how: string } {
   const { before, untilLostMs, untilFencedMs, untilFailoverMs } = aftermath;
   if (ready.every(({ row }) => row.exclusive !== true)) return { delayMs: untilLostMs, how: "starts elsewhere" };
-  const copiedBytes = volumesOfWorkload(before, workload.id).reduce((sum, { row }) => sum + (row.replica?.copy?.bytes ?? 0), 0);
+  const copied = volumesOfWorkload(before, workload.id).filter(({ row }) => row.replica?.standbySince === undefined);
+  const copiedBytes = copied.reduce((sum, { row }) => sum + (row.replica?.copy?.bytes ?? 0), 0);
   const unpackMs = Math.floor(copiedBytes / unpackedBytesPerMs);
   if (ready.every(({ row }) => placementFailsOver(before, row)))
     return { delayMs: untilFailoverMs + unpackMs, how: "fails over" };
@@ -129,6 +130,8 @@ function explainWait(subject: Subject, { nodes, silent }: Aftermath, { stage: { 
   const full = replicas.find(({ lacksRoom }) => lacksRoom === true)?.node;
   if (full !== undefined)
     return waits(`${full} has no room to unpack the replicas of ${name}`, `free space there: aether node disk ${full}`);
+  if (template.failoverMs === 0 && template.volumes.length > 0)
+    return waits(`${name} has no standby of a PostgreSQL that is in sync`, "find the cause: aether health");
   if (template.failoverMs !== undefined && template.volumes.length > 0)
     return waits(`${name} has no replica that is recent enough to take over`, "find the cause: aether volume list");
   if (template.volumes.some(({ replication }) => replication !== undefined))

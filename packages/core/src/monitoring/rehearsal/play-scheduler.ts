@@ -18,6 +18,7 @@ import { PlacementAbandoned, PlacementStopOrdered } from "../../workloads/placem
 import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Stage } from "./stage.ts";
+import { endPromotedStandby } from "../../storage/failover/with-standby.ts";
 
 export interface Bids {
   /** By node. Null for one that has not answered. */
@@ -107,7 +108,9 @@ export class SchedulerPlay {
     const { world, now } = this.stage;
     if (findDiskWithoutRoom(world, volume) !== undefined) return [];
     const [order] = reviewReplica(world, volume, now);
-    return order?.type === VolumePromotionOrdered.type ? [order, VolumePromoted.of(volume.id, {})] : [];
+    return order?.type === VolumePromotionOrdered.type
+      ? [order, ...endPromotedStandby(world, volume), VolumePromoted.of(volume.id, {})]
+      : [];
   }
 
   #auction(): boolean {

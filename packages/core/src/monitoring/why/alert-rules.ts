@@ -108,6 +108,7 @@ export const causes: Readonly<Record<string, Rule<string>>> = {
   "volume-full": ofVolume(fullVolume),
   "volume-waits": ofVolume(absentNode),
   "volume-degraded": ofVolume(lackingCopy),
+  "standby-missing": ofVolume(lackingCopy),
   "replica-failing": ofVolume(lackingCopy),
   "volume-backup-blocked": ofVolume(blockedJob),
   "volume-backup-failing": ofVolume(failedJob),

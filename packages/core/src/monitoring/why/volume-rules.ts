@@ -15,6 +15,8 @@ import { because, change, fault, link, startOfStreak, type Inquiry, type Rule } 
 import { nodeTopic } from "./history.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { isInNodeFolder } from "../../workloads/spec/drivers.ts";
+import { explainMissingStandby } from "../../storage/failover/standby-status.ts";
+import { wantsStandby } from "../../storage/failover/with-standby.ts";
 
 export const volumeName = ({ world }: Inquiry, id: string): string => fullNameOfPart(world, id) ?? id;
 
@@ -76,6 +78,9 @@ export const lackingCopy: Rule<Volume> = (volume, inquiry) => {
     if (absence !== undefined)
       return because(link(`volume/${id}`, `the copy of volume ${name} on ${node} falls behind`), absence);
   }
+  const lack = wantsStandby(inquiry.world, id) ? explainMissingStandby(inquiry.world, volume) : null;
+  if (lack !== null)
+    return fault(link(`volume/${id}`, `database ${name} is not protected: ${lack.why}`, volume), lack.next.command);
   if (row.fault === null) return undefined;
   return fault(link(`volume/${id}`, `volume ${name} is not copied: ${row.fault}`, volume), `aether volume show ${name}`);
 };

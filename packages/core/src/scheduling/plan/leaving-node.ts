@@ -12,6 +12,7 @@ import { isReady, type Instance, type Workload } from "../../workloads/placement
 import { mayOverlap } from "./overlap.ts";
 import { findOwnerNode } from "./shared-network.ts";
 import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
+import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
 
 /** Whether a move was requested, or the node is no agent that takes work any more, is off duty, or does not match the constraints. */
 export function mustLeaveNode(world: World, workload: Workload, { row }: Placement): boolean {
@@ -33,6 +34,11 @@ export function mayStopWithoutSuccessor(world: World, placement: Placement): boo
   const isNodeLeaving = isOnDrainingNode(world, placement) || findCandidate(world, placement.row.node) === undefined;
   return isNodeLeaving && !mayOverlap(world, placement);
 }
+
+/** Whether its volumes are about to leave their node for that of a database's standby. */
+export const awaitsSwitchover = (world: World, { id, row: { spec } }: Workload, { row }: Placement): boolean =>
+  spec.template.failoverMs === 0 &&
+  volumesOf(world, id, row.slot, spec.template.volumes).some((volume) => explainComingSwitchover(world, volume) !== null);
 
 /** Whether the drain of the volume's node is to move it, and has not found that it cannot. */
 export function isDrainedAway(world: World, { row }: Volume): boolean {

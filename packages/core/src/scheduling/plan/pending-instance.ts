@@ -31,6 +31,7 @@ import { applicationOfSpec, volumeFullName } from "../../workloads/placement/vol
 import { findOwnerNode, findOwnerObstacle, findSideNode } from "./shared-network.ts";
 import { findDataFolder, hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { findRootDiskNode, listFileHolders } from "../../workloads/placement/own-files.ts";
+import { findSwitchingDisk } from "../../storage/failover/with-standby.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -283,6 +284,7 @@ function volumeObstacle(
     return `${cause}; bring ${node} back, or try again: aether volume promote ${failed.id}`;
   }
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
+  if (findSwitchingDisk(world, volume) !== undefined) return `${id} switches over to ${replica?.node}`;
   const candidate = findCandidate(world, node);
   const own = copyOn(volume.row, node);
   if (own !== undefined && own.state !== "current") return `the copy of ${id} on its primary ${node} is behind`;

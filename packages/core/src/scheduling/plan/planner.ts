@@ -41,6 +41,7 @@ import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { findPendingOfRelease, listKeptReleases } from "./kept-release.ts";
 import {
+  awaitsSwitchover,
   isOnDrainingNode,
   listAwaitedVolumes,
   mayStopWithoutSuccessor,
@@ -322,6 +323,8 @@ export class Planner {
 
   /** A virtual machine tries a live migration first. Other instances move cold: they stop here, and start elsewhere. */
   #moveAway(instance: Instance, current: Placement): void {
+    // The switchover stops the placement itself, once both nodes are prepared.
+    if (awaitsSwitchover(this.#world, this.#workload, current)) return;
     const departure = planDeparture(this.#world, this.#workload, current, this.#now);
     switch (departure) {
       case "migrate":

@@ -55,7 +55,9 @@ export function findSuccessor(
   if (replaced === undefined || active.some((each) => each.id !== successor.row.replaces)) return undefined;
   // A placement that was preempted, or has ended by itself, has no claim to the room.
   const hasMadeWay = replaced.stop === "updated" || replaced.stop === "moved";
-  if (!hasMadeWay && (replaced.stop !== null || replaced.ended !== null)) return undefined;
+  // A standby passes its room on when it is promoted, which is after the placement's end.
+  const isChosenSinceEnd = replaced.ended !== null && successor.row.chosen.at >= replaced.since;
+  if (!hasMadeWay && !isChosenSinceEnd && (replaced.stop !== null || replaced.ended !== null)) return undefined;
   const node = findCandidate(world, successor.row.node);
   if (node?.incarnation !== successor.row.incarnation || ineligibility(node, workload.spec.constraints) !== null)
     return undefined;

@@ -63,6 +63,7 @@ import { listSnapshots } from "../../storage/backup/target.ts";
 import { faultField } from "../../storage/volume/fault.ts";
 import { keepsRootDisk, showRootDisks } from "../../workloads/placement/own-files.ts";
 import { hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
+import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -402,7 +403,8 @@ function showMigration(world: World, workload: Workload, placement: Placement): 
   };
 }
 
-function showOwnVolume(world: World, { id, row }: Volume): WorkloadShown["volumes"][number] {
+function showOwnVolume(world: World, volume: Volume): WorkloadShown["volumes"][number] {
+  const { id, row } = volume;
   const stayingSnapshots = peersOf(row).length === 0 ? [] : listSnapshots(world, id).map(({ name }) => name);
   const hasCurrentDrbdCopy = peersOf(row).some((copy) => isCurrent(world, copy));
   return {
@@ -411,8 +413,8 @@ function showOwnVolume(world: World, { id, row }: Volume): WorkloadShown["volume
     driver: row.driver,
     sizeBytes: row.sizeBytes,
     deleting: row.wanted === "deleted",
-    ...faultField(world, { id, row }),
-    ...(hasCurrentDrbdCopy && { hasCurrentCopy: true }),
+    ...faultField(world, volume),
+    ...((hasCurrentDrbdCopy || explainComingSwitchover(world, volume) !== null) && { hasCurrentCopy: true }),
     ...(stayingSnapshots.length > 0 && { stayingSnapshots }),
   };
 }

@@ -40,6 +40,8 @@ export type LogState = typeof LogState.Type;
 /** Its node sends one only when something else than the end of the last span has changed. */
 export const DatabaseReport = Schema.Struct({
   database: DatabaseKind,
+  /** The workload in which its server was last found. */
+  workload: optional(Name),
   /** Why its own programs cannot copy it, with the remedy. */
   obstacle: Schema.NullOr(Fault),
   log: LogState,

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { DatabaseKind, DatabaseReport, LogState, Spans } from "./events.ts";
+import { StandbyShown } from "../failover/standby-shape.ts";
 
 const Text = Schema.String;
 
@@ -21,6 +22,8 @@ export const DatabaseShown = named(
     needsBase: DatabaseReport.fields.needsBase,
     /** The times to which it can return, oldest first. */
     spans: Spans,
+    /** Only with `failover = "0s"`. */
+    standby: Schema.optionalKey(StandbyShown),
   }),
 );
 export type DatabaseShown = typeof DatabaseShown.Type;

@@ -6,19 +6,23 @@ import { volumes } from "../volume/state.ts";
 import type { LogState } from "./events.ts";
 import type { DatabaseShown } from "./shapes.ts";
 import type { DatabaseRow } from "./state.ts";
+import { showStandby } from "../failover/standby-status.ts";
 
 export function showDatabase(world: World, { id, row }: Stored<DatabaseRow>, now: number): DatabaseShown {
+  const volume = world.get(volumes, id);
+  const standby = volume && showStandby(world, volume);
   return {
     id,
     ...fullNameField(world, id),
     ...row.database,
     node: row.node,
-    tenant: world.get(volumes, id)?.row.tenant ?? null,
+    tenant: volume?.row.tenant ?? null,
     obstacle: row.obstacle,
     windowMs: row.terms?.windowMs ?? null,
     log: showLog(world, row),
     needsBase: row.terms === null ? null : row.needsBase,
     spans: restorableSpans(world, id, now),
+    ...(standby && { standby }),
   };
 }
 

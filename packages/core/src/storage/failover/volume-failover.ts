@@ -16,6 +16,7 @@ import { isApplicationVolume, liveUsersOf, placementsOfUsers, workloadOfVolume }
 import { workloads } from "../../workloads/workload/state.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 import { isFailoverAllowed, volumeFailsOver } from "./automatic.ts";
+import { hasPromotableStandby } from "../standby/state.ts";
 
 export function placementsOf(world: World, id: string): readonly Placement[] {
   if (isApplicationVolume(world, id)) return placementsOfUsers(world, id);
@@ -46,6 +47,7 @@ function mayMount(world: World, { row }: Placement, id: string): boolean {
 export function estimateLossMs(world: World, { id, row }: Volume, now: number): number | null {
   const copy = row.replica?.copy ?? null;
   if (copy === null) return null;
+  if (hasPromotableStandby(world, { id, row })) return 0;
   const ends = placementsOf(world, id).map((each) => (each.row.ended === null ? now : each.row.since));
   // The last writer of an application's volume may be forgotten, after its service was scaled down. Such a volume is copied also while
   // nothing uses it, so its replica may always lack one interval.

@@ -90,9 +90,10 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   const backup = chooseBackup(survivors);
   if (replication?.node != null && replication.asOf !== null) {
     const { node, asOf, maxLossMs } = replication;
+    if (replication.standby?.isInSync === true && answeringNodes.includes(node)) return { kind: "copy", node };
     const isNewest = backup?.isCurrent !== true && asOf >= (backup?.at ?? 0);
     // With `max_loss` the cluster may promote the replica by itself, and a restore would then replace new writes.
-    if (answeringNodes.includes(node) && (isNewest || maxLossMs !== null)) return { kind: "replica", node, at: asOf };
+    if (answeringNodes.includes(node) && (isNewest || (maxLossMs ?? 0) > 0)) return { kind: "replica", node, at: asOf };
     if (backups.length === 0)
       return { kind: "none", why: `its only replica is on ${node}, which does not answer`, command: `aether node show ${node}` };
   }

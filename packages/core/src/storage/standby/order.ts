@@ -25,7 +25,8 @@
  *
  * The promotion is the volume's. With `Holders.promoting` and `Holders.hasStandby` the standby's agent replays all that it has received,
  * makes that data the volume, and reports `unpacked` in the volume's receipt. It refuses data of another `standbyId`. The order stays in the
- * view until the promotion is complete. If that is abandoned, the standby gets a new id, and the half-promoted data is the agent's to delete.
+ * view until the promotion is complete. If that is abandoned, the agent reports `needs-copy` and keeps the half-promoted data, which may be
+ * the last copy, until the standby has a new id.
  */
 import type { Epoch } from "../../kernel/view.ts";
 import type { Assignment } from "../../workloads/placement/assignment.ts";
@@ -40,7 +41,7 @@ export const silenceMs = 3_000;
 export interface StandbyOrder {
   /**
    * Names one copy of the data, with `[a-z0-9_]` only: it can be a slot's name and an `application_name`. The standby's agent makes its copy
-   * anew for a new id. It keeps the old one until then, since a person may still promote it, and deletes it by `Holders.superseded`.
+   * anew for a new id. Without an order it keeps the copy, until `Holders.superseded`.
    */
   readonly standbyId: string;
   readonly state: StandbyState;

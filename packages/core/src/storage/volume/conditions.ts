@@ -11,6 +11,7 @@ import { choiceCommand, findRival, rivalText } from "../failover/volume-rival.ts
 import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { writesSince } from "../../cluster/member/recovery-remedy.ts";
+import { hasPromotableStandby } from "../standby/state.ts";
 
 export const volumeWaits: Condition<VolumeRow> = {
   name: "volume-waits",
@@ -40,6 +41,13 @@ export const volumeWaits: Condition<VolumeRow> = {
       };
     // The volume whose promotion has failed has the finding.
     if (findFailedDisk(world, volume) !== undefined) return null;
+    if (hasPromotableStandby(world, volume))
+      return {
+        summary: `volume ${id} waits for ${row.node}; its standby on ${target} lacks nothing, and cannot take over by itself`,
+        next: { when: "to see what holds it", command: `aether why ${id}` },
+        alternatives: [{ when: "to go on there", command: promote.command }],
+        needsPerson: true,
+      };
     return {
       summary: `volume ${id} waits for ${row.node}; its replica on ${target} lacks the newest writes`,
       next: { when: "to go on without them", ...promote },

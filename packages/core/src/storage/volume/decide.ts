@@ -11,7 +11,7 @@
  * - A report or a copy counts only for the order that it answers, which `row.index` names.
  */
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
-import { noReservation, plus } from "../../workloads/bid/protocol.ts";
+import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
 import { computeScore } from "../../workloads/bid/score.ts";
 import { isInherited, supports } from "../../cluster/cluster/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
@@ -50,6 +50,7 @@ import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
 import { roomBytesOf } from "./usage.ts";
+import { beginStandby, databasesOfSet, findServer, findTerms, wantsStandby } from "../failover/with-standby.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -142,7 +143,12 @@ function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, no
   if (refusal !== null) return refusal;
   const lossMs = estimateLossMs(world, volume, now) ?? Infinity;
   const disks = diskSetOf(world, volume).filter((disk) => disk.row.promotion === null && promotionRefusal(world, disk) === null);
-  if (lossMs <= acceptedLossMs) return { events: disks.map((disk) => promotionOrder(world, disk, lossMs)) };
+  const lossOf = (disk: Volume): number => estimateLossMs(world, disk, now) ?? lossMs;
+  // A standby is not copied at the same moment as the rest of its set, so it may lack far more.
+  const database = databasesOfSet(world, volume).find((disk) => disk.id !== volume.id && lossOf(disk) > acceptedLossMs);
+  if (database !== undefined)
+    return reject("conflict", `${database.id} moves with it, and lacks more`, `instead: aether volume promote ${database.id}`);
+  if (lossMs <= acceptedLossMs) return { events: disks.map((disk) => promotionOrder(world, disk, lossOf(disk))) };
   return reject(
     "conflict",
     `up to ${spanText(lossMs)} of writes would be lost, more than you accepted`,
@@ -211,12 +217,12 @@ const stopUsers = (world: World, id: string, mustStop: (user: PlacementRow) => b
     .filter(({ row }) => row.stop === null && mustStop(row))
     .map((user) => PlacementStopOrdered.of(user.id, { reason: "replaced" }));
 
-/** Prefers another failure domain than the primary's, then another rack, then the best score. */
+/** Prefers a database's former primary, then another failure domain than the primary's, then another rack, then the best score. */
 function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: Readonly<Record<string, unknown>>): Decision {
   const { constraints } = spec;
   const { node: primary, tenant } = volume.row;
   // An update that is about to enlarge the volume has passed the quota already, with one copy.
-  const demand = { ...noReservation, diskBytes: findNextSize(world, volume) };
+  const demand = plus(roomOfStandby(world, volume), { diskBytes: findNextSize(world, volume) });
   if (tenant !== null) {
     const { reserved, instances } = sumAccount(world, "tenant", tenant);
     const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
@@ -229,7 +235,9 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
   const nodeOfSet = replicaNodeOf(disks);
   const room = disks
     .filter(({ row }) => row.replica === null)
-    .reduce((sum, disk) => plus(sum, replicaRoom(disk, findNextSize(world, disk))), noReservation);
+    .flatMap((disk) => [replicaRoom(disk, findNextSize(world, disk)), roomOfStandby(world, disk)])
+    .reduce((sum, more) => plus(sum, more), noReservation);
+  const formerPrimary = databasesOfSet(world, volume)[0]?.row.promoted?.from;
   const group = groupOfVolume(world, volume.id);
   let fullPool = "";
   let withoutBackups = "";
@@ -257,11 +265,10 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
     );
     if (typeof score !== "number" && score.reason === "storage-pool") fullPool ||= `; on ${node}, ${score.detail}`;
     const differs = (label: string): number => Number(profile.labels[label] !== labels?.[label]);
-    return typeof score === "number"
-      ? { node, incarnation, score, distance: 2 * differs("failure-domain") + differs("rack") }
-      : [];
+    const preference = 4 * Number(node === formerPrimary) + 2 * differs("failure-domain") + differs("rack");
+    return typeof score === "number" ? { node, incarnation, score, preference } : [];
   });
-  const [best] = eligible.toSorted((a, b) => b.distance - a.distance || b.score - a.score);
+  const [best] = eligible.toSorted((a, b) => b.preference - a.preference || b.score - a.score);
   if (best === undefined && withoutBackups !== "") return recordFault(volume, withoutBackups);
   if (best === undefined && nodeOfSet !== undefined)
     return recordFault(
@@ -269,8 +276,19 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
       `${nodeOfSet} has the replicas of the volumes that move with it, and cannot take this one${fullPool}`,
     );
   if (best === undefined) return recordFault(volume, `no other node that can run the workload has room for a replica${fullPool}`);
-  return { events: [events.VolumeReplicaAssigned.of(volume.id, { node: best.node, incarnation: best.incarnation })] };
+  return recordReplica(world, volume, { node: best.node, incarnation: best.incarnation });
 }
+
+function recordReplica(world: World, volume: Volume, host: { node: string; incarnation: number }): Decision {
+  const assigned = events.VolumeReplicaAssigned.of(volume.id, host);
+  if (!wantsStandby(world, volume.id)) return { events: [assigned] };
+  const terms = findTerms(world, volume, host.node);
+  return terms === undefined ? nothing : { events: [assigned, ...beginStandby(world, volume.id, terms)] };
+}
+
+/** A standby runs the instance's server, so it needs the instance's room. */
+const roomOfStandby = (world: World, { id }: Volume): Reservation =>
+  (wantsStandby(world, id) ? findServer(world, id)?.row.reservation : undefined) ?? noReservation;
 
 /** The volume's size after the update that is under way, if that enlarges it. */
 const findNextSize = (world: World, { id }: Volume): number => Math.max(roomBytesOf(world, id), findHeldSize(world, id));

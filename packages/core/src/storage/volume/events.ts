@@ -44,6 +44,14 @@ export const VolumeReplicaAssigned = defineEvent({
 });
 /** `unwanted`: no other replica follows. */
 export const VolumeReplicaDropped = defineEvent({ type: "VolumeReplicaDropped", fields: { unwanted: Schema.Boolean } });
+/** The replica is a database's standby, and has no copy yet. */
+export const VolumeStandbyBegun = defineEvent({ type: "VolumeStandbyBegun", level: levelFor("standby"), fields: {} });
+/** Follows a `VolumePromoted` that has lost nothing. These former primaries need not keep their data. */
+export const VolumePromotedWithoutLoss = defineEvent({
+  type: "VolumePromotedWithoutLoss",
+  level: levelFor("standby"),
+  fields: { obsoleteOn: Schema.Array(NodeName) },
+});
 export const VolumeCopied = defineEvent({ type: "VolumeCopied", fields: Copy.fields });
 export const VolumeCopyFailed = defineEvent({ type: "VolumeCopyFailed", fields: { fault: Fault } });
 export const VolumePromotionOrdered = defineEvent({
@@ -225,6 +233,8 @@ export const volumeEvents = [
   VolumeLimited,
   VolumePromotionPrepared,
   VolumeReplicaRoomReported,
+  VolumeStandbyBegun,
+  VolumePromotedWithoutLoss,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

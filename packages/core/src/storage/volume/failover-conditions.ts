@@ -2,7 +2,7 @@
 import { fencings } from "../../fencing/levels/state.ts";
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { failoverMarginMs } from "../../workloads/spec/failover.ts";
+import { besideStandbyLossMs, failoverMarginMs } from "../../workloads/spec/failover.ts";
 import { placementFailsOver, volumeFailsOver } from "../failover/automatic.ts";
 import { diskSetOf } from "../failover/disk-set.ts";
 import { estimateLossMs, isResponding, usersOfVolume } from "../failover/volume-failover.ts";
@@ -11,6 +11,7 @@ import { replicationOf } from "./replicas.ts";
 import type { VolumeRow } from "./row.ts";
 import { volumes, type Volume } from "./state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
+import { acceptsNoLoss, isSetInSync } from "../failover/with-standby.ts";
 
 export const failoverUnready: Condition<VolumeRow> = {
   name: "failover-unready",
@@ -24,6 +25,8 @@ export const failoverUnready: Condition<VolumeRow> = {
     if (volume === undefined || row.wanted !== "kept" || !row.used || !volumeFailsOver(world, id)) return null;
     // A volume that the spec has dropped needs no replica, and one on a silent node has other findings.
     if (replicationOf(world, id) === undefined || !isResponding(world, row.node)) return null;
+    // Such a volume has the findings of ../standby/conditions.ts.
+    if (acceptsNoLoss(world, id) && !isSetInSync(world, volume)) return null;
     const why = findLack(world, volume, now);
     if (why === null) return null;
     const summary = `volume ${id} would not fail over: ${why}`;
@@ -64,7 +67,8 @@ function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row"
   };
 }
 
-const copyAgeMaxMs = (world: World, id: string): number => (replicationOf(world, id)?.maxLossMs ?? 0) - failoverMarginMs;
+const copyAgeMaxMs = (world: World, id: string): number =>
+  (acceptsNoLoss(world, id) ? besideStandbyLossMs : (replicationOf(world, id)?.maxLossMs ?? 0)) - failoverMarginMs;
 
 function findLack(world: World, volume: Volume, now: number): string | null {
   const { node, replica } = volume.row;
@@ -75,6 +79,7 @@ function findLack(world: World, volume: Volume, now: number): string | null {
     return "its instance has not restarted since it got the setting, or has an attached disk";
   const cause = volume.row.fault === null ? "" : `: ${volume.row.fault}`;
   if (replica === null) return `it has no replica${cause}`;
+  if (replica.standbySince !== undefined) return null;
   if (!isResponding(world, replica.node, replica.incarnation)) return `its replica is on ${replica.node}, which does not answer`;
   const lossMs = estimateLossMs(world, volume, now);
   if (lossMs === null) return `its replica on ${replica.node} has no copy yet${cause}`;

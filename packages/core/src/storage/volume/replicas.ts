@@ -8,6 +8,7 @@ import { asRunning } from "../../workloads/placement/instances.ts";
 import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import type { Volume } from "./state.ts";
 import { abilitiesOf, isPooled } from "../../workloads/spec/drivers.ts";
+import { isInherited } from "../../cluster/cluster/state.ts";
 
 export const specOfVolume = (world: World, id: string): WorkloadSpec | undefined =>
   world.get(workloads, workloadOfVolume(world, id))?.row.spec;
@@ -23,6 +24,10 @@ export const entryOfVolume = (world: World, id: string) =>
   entryFor(workloadOfVolume(world, id), specOfVolume(world, id)?.template.volumes ?? [], id);
 
 export const replicationOf = (world: World, id: string): Replication | undefined => entryOfVolume(world, id)?.replication;
+
+/** A recovery may have lost a later promotion of such a node, so a list from before it is void. */
+export const listObsoleteHolders = (world: World, { promoted }: Volume["row"]): readonly string[] =>
+  promoted?.obsoleteOn !== undefined && !isInherited(world, promoted.epoch.index) ? promoted.obsoleteOn : [];
 
 /** The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion. */
 export function replicaRoom({ row }: Volume, bytes: number): Reservation {

@@ -50,6 +50,8 @@ export interface VolumeRow
     readonly incarnation: number;
     readonly copy: Copy | null;
     readonly unpackFault: string | null;
+    /** It is a database's standby, which the entry with this index began. Level 9. */
+    readonly standbySince?: number;
     /** Its node could not unpack it now. */
     readonly lacksRoom?: boolean;
     /** The epoch's index of the promotion for which its node has unpacked it. */
@@ -80,6 +82,8 @@ interface Promotion {
   readonly at: number;
   /** The most time whose writes it may have lost. Null: a recovery has lost the record of it. */
   readonly lossMs: number | null;
+  /** The former primaries whose data holds nothing acknowledged that the volume lacks. Level 9. */
+  readonly obsoleteOn?: readonly string[];
 }
 
 export interface DrbdCopy extends CopyOrder {

@@ -4,6 +4,7 @@ import { Count, named } from "../../kernel/route-shapes.ts";
 import { volumeFields } from "../../workloads/workload/shapes.ts";
 import { copyStates, linkStates } from "../drbd/order.ts";
 import { ListedFindings } from "../../kernel/finding-shapes.ts";
+import { StandbyShown } from "../failover/standby-shape.ts";
 
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);
@@ -21,6 +22,8 @@ const ReplicationShown = Schema.Struct({
   fault: TextOrNull,
   promotable: Schema.Boolean,
   promoting: Schema.Boolean,
+  /** The replica is a database's standby, and `everyMs` does not apply. */
+  standby: Schema.optionalKey(StandbyShown),
 });
 
 /**

@@ -23,6 +23,9 @@ import { volumeFailsOver } from "../failover/automatic.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { faultField } from "./fault.ts";
+import { showStandby } from "../failover/standby-status.ts";
+import { databasesOfSet } from "../failover/with-standby.ts";
+import { besideStandbyLossMs } from "../../workloads/spec/failover.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -34,9 +37,11 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   const declared = replicationOf(world, id);
   const failed = replica === null ? undefined : findFailedDisk(world, volume);
   const lackOfRoom = replica?.lacksRoom === true ? `${replica.node} has no room to unpack the replica` : null;
+  const standby = showStandby(world, volume);
+  const isBesideStandby = standby === undefined && databasesOfSet(world, volume).length > 0;
   const replication = {
     everyMs: declared?.everyMs ?? null,
-    maxLossMs: declared?.maxLossMs ?? null,
+    maxLossMs: isBesideStandby ? besideStandbyLossMs : (declared?.maxLossMs ?? null),
     ...(declared && volumeFailsOver(world, id) && { failover: true as const }),
     node: replica?.node ?? null,
     asOf: replica?.copy?.asOf ?? null,
@@ -45,6 +50,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     fault: failed?.row.replica?.unpackFault ?? row.fault ?? lackOfRoom,
     promotable: promotionRefusal(world, volume) === null,
     promoting: row.promotion !== null && failed === undefined,
+    ...(standby && { standby }),
   };
   return {
     id,

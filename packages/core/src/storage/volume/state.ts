@@ -29,7 +29,7 @@ export type Volume = Stored<VolumeRow>;
 
 type HolderEvent = Extract<
   VolumeEvent,
-  { type: `Volume${"Replica" | "Cop" | "Promot" | "Leftovers" | "Reclaimed" | "Restored"}${string}` }
+  { type: `Volume${"Replica" | "Standby" | "Cop" | "Promot" | "Leftovers" | "Reclaimed" | "Restored"}${string}` }
 >;
 
 type AttachmentEvent = Extract<VolumeEvent, { type: `Volume${"Attach" | "Detach" | "Delayed" | "Disowned"}${string}` }>;
@@ -211,7 +211,13 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
 function evolveMigration(row: VolumeRow, event: MigrationEvent, { index }: EventContext): VolumeRow {
   switch (event.type) {
     case "VolumeMigrated":
-      return { ...withoutSlot(row), node: event.node, index, used: true, replica: copiedFrom(row.replica, event.incarnation) };
+      return {
+        ...withoutSlot(withNewDataOn(row, event.node)),
+        node: event.node,
+        index,
+        used: true,
+        replica: copiedFrom(row.replica, event.incarnation),
+      };
     case "VolumeRebound": {
       const formerly = [...(row.formerly ?? []), storageOf(row)].filter((each) => !isSamePlace(each, event.storage));
       return { ...withStorage(withoutSlot(row), event.storage), formerly: formerly.slice(-formerlyMax) };
@@ -221,6 +227,13 @@ function evolveMigration(row: VolumeRow, event: MigrationEvent, { index }: Event
     case "VolumeLeftByDrain":
       return { ...row, leftByDrain: { order: event.order, why: event.why } };
   }
+}
+
+/** What the node has from now on is not obsolete. */
+function withNewDataOn(row: VolumeRow, node: string): VolumeRow {
+  const { promoted } = row;
+  if (promoted?.obsoleteOn === undefined) return row;
+  return { ...row, promoted: { ...promoted, obsoleteOn: promoted.obsoleteOn.filter((other) => other !== node) } };
 }
 
 const withBegunAt = ({ begunAt: _before, ...row }: VolumeRow, begunAt: number | null): VolumeRow =>
@@ -287,6 +300,10 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
         superseded: event.unwanted,
         leftovers: leftoversWith(row, replica.node, null),
       };
+    case "VolumeStandbyBegun":
+      return { ...row, index, replica: replica && { ...replica, copy: null, unpackFault: null, standbySince: index } };
+    case "VolumePromotedWithoutLoss":
+      return { ...row, promoted: row.promoted && { ...row.promoted, obsoleteOn: event.obsoleteOn } };
     case "VolumeCopied": {
       const copy = { asOf: event.asOf, bytes: event.bytes, source: event.source };
       return { ...row, fault: null, superseded: true, replica: replica && { ...replica, copy, unpackFault: null } };
@@ -318,7 +335,7 @@ function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext
     case "VolumeLeftoversReported":
       return withReportedLeftovers(row, event.node, event.folders);
     case "VolumeRestored":
-      return { ...restoredOn(withOneCopy(row), event.node), index, used: true, wanted: "kept" };
+      return { ...restoredOn(withOneCopy(withNewDataOn(row, event.node)), event.node), index, used: true, wanted: "kept" };
     case "VolumeReclaimed":
       return reclaimed(row, event, context);
     default:

@@ -6,6 +6,7 @@ import type { Holders, VolumeOrder } from "./order.ts";
 import type { VolumeRow } from "./row.ts";
 import { storageOf } from "../../workloads/spec/storage.ts";
 import { volumesInView } from "./view-key.ts";
+import { listObsoleteHolders } from "./replicas.ts";
 
 export const volumeView: NounView<VolumeRow, VolumeOrder> = {
   key: volumesInView,
@@ -13,7 +14,9 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
   render: (row, level, world): VolumeOrder => {
     const { wanted, index, sizeBytes, used, replica, promoted, leftovers, drbd } = row;
     const hasHolders = replica !== null || promoted !== null || leftovers.length > 0 || drbd !== undefined;
-    const asksForRoom = replica !== null && supports(world, "wholePromotions");
+    const hasStandby = replica?.standbySince !== undefined;
+    const obsoleteOn = listObsoleteHolders(world, row);
+    const asksForRoom = replica !== null && !hasStandby && supports(world, "wholePromotions");
     return {
       wanted,
       index,
@@ -30,7 +33,15 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),
-      ...(hasHolders && { holders: { ...holdersOf(row), reclaims: true, ...(asksForRoom && { asksForRoom }) } }),
+      ...(hasHolders && {
+        holders: {
+          ...holdersOf(row),
+          reclaims: true,
+          ...(asksForRoom && { asksForRoom }),
+          ...(hasStandby && { hasStandby }),
+          ...(obsoleteOn.length > 0 && { obsoleteOn }),
+        },
+      }),
     };
   },
   receipt: ReportVolume.type,

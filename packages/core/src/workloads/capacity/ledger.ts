@@ -16,6 +16,7 @@ import type { Usage } from "./shapes.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
 import { volumeMigrations } from "../../migration/volume/state.ts";
 import { collectHeldVolumes, hasSeveralUsers, sumGrowth } from "./volume-growth.ts";
+import { standbys } from "../../storage/standby/state.ts";
 
 export interface Account {
   reserved: Reservation;
@@ -35,13 +36,16 @@ export function reservationIn(world: World, template: Template): Reservation {
   return { ...own, diskBytes: assets.reduce((sum, bytes) => sum + bytes, own.diskBytes) };
 }
 
-/** A machine or volume that migrates holds room on both nodes. Its tenant pays once. Successors and drills hold room too. */
+/** A machine or volume that migrates holds room on both nodes. Its tenant pays once. Successors, standbys and drills hold room too. */
 export function sumAccount(world: World, index: "node" | "tenant", key: string): Account {
   const placed = plus(plus(noReservation, world.sumBy(placements, index, key)), fromSums(world.sumBy(volumes, index, key)));
   const moving = index === "node" ? [world.sumBy(migrations, index, key), world.sumBy(volumeMigrations, index, key)] : [];
   const drills = world.sumBy(volumeJobs, index === "node" ? "view" : index, key);
   const account = {
-    reserved: [...moving, drills].reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
+    reserved: [...moving, drills, world.sumBy(standbys, index, key)].reduce<Reservation>(
+      (sum, more) => plus(sum, fromSums(more)),
+      placed,
+    ),
     instances: world.countBy(placements, index, key),
   };
   const holders = world.by(successors, index, key);

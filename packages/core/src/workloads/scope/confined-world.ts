@@ -62,6 +62,7 @@ import { databases } from "../../storage/database/state.ts";
 import { secrets } from "../secret/state.ts";
 import { secretVersions } from "../secret-version/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
+import { standbys } from "../../storage/standby/state.ts";
 
 /** Its table is declared in a file that this domain may not import. */
 const balancers = { name: "balancer" };
@@ -127,6 +128,7 @@ const ownedTables: ReadonlyMap<string, Owns> = new Map<string, Owns>([
   ),
   [placements.name, ofPlacement],
   [volumes.name, ownsVolume],
+  [standbys.name, ownsVolume],
   [catalogs.name, ofData],
   [databases.name, ownsVolume],
   [volumeJobs.name, (world, scope, id) => ofData(world, scope, parentOf(id))],

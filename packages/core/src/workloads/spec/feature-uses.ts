@@ -44,6 +44,7 @@ function* usesOfKeys(spec: Pick<WorkloadSpec, "template">): Iterable<FeatureUse>
 }
 
 function* usesOfTemplate(template: Template): Iterable<FeatureUse> {
+  if (template.failoverMs === 0) yield use("standby", 'failover = "0s"');
   if (template.commandSecrets !== undefined) yield use("commandSecrets", "a secret in a command");
   if (template.valuesOfRelease !== undefined) yield use("projectValues", "valuesOfRelease");
   if (template.hasOwnLiterals !== undefined) yield use("ownLiterals", "hasOwnLiterals");

@@ -162,7 +162,7 @@ function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec):
     yield [wholeEntry, "a replicated volume must be the workload's only one", hint];
   }
   const { maxLossMs, everyMs } = replication;
-  if (maxLossMs !== undefined && maxLossMs <= everyMs)
+  if (maxLossMs !== undefined && maxLossMs <= everyMs && spec.template.failoverMs !== 0)
     yield [wholeEntry, "max_loss is not above the time between two copies", "allow for replicate_every, a copy and a fence"];
 }
 

@@ -12,6 +12,8 @@ import { Callout, Card, Command, Empty, Facts, Status, Time } from "../basics.ts
 import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
 import { jobOf, Restore, type VolumeProps } from "./actions.tsx";
+import type { StandbyShown } from "@aether/core/internal/storage/failover/standby-shape";
+import { standbyText } from "@aether/core/internal/storage/failover/standby-text";
 
 const Next = ({ at }: { readonly at: number | null }) =>
   at === null ? null : (
@@ -123,13 +125,14 @@ export function Replicas({ volume }: { readonly volume: VolumeShown }) {
       title="Replicas"
       tools={replication?.promotable && !replication.promoting && <Promote id={id} replication={replication} />}
     >
-      {replication?.fault != null && <Callout tone="warn" text={`The last copy failed: ${replication.fault}`} />}
+      {replication?.fault != null && replication.standby?.node !== null && <Callout tone="warn" text={`The last copy failed: ${replication.fault}`} />}
       {diverged && (
         <Callout tone="bad" text={`The copy on ${diverged.node} differs. To discard it and fill it again:`}>
           <Command text={aether`volume resync ${id} ${diverged.node}`} />
         </Callout>
       )}
-      {replication !== null && (
+      {replication?.standby && <Standby id={id} standby={replication.standby} />}
+      {replication !== null && replication.standby === undefined && (
         <Facts
           of={{
             Replica: replication.node ?? "none",
@@ -162,6 +165,24 @@ export function Replicas({ volume }: { readonly volume: VolumeShown }) {
         />
       )}
     </Card>
+  );
+}
+
+function Standby({ id, standby }: { readonly id: string; readonly standby: StandbyShown }) {
+  if (standby.why !== null) return <Callout tone="warn" text={sentenceCase(standbyText(standby))} />;
+  return (
+    <>
+      <Facts of={{ Standby: standbyText(standby), "If its node is lost": "the standby takes over, with every row" }} />
+      <Action
+        label="Switch over"
+        question={`Go on with the standby on ${standby.node}?`}
+        command={aether`volume promote ${id}`}
+        path={apiPaths.standbys.switchOver(id)}
+        done={`${standby.node} takes over.`}
+      >
+        <p>The database stops for a few seconds, and loses no row. Its present node becomes the standby.</p>
+      </Action>
+    </>
   );
 }
 

@@ -81,6 +81,7 @@ describe("role × route", () => {
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take takeTemplate remove revert clone; volumeMigrations: plan start get; " +
         "privateNetwork: refusals check; vmRoutes: get set remove; applicationCopies: create get; databases: list get; " +
+        "standbys: switchOver; " +
         "owners: list get remove; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
         "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +

@@ -31,6 +31,12 @@ import { needsOfGroup } from "@aether/core/internal/storage/claim/volume-group";
 import { groupOfVolume } from "@aether/core/internal/storage/claim/application-volumes";
 import { isDataGone } from "@aether/core/internal/storage/backup/gone-data";
 import { whyAgentIsUnfit } from "@aether/core/internal/old-data/old-agent-work";
+import {
+  findSwitchingDisk,
+  isCopied,
+  isCopiedSinceStop,
+  replicaDueAt,
+} from "@aether/core/internal/storage/failover/with-standby";
 
 export interface ReplicationPorts extends AuctionPorts {
   readonly copyVolume: (request: CopyRequest, signal: AbortSignal) => Promise<Copied>;
@@ -116,7 +122,7 @@ class Replicas implements Reconciler {
    */
   #setDueAt(volume: Volume, replication: Replication, now: number): number {
     const { node, replica, index } = volume.row;
-    const disks = diskSetOf(this.#world, volume);
+    const disks = this.#listCopied(volume);
     const last = this.#watched.get(volume.id);
     const notBefore = last?.index === index ? last.notBefore : 0;
     if (replica === null) return Math.max(notBefore, this.#dueAt(volume, replication, now));
@@ -124,6 +130,11 @@ class Replicas implements Reconciler {
       disk.row.node === node && disk.row.replica?.node === replica.node && !this.#isHeldUp(disk);
     if (disks[0]?.id !== volume.id || !disks.every(canBeCopied)) return Infinity;
     return Math.max(notBefore, Math.min(...disks.map((disk) => this.#dueAt(disk, replication, now))));
+  }
+
+  /** The volumes of its set, without a database that has a standby. */
+  #listCopied(volume: Volume): readonly Volume[] {
+    return diskSetOf(this.#world, volume).filter((disk) => isCopied(this.#world, disk));
   }
 
   #isHeldUp(volume: Volume): boolean {
@@ -141,9 +152,13 @@ class Replicas implements Reconciler {
   #dueAt(volume: Volume, { everyMs }: Replication, now: number): number {
     const { replica } = volume.row;
     if (this.#isHeldUp(volume)) return Infinity;
-    if (replica === null) return 0;
+    if (replica === null) return replicaDueAt(this.#world, volume);
     if (!isResponding(this.#world, replica.node, replica.incarnation)) return Infinity;
     if (replica.copy === null) return 0;
+    // The database's writes wait for this copy.
+    const isSwitching =
+      findSwitchingDisk(this.#world, volume) !== undefined && userOfVolume(this.#world, volume.id) === undefined;
+    if (isSwitching) return isCopiedSinceStop(this.#world, volume) ? Infinity : 0;
     // No record proves that the writers of an application's volume have ended before the last copy: see `estimateLossMs`.
     const mayChange = volume.row.shortName !== undefined || userOfVolume(this.#world, volume.id) !== undefined;
     if (mayChange) return replica.copy.asOf + everyMs;
@@ -157,9 +172,9 @@ class Replicas implements Reconciler {
     const ending = new AbortController();
     const { index } = row;
     this.#steps.set(id, { index, until: now + copyMsMax, ending });
-    const disks = row.replica === null ? [volume] : diskSetOf(this.#world, volume);
+    const disks = row.replica === null ? [volume] : this.#listCopied(volume);
     const step = row.replica === null ? this.#assign(id) : this.#copy(disks, row.replica.node, replication, now, ending.signal);
-    const isCopied = await step.catch(async (error: unknown) => {
+    const hasCopied = await step.catch(async (error: unknown) => {
       // The first copy may come before the views that announce it.
       if (row.replica?.copy === null && this.#watched.get(id)?.index !== index) return false;
       await this.#record(disks, () => ({ fault: reasonOf(error) }));
@@ -175,7 +190,7 @@ class Replicas implements Reconciler {
     );
     // Deleting and setting again moves the volume to the end of the order.
     for (const map of [this.#steps, this.#watched]) map.delete(id);
-    this.#watched.set(id, isCopied ? null : { index, failures: failures + 1, notBefore: now + tookMs + restMs });
+    this.#watched.set(id, hasCopied ? null : { index, failures: failures + 1, notBefore: now + tookMs + restMs });
     this.#context.wake();
   }
 

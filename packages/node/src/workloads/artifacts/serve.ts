@@ -23,6 +23,7 @@ import type { ServeArtifact } from "../../cluster/agent-sessions/listener.ts";
 import { readInTurns } from "./read-in-turns.ts";
 import type { ArtifactService } from "./service.ts";
 import { SystemBlocks } from "./system-blocks.ts";
+import { listStandbysOn } from "@aether/core/internal/storage/standby/state";
 
 const agentsMax = 16;
 const stalledMs = 30_000;
@@ -101,7 +102,12 @@ const isPlacedOn = (world: World, agent: string, digest: string): boolean =>
   [...world.by(placements, "node", agent), ...incomingAt(world, agent)].some(({ row }) => {
     const shown = placementView.render(row, agentFeatureLevel, world);
     return shown?.wanted === "running" && artifactsOf(shown.template).some((file) => file.digest === digest);
-  }) || isLoadedAheadOn(world, agent, digest);
+  }) ||
+  isLoadedAheadOn(world, agent, digest) ||
+  isForStandbyOn(world, agent, digest);
+
+const isForStandbyOn = (world: World, agent: string, digest: string): boolean =>
+  listStandbysOn(world, agent).some(({ row }) => artifactsOf(row.instance.template).some((file) => file.digest === digest));
 
 const isLoadedAheadOn = (world: World, agent: string, digest: string): boolean =>
   world

@@ -40,6 +40,7 @@ import { AuctionQueue, type Entry } from "./queue.ts";
 import { Stragglers } from "./outage-grace.ts";
 import { hasOpenMoves } from "@aether/core/internal/migration/volume/drain";
 import { volumeMigrations } from "@aether/core/internal/migration/volume/state";
+import { whyDrainAwaitsStandby } from "@aether/core/internal/storage/standby/maintenance";
 
 export interface AuctionPorts {
   readonly timers: Pick<Clock, "now">;
@@ -168,10 +169,8 @@ class Scheduler implements Reconciler {
   #evacuations(now: number): readonly Command[] {
     const draining = isSettled(this.#world) ? this.#world.by(agents, "has", "evacuation").map(({ id }) => id) : [];
     return draining
-      .filter(
-        (node) =>
-          isEvacuated(this.#world, node) && whyDrainWaits(this.#world, node) === null && !hasOpenMoves(this.#world, node, now),
-      )
+      .filter((node) => isEvacuated(this.#world, node) && !hasOpenMoves(this.#world, node, now))
+      .filter((node) => (whyDrainWaits(this.#world, node) ?? whyDrainAwaitsStandby(this.#world, node)) === null)
       .map((node) => CompleteEvacuation.of(node, {}));
   }
 

@@ -110,6 +110,7 @@ describe("a tenant's people", () => {
       workload: "web",
       volume: "web.0.data",
       "volume-job": "web.0.data",
+      standby: "web.0.data",
       "vm-snapshot": "web.0.one",
       BackUpVm: "web.0",
       DrillVm: "web.0",

@@ -50,6 +50,8 @@ export const samples = [
   events.VolumeReopened.of("scratch", { migration: "3e8b51d4" }),
   events.VolumeLeftByDrain.of(id, { order: 40, why: "no node can take it" }),
   events.VolumeRebound.of(id, { storage: { driver: "zfs" } }),
+  events.VolumeStandbyBegun.of(id, {}),
+  events.VolumePromotedWithoutLoss.of(id, { obsoleteOn: ["a1"] }),
   drbd.DrbdConfigured.of(id, { incarnation: 5, address: "10.0.0.1", port: 17_000, limits }),
   drbd.DrbdCopyAdded.of(id, { node: "a2", incarnation: 7, address: "10.0.0.2", slot: 1, limits }),
   drbd.DrbdCopyMarked.of(id, { node: "a2", state: "outdated" }),

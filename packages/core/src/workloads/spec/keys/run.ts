@@ -193,12 +193,12 @@ export const runKeys = {
   },
   failover: {
     ...key(
-      is.duration(120_000, 86_400_000),
+      is.zeroOrDuration(120_000, 86_400_000),
       '"5m"',
       "it waits for a fence",
-      "[Leaves a lost node by itself](../guides/fencing/failover.md), and may lose the writes of so long.",
+      '[Leaves a lost node by itself](../guides/fencing/failover.md), and may lose the writes of so long. `"0s"` is for PostgreSQL.',
     ),
-    stored: field("template.failoverMs", optional(between(120_000, 86_400_000))),
+    stored: field("template.failoverMs", optional(Schema.Union([Schema.Literal(0), between(120_000, 86_400_000)]))),
     tenants: free,
   },
   stay: {

@@ -82,6 +82,12 @@ export function orFalse(amount: Value<number>): Value<number> {
   };
 }
 
+/** "0s", or a time of this range. */
+export const zeroOrDuration = (minMs: number, maxMs: number): Value<number> => {
+  const range = amounts.duration(minMs, maxMs);
+  return decodedFromText({ ...range, schema: Schema.Union([Schema.Literal(0), range.schema]), rule: `"0s", or ${range.rule}` });
+};
+
 export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => decodedFromText(amounts.duration(minMs, maxMs));
 
 /** Any short text is accepted here. The rules of the spec check that it is a schedule. */
