@@ -640,6 +640,7 @@ const entries = [
   ["DatabaseFound", { noun: "database", times: [] }],
   ["DatabaseAssigned", { noun: "database", times: [] }],
   ["DatabaseReported", { noun: "database", times: [] }],
+  ["DatabaseBaseRequested", { noun: "database", times: ["retryAt"] }],
   ["DatabaseForgotten", { noun: "database", times: [] }],
   ["BackupsKeptUnderName", { noun: "kept-backups", times: [] }],
   ["StandbyBegun", { noun: "standby", times: [] }],

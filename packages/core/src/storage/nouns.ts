@@ -1,7 +1,7 @@
 import type { Domain } from "../kernel/domain.ts";
 import { vmSnapshot, volumeCatalog, volumeJob } from "./backup/nouns.ts";
 import { database } from "./database/database.ts";
-import { volumeJobGrant } from "./job/grant.ts";
+import { databaseLogGrant, volumeJobGrant } from "./job/grant.ts";
 import { keptBackupsNoun } from "./kept-backups/kept-backups.ts";
 import { backupRepository } from "./backup/repositories/noun.ts";
 import { volume } from "./volume/volume.ts";
@@ -9,5 +9,5 @@ import { standby, standbyGrant } from "./standby/standby.ts";
 
 export const storageDomain: Domain = {
   nouns: [volume, volumeJob, volumeCatalog, vmSnapshot, keptBackupsNoun, backupRepository, database, standby],
-  secretGrants: [volumeJobGrant, standbyGrant],
+  secretGrants: [volumeJobGrant, databaseLogGrant, standbyGrant],
 };

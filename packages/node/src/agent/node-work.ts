@@ -229,6 +229,7 @@ export class NodeWork implements Work {
           kind,
           secrets,
         ),
+      flushLogs: this.databases.flushBeforeStop,
       runHook: (task, hook, signal) => runHook(this, task, hook, signal),
       onChange: () => {
         this.#jobs.tasksChanged();

@@ -11,6 +11,8 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume, stateText } from "../../base/placement/volumes.ts";
 import { readCatalogs } from "../backup/api.ts";
 import { catalogFacts, warningsOf } from "../backup/text.ts";
+import { readDatabase } from "../database/api.ts";
+import { databaseFacts } from "../database/text.ts";
 import { mayLoseFact } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
 import { nounsByKind, shownName } from "@aether/core/internal/workloads/names/words";
@@ -27,6 +29,7 @@ export const run: Run = (call, shell) =>
     const { id, node, driver, sizeBytes, tenant, replication, promoted, leftovers } = volume;
     const { growingTo, origin } = volume.standalone ?? {};
     const backup = (await readCatalogs(api, id)).get(id) ?? null;
+    const database = await readDatabase(api, id);
     const facts = factLines({
       volume: shownName(id, volume.fullName),
       id: shownName(id, volume.fullName) === id ? "" : id,
@@ -57,12 +60,13 @@ export const run: Run = (call, shell) =>
       promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,
       migration: volume.spareCopy === undefined ? "" : spareCopyText(id, volume.spareCopy),
       ...(backup && catalogFacts(backup)),
+      ...(database && databaseFacts(database)),
     });
     const notes = leftovers.flatMap(
       ({ node: other, folders }) =>
         folders?.map((folder) => leftoverText(id, other, folder)) ?? `${other} may still have earlier data`,
     );
-    printResult(call, shell, { ...volume, backup }, [facts, ...notes].join("\n").trimEnd());
+    printResult(call, shell, { ...volume, backup, ...(database && { database }) }, [facts, ...notes].join("\n").trimEnd());
     if (backup !== null) shell.err(warningsOf(backup));
     await warnOfFindings(
       api,

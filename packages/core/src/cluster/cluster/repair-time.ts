@@ -22,6 +22,7 @@ const timeFields =
 export const timeRules: readonly TimeRule[] = [
   ...timeFields.map((field): TimeRule => ({ noun: null, field, treatment: { as: "shifted" } })),
   { noun: "backup-repository", field: "retryAt", treatment: { as: "shifted" } },
+  { noun: "database", field: "retryAt", treatment: { as: "shifted" } },
   // The same key of a certificate is the date that it really bears.
   { noun: "fence", field: "notBefore", treatment: { as: "shifted" } },
   // The repair must delete nothing, so it never brings a purge nearer than a removal at this moment would.

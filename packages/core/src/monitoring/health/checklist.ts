@@ -9,6 +9,10 @@ import { declaredFenceLevels, effectiveFenceLevels } from "../../cluster/fence-l
 import type { World } from "../../kernel/world.ts";
 import { findNewestBackupOutcome } from "../../storage/backup/newest-backup.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
+import { resolveBackupPolicy } from "../../storage/backup/target.ts";
+import { databases } from "../../storage/database/state.ts";
+import { restoreWindowMsOf } from "../../storage/database/window.ts";
+import { usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { endsByFence, placements } from "../../workloads/placement/state.ts";
 import { mountingWorkloads, volumeFullName } from "../../workloads/placement/volume-users.ts";
@@ -27,6 +31,7 @@ const namesMax = 3;
 const items: readonly (readonly [find: (world: World) => string | null, section: string])[] = [
   [findLocalBackups, "docs/handbook/production.md#backups-of-the-cluster"],
   [findVolumesWithoutBackup, "docs/handbook/production.md#backups-of-volumes"],
+  [findDatabasesWithoutLog, "docs/handbook/production.md#backups-of-volumes"],
   [findLocalRepositories, "docs/handbook/backups.md#repositories"],
   [findMissingDrill, "docs/handbook/production.md#the-drill"],
   [findUnfencedNodes, "docs/handbook/production.md#fencing"],
@@ -58,6 +63,16 @@ export function findVolumesWithoutBackup(world: World): string | null {
     if (isInUse && catalogOf(world, volume.id).backups.length === 0) lacking.push(volumeFullName(world, volume.id));
   }
   return lacking.length === 0 ? null : `volumes without a backup: ${someOf(lacking.toSorted(), namesMax)}`;
+}
+
+/** With `restore_window = false` the operator has chosen. A copy that is wanted and fails has an alert of its own. */
+function findDatabasesWithoutLog(world: World): string | null {
+  const isWanted = (id: string): boolean =>
+    usersOfVolume(world, id).length > 0 && restoreWindowMsOf(resolveBackupPolicy(world, id)) !== null;
+  const lacking = [...world.all(databases)].filter(({ id, row }) => row.terms === null && isWanted(id));
+  if (lacking.length === 0) return null;
+  const names = lacking.map(({ id }) => volumeFullName(world, id)).toSorted();
+  return `databases without scheduled backups, whose log is not copied: ${someOf(names, namesMax)}`;
 }
 
 /** Only the node can tell whether a folder is mounted from elsewhere, and it does so with each backup. */

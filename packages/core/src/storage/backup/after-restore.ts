@@ -28,12 +28,9 @@ const attemptsMax = 2;
 
 /** `newId` is random, and ends the ids of the jobs. */
 export function requestBackupAfterRestore(world: World, volume: string, newId: string): readonly DomainEvent[] {
-  const restore = findRestoreAfterBackup(world, volume);
-  if (restore === undefined || !continuesBackups(world, volume) || !isAtRest(world, volume)) return [];
-  const attempts = listJobsOn(world, volume).filter(
-    ({ row }) => "afterRestore" in row.task && row.requested.index > restore.row.requested.index,
-  );
-  if (attempts.length >= attemptsMax || attempts.some(({ row }) => row.state !== "failed")) return [];
+  const owed = findOwedBackup(world, volume);
+  if (owed === undefined || !isAtRest(world, volume)) return [];
+  const { restore, attempts } = owed;
 
   const vm = findMachineTask(world, volume);
   if (vm !== undefined) return [request(world, `${vm.disks[0]}.${newId}`, task, null, { vm })];
@@ -42,6 +39,16 @@ export function requestBackupAfterRestore(world: World, volume: string, newId: s
   if (members.length === 0 || explainUnfit(world, members) !== null) return [request(world, `${volume}.${newId}`, task)];
   const mayBegin = members.every((member) => isAtRest(world, member.volume)) && listOpenSetJobs(world, members).length === 0;
   return mayBegin ? requestBackups(world, members, newId, null, task) : [];
+}
+
+/** The restore whose backup is still to be requested, and the attempts that have failed. */
+export function findOwedBackup(world: World, volume: string) {
+  const restore = findRestoreAfterBackup(world, volume);
+  if (restore === undefined || !continuesBackups(world, volume)) return undefined;
+  const attempts = listJobsOn(world, volume).filter(
+    ({ row }) => "afterRestore" in row.task && row.requested.index > restore.row.requested.index,
+  );
+  return attempts.length < attemptsMax && attempts.every(({ row }) => row.state === "failed") ? { restore, attempts } : undefined;
 }
 
 /** The volumes of the restore, if it was of a set or of a service's only volume. Otherwise none. */
@@ -58,7 +65,7 @@ function listSetMembers(world: World, volume: string, restore: VolumeJob): reado
 }
 
 /** No restore or backup is under way, and whatever is to use the volume is ready. */
-function isAtRest(world: World, volume: string): boolean {
+export function isAtRest(world: World, volume: string): boolean {
   const row = world.get(volumes, volume)?.row;
   const workload = world.get(workloads, workloadOfVolume(world, volume))?.row;
   if (row?.wanted !== "kept" || !isResponding(world, row.node) || workload === undefined || isRemoved(workload.wanted))

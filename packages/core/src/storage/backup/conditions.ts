@@ -23,8 +23,9 @@ export const volumeBackupFailing: Condition = {
   // A volume has no catalog until a backup has succeeded.
   alsoOf: "volume",
   check(_row, id, world) {
+    // A base backup for a log is repeated, and its database has the alert.
     const ended = withoutStandIns(world.by(volumeJobs, "volume", id))
-      .filter(({ row }) => row.state === "failed" || row.state === "succeeded")
+      .filter(({ row }) => row.state === "succeeded" || (row.state === "failed" && !("forLog" in row.task)))
       .toSorted((a, b) => b.row.requested.index - a.row.requested.index);
     for (const [kind, what] of Object.entries(watched)) {
       const last = ended.find(({ row }) => row.task.kind === kind)?.row;

@@ -113,8 +113,8 @@ function findJobsInTheWay(world: World, volume: string, newTask: JobTask): reado
     // The restore of a machine begins by reading its definition. A read that names a disk is for the guest's files.
     const readsDefinition = newTask.kind === "read" && isAllDisks(newTask.from) && newTask.disk === undefined;
     const isRestore = replacesData(newTask) || readsDefinition;
-    // An undo must not wait for the upload of the data that it replaces.
-    if (isRestore && "afterRestore" in job.task) return true;
+    // An undo, or a restore right after a deployment, must not wait for the upload of the data that it replaces.
+    if (isRestore && ("afterRestore" in job.task || "forLog" in job.task)) return true;
     return isRestore && (["verify", "drill"].includes(job.task.kind) || isWaitingBackup(job));
   });
 }

@@ -158,10 +158,10 @@ function firstInLine(world: World, instance: string, task: JobTask): VolumeJob |
   return open.toSorted((a, b) => rank(a) - rank(b) || a.row.requested.index - b.row.requested.index)[0];
 }
 
-/** Whether the task only reads the repository, and the running job changes nothing there. */
+/** Whether the task only reads the repository, and the running job changes nothing there, or is a base backup that nobody expects. */
 export function runsBeside(task: JobTask, running: VolumeJobRow): boolean {
   const isCheck = ["drill", "verify"].includes(running.task.kind) && !("upkeep" in running.task);
-  return isCheck && running.node !== null && ["list", "read"].includes(task.kind);
+  return (isCheck || "forLog" in running.task) && running.node !== null && ["list", "read"].includes(task.kind);
 }
 
 /** Why the job may not put its data on the node, or null. */

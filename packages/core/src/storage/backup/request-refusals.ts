@@ -56,6 +56,7 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
     morePathsRefusal(task) ??
     replayRefusal(world, task) ??
     ("afterRestore" in task ? reject("invalid", "only the cluster ends a restore", "leave out afterRestore") : null) ??
+    ("forLog" in task ? reject("invalid", "only the cluster begins a database's log", "leave out forLog") : null) ??
     (task.kind === "reclaim" ? reclaimRefusal(world, id, task) : null) ??
     wholeMachineRefusal(world, id, task) ??
     jobRefusal(world, workload, id, task)

@@ -8,7 +8,7 @@
  * 2. Forget old jobs, and stale lines of the catalog.
  * 3. Remove a snapshot, if the volume's storage pool is low.
  * 4. Remove the data that a restore has replaced, once its day is over.
- * 5. End a restore with a backup (after-restore.ts), and follow the schedule of backups.
+ * 5. End a restore with a backup (after-restore.ts), give a database a base backup (base-backups.ts), and follow the schedule of backups.
  * 6. Follow the schedule of snapshots, and then that of a machine's drills.
  *
  * A job that only waits holds up none of the later steps.
@@ -56,6 +56,7 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { planDispatch, orderOn } from "./dispatch.ts";
 import { findDrillTask, planScheduledDrill } from "./drills.ts";
 import { requestBackupAfterRestore } from "./after-restore.ts";
+import { requestBaseBackup } from "./base-backups.ts";
 import { listDecisiveRestores } from "./timeline.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { marksIncompleteBackup } from "./newest-backup.ts";
@@ -118,6 +119,7 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
     () => relievePool(review),
     () => expireKeptData(review),
     () => requestBackupAfterRestore(world, volume, setIdOf(bits)),
+    () => requestBaseBackup(world, volume, review.newJobId, now),
     () => followSchedule(review, "backup"),
     () => followSchedule(review, "snapshot"),
     () => followSchedule(review, "drill"),

@@ -124,7 +124,7 @@ export function listJobsOn(world: World, volume: string): readonly VolumeJob[] {
 export const listRestores = (world: World, volume: string): readonly VolumeJob[] =>
   listJobsOn(world, volume).filter(({ row }) => replacesData(row.task) && isCommitted(row));
 
-const isCommitted = ({ state, outcome }: VolumeJob["row"]): boolean =>
+export const isCommitted = ({ state, outcome }: VolumeJob["row"]): boolean =>
   state === "swapping" || state === "succeeded" || outcome.fault?.endsWith(unsureSwapAdvice) === true;
 
 const isAfter = ({ row }: VolumeJob, backup: Backup | undefined): boolean =>

@@ -1,5 +1,6 @@
 /** The noun `database` (docs/internals/storage/databases.md). Nodes find their databases again, so the cluster's backups hold none. */
 import { defineNoun } from "../../kernel/noun.ts";
+import { databaseConditions } from "./conditions.ts";
 import { databaseController, databaseRules } from "./decide.ts";
 import { databaseEvents } from "./events.ts";
 import { databaseRoutes } from "./routes.ts";
@@ -13,5 +14,6 @@ export const database = defineNoun({
   evolve: evolveDatabase,
   view: databaseView,
   controller: databaseController,
+  conditions: databaseConditions,
   routes: [databaseRoutes],
 });

@@ -11,6 +11,7 @@ import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { usersOfVolume } from "../failover/volume-failover.ts";
 import { volumes } from "../volume/state.ts";
 import { ReportDatabase, ReviewDatabase } from "./commands.ts";
 import { DatabaseAssigned, DatabaseForgotten, DatabaseFound, DatabaseReported } from "./events.ts";
@@ -36,7 +37,9 @@ export const databaseController: Controller = {
 function decideReceipt(world: World, { id, stamp, state }: typeof ReportDatabase.Type, { actor }: DecideContext): Decision {
   const row = world.get(databases, id)?.row;
   if (row?.node !== actor.name || !isNewer(stamp, row.stamp ?? undefined)) return nothing;
-  return { events: ["isGone" in state ? DatabaseForgotten.of(id, {}) : DatabaseReported.of(id, { stamp, state })] };
+  if ("isGone" in state) return { events: [DatabaseForgotten.of(id, {})] };
+  // An agent sends its receipt again whenever the row's view changes, which a report itself can cause.
+  return isSameJson({ ...row, ...state }, row) ? nothing : { events: [DatabaseReported.of(id, { stamp, state })] };
 }
 
 function reviewDatabase(world: World, id: string): readonly DomainEvent[] {
@@ -46,7 +49,10 @@ function reviewDatabase(world: World, id: string): readonly DomainEvent[] {
   const volume = world.get(volumes, id)?.row;
   if (volume?.wanted !== "kept") return row === undefined ? [] : [DatabaseForgotten.of(id, {})];
   const { node } = volume;
-  const assignment = { node, incarnation: world.get(agents, node)?.row.incarnation ?? 0, terms: findLogTerms(world, id) };
+  // A new host of the node's name lacks the data, so it gets no key until the volume has a user there.
+  const keepsHost = row?.node === node && usersOfVolume(world, id).length === 0;
+  const incarnation = keepsHost ? row.incarnation : (world.get(agents, node)?.row.incarnation ?? 0);
+  const assignment = { node, incarnation, terms: findLogTerms(world, id, row?.terms ?? null) };
   if (row !== undefined) {
     const isCurrent = isSameJson(assignment, { node: row.node, incarnation: row.incarnation, terms: row.terms });
     return isCurrent ? [] : [DatabaseAssigned.of(id, assignment)];

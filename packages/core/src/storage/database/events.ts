@@ -3,22 +3,23 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { levelFor } from "../../kernel/features.ts";
-import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
+import { Index, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { Repository } from "../../workloads/spec/backup.ts";
 import { Name } from "../../workloads/spec/spec.ts";
-import { Fault, JobRepository } from "../job/shapes.ts";
+import { Fault, JobRepository, Spans } from "../job/shapes.ts";
 import { engineNames } from "./kinds.ts";
-import { spansMax } from "./limits.ts";
 
 const optional = Schema.optionalKey;
 const level = levelFor("databases");
 
 export const DatabaseKind = Schema.Struct({ engine: Schema.Literals(engineNames), version: text(16), path: text(1_024) });
-export const Spans = listOf(Schema.Struct({ from: Timestamp, until: Timestamp }), spansMax);
 
 /** Where the database's node copies the log to. The fields mean what they do in the terms of a job. */
 export const LogTerms = Schema.Struct({
+  cluster: text(64),
   tenant: Schema.NullOr(Name),
+  /** "" outside an application. */
+  application: text(64),
   repository: Repository,
   usesClusterSecrets: Schema.Boolean,
   /** With it, `repository` is only the address, and the log goes into this repository below it. */
@@ -60,8 +61,10 @@ export const DatabaseAssigned = defineEvent({
   fields: { node: NodeName, incarnation: Index, terms: Schema.NullOr(LogTerms) },
 });
 export const DatabaseReported = defineEvent({ type: "DatabaseReported", level, fields: { stamp: Stamp, state: DatabaseReport } });
+/** The same entry requests the job. Another may follow at `retryAt`. */
+export const DatabaseBaseRequested = defineEvent({ type: "DatabaseBaseRequested", level, fields: { retryAt: Timestamp } });
 /** The volume is deleted, or has no database any more. */
 export const DatabaseForgotten = defineEvent({ type: "DatabaseForgotten", level, fields: {} });
 
-export const databaseEvents = [DatabaseFound, DatabaseAssigned, DatabaseReported, DatabaseForgotten];
+export const databaseEvents = [DatabaseFound, DatabaseAssigned, DatabaseReported, DatabaseBaseRequested, DatabaseForgotten];
 export type DatabaseEvent = EventOf<(typeof databaseEvents)[number]>;

@@ -1,8 +1,9 @@
 /** Databases as the API shows them. */
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { DatabaseKind, DatabaseReport, LogState, Spans } from "./events.ts";
 import { StandbyShown } from "../failover/standby-shape.ts";
+import { Spans } from "../job/shapes.ts";
+import { DatabaseKind, DatabaseReport, LogState } from "./events.ts";
 
 const Text = Schema.String;
 

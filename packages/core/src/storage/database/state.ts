@@ -13,21 +13,35 @@ export interface DatabaseRow extends DatabaseReport {
   readonly terms: LogTerms | null;
   /** Of the last report. */
   readonly stamp: Stamp | null;
+  /** The base backups that the leader has requested for the present need, and when it may request another. */
+  readonly attempts: number;
+  readonly retryAt: number | null;
 }
 
-export const databases: Table<DatabaseRow, "view"> = { name: "database", indexes: { view: ({ node }) => [node] } };
+export const databases: Table<DatabaseRow, "view"> = {
+  name: "database",
+  indexes: { view: ({ node }) => [node] },
+  due: ({ retryAt }) => retryAt,
+};
+
+const noAttempts = { attempts: 0, retryAt: null };
 
 export function evolveDatabase(row: DatabaseRow | undefined, event: DatabaseEvent): DatabaseRow | undefined {
   if (event.type === "DatabaseFound") {
-    const unassigned = { node: "", incarnation: 0, terms: null, stamp: null };
+    const unassigned = { node: "", incarnation: 0, terms: null, stamp: null, ...noAttempts };
     return { database: event.database, obstacle: null, log: { kind: "off" }, needsBase: null, spans: [], ...unassigned };
   }
   if (row === undefined) throw new Error(`${event.type} of database ${event.id}, which does not exist`);
   switch (event.type) {
     case "DatabaseAssigned":
-      return { ...row, node: event.node, incarnation: event.incarnation, terms: event.terms };
-    case "DatabaseReported":
-      return { ...row, ...event.state, stamp: event.stamp };
+      return { ...row, node: event.node, incarnation: event.incarnation, terms: event.terms, ...noAttempts };
+    case "DatabaseReported": {
+      // A store that is back deserves an attempt at once.
+      const startsOver = event.state.needsBase === null || row.log.kind === "behind";
+      return { ...row, ...event.state, stamp: event.stamp, ...(startsOver && noAttempts) };
+    }
+    case "DatabaseBaseRequested":
+      return { ...row, attempts: row.attempts + 1, retryAt: event.retryAt };
     case "DatabaseForgotten":
       return undefined;
     default:

@@ -8,6 +8,8 @@ import type { SecretGrant } from "../../kernel/domain.ts";
 import { repositoryTenantOf, usesRepository, volumeJobs, type VolumeJobRow } from "./state.ts";
 import type { SecretReference } from "../../config/references.ts";
 import type { World } from "../../kernel/world.ts";
+import type { LogTerms } from "../database/events.ts";
+import { databases } from "../database/state.ts";
 import { repositoryKeyPath } from "./repository-names.ts";
 import { defaultPolicyOf } from "../../workloads/spec/default-backup.ts";
 
@@ -35,6 +37,15 @@ export const volumeJobGrant: SecretGrant = {
   ],
 };
 
+/** A database's node has the secrets of its log's repository for as long as it has the database. The policy names them, so it is their user. */
+export const databaseLogGrant: SecretGrant = {
+  pathsFor: (world, agent) =>
+    listLogTerms(world, agent).flatMap(({ repository, own, tenant, usesClusterSecrets }) =>
+      own === undefined ? repositorySecretsOf({ repository }, usesClusterSecrets ? null : tenant) : [],
+    ),
+  usersOf: () => [],
+};
+
 /** `repository`: the node gets only the key that the secret gives for this repository. */
 export interface StorageGrant {
   readonly secret: SecretReference;
@@ -42,15 +53,19 @@ export interface StorageGrant {
 }
 
 /**
- * What the node's jobs may have to reach the repositories below the cluster's address, by the reference that it asks for. A whole path would
+ * What the node's jobs and logs may have to reach the repositories below the cluster's address, by the reference that it asks for. A whole path would
  * be too much, because the storage's keys and the operator's password may be fields of one secret.
  */
 export function listStorageGrants(world: World, agent: string): ReadonlyMap<string, StorageGrant> {
   const grants = new Map<string, StorageGrant>();
-  for (const { order } of listRepositoryJobs(world, agent)) {
-    if (order?.storage === undefined) continue;
-    const { accessKey = "", secretKey = "", sshKey = "" } = order.policy.repository ?? {};
-    for (const { name, keysFrom, password = "" } of order.storage.repositories) {
+  const ofJobs = listRepositoryJobs(world, agent).map(({ order }) => ({
+    repository: order?.policy.repository,
+    opened: order?.storage?.repositories ?? [],
+  }));
+  const ofLogs = listLogTerms(world, agent).map(({ repository, own }) => ({ repository, opened: own ? [own] : [] }));
+  for (const { repository, opened } of [...ofJobs, ...ofLogs]) {
+    const { accessKey = "", secretKey = "", sshKey = "" } = repository ?? {};
+    for (const { name, keysFrom, password = "" } of opened) {
       for (const secret of referencesIn([accessKey, secretKey, sshKey, password], null))
         grants.set(referenceText(secret), { secret });
       for (const text of keysFrom)
@@ -66,4 +81,9 @@ function listRepositoryJobs(world: World, agent: string): readonly VolumeJobRow[
   return jobs.filter(
     ({ order, task }) => (usesRepository(task) || order?.timeline !== undefined) && order?.incarnation === incarnation,
   );
+}
+
+function listLogTerms(world: World, agent: string): readonly LogTerms[] {
+  const incarnation = world.get(agents, agent)?.row.incarnation;
+  return world.by(databases, "view", agent).flatMap(({ row }) => (row.incarnation === incarnation && row.terms) || []);
 }

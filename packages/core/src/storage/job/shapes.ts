@@ -66,8 +66,8 @@ export const JobTask = Schema.Union([
   Schema.Struct({ kind: kind("rollback"), name: SnapshotName }),
   /** From this snapshot: of a whole machine, or `into` a standalone volume. */
   Schema.Struct({ kind: kind("clone"), name: SnapshotName, into: optional(VolumeId) }),
-  /** Only the leader asks for one with `afterRestore`. Feature level 9. */
-  Schema.Struct({ kind: kind("backup"), afterRestore: optional(Schema.Literal(true)) }),
+  /** Only the leader asks for one with `afterRestore`, or with `forLog` (../backup/base-backups.ts). Feature level 9. */
+  Schema.Struct({ kind: kind("backup"), afterRestore: optional(Schema.Literal(true)), forLog: optional(Schema.Literal(true)) }),
   /**
    * With `upkeep`, the job follows a backup, reads back the policy's `verifyPercent`, and applies the retention rules. Without, it reads
    * all data.

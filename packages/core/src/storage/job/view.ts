@@ -28,7 +28,7 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
           ...(vm && { vm }),
           // The steps of a restore concern only the leader.
           ...(set !== undefined && !replacesData(task) && { set }),
-          ...((dueAt !== null || "afterRestore" in task) && { scheduled: true }),
+          ...((dueAt !== null || "afterRestore" in task || "forLog" in task) && { scheduled: true }),
           ...(task.kind === "verify" && lastBackupOf(world, volume)),
           ...(usesRepository(task) && fullNameField(world, volume)),
         },

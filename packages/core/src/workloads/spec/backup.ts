@@ -19,7 +19,10 @@ export function backendOf({ location }: Repository): "folder" | "sftp" | "s3" {
 }
 
 /** The paths of its secrets, as a node asks for them. */
-export function repositorySecretsOf(policy: BackupPolicy | undefined, tenant: string | null | undefined): readonly string[] {
+export function repositorySecretsOf(
+  policy: Pick<BackupPolicy, "repository"> | undefined,
+  tenant: string | null | undefined,
+): readonly string[] {
   const { password = "", accessKey = "", secretKey = "", sshKey = "" } = policy?.repository ?? {};
   return [...new Set(referencesIn([password, accessKey, secretKey, sshKey], tenant).map(({ path }) => path))];
 }

@@ -9,6 +9,7 @@ import { planDispatch, buildBidRequest } from "@aether/core/internal/storage/bac
 import { dropEveryMs, hasFullDisk, lowPoolsOf } from "@aether/core/internal/storage/backup/low-pools";
 import { reviewVolume } from "@aether/core/internal/storage/backup/review";
 import { catalogs } from "@aether/core/internal/storage/backup/state";
+import { databases } from "@aether/core/internal/storage/database/state";
 import { AssignVolumeJob, ReviewVolumeJobs } from "@aether/core/internal/storage/job/commands";
 import { volumeJobs, type VolumeJob } from "@aether/core/internal/storage/job/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
@@ -51,7 +52,7 @@ class VolumeJobs implements Reconciler {
     const world = this.#world;
     // After a recovery, no work is placed until the new generation is settled.
     if (!isSettled(world)) return [];
-    const { outdated, review } = subjectsOf(world, wakeup, [volumes, catalogs, volumeJobs]);
+    const { outdated, review } = subjectsOf(world, wakeup, [volumes, catalogs, volumeJobs, databases]);
     // A job is reviewed with its volume, which may have no row yet.
     const concerned = outdated.map((id) => world.get(volumeJobs, id)?.row.volume ?? id);
     const commands = [...new Set([...concerned, ...this.#inLowPools(wakeup)])].flatMap((volume) =>

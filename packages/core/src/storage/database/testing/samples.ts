@@ -1,4 +1,4 @@
-import { DatabaseAssigned, DatabaseForgotten, DatabaseFound, DatabaseReported } from "../events.ts";
+import { DatabaseAssigned, DatabaseBaseRequested, DatabaseForgotten, DatabaseFound, DatabaseReported } from "../events.ts";
 
 const id = "db.0.data";
 const database = { engine: "postgresql", version: "17", path: "pgdata" } as const;
@@ -10,7 +10,9 @@ export const samples = [
     node: "a1",
     incarnation: 12,
     terms: {
+      cluster: "3f9c2a7e51b04d68",
       tenant: null,
+      application: "shop",
       repository: { location: "/mnt/backups", password },
       usesClusterSecrets: true,
       own: { name: "app.shop", keysFrom: [password] },
@@ -27,5 +29,6 @@ export const samples = [
       spans: [{ from: 1_795_161_500_000, until: 1_795_261_000_000 }],
     },
   }),
+  DatabaseBaseRequested.of(id, { retryAt: 1_795_261_515_000 }),
   DatabaseForgotten.of(id, {}),
 ];

@@ -8,10 +8,12 @@ import { foundDatabasesMax } from "@aether/core/internal/cluster/agent/fault-lim
 import { databasesInView } from "@aether/core/internal/storage/database/view-key";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { Lazy } from "../../lazy.ts";
-import type { Orders } from "../../ports.ts";
+import type { Orders, View } from "../../ports.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { volumesOf } from "../../workloads/tasks/view.ts";
+import { volumeIdsOf, volumesOf } from "../../workloads/tasks/view.ts";
 import { ifUnreachable, listDataFolders } from "./data-folders.ts";
+import { listVolumesWithLogFolder, removeLogFolders } from "./log-folders.ts";
 import { listMounts } from "./mounts.ts";
 import type { DatabasePorts, Databases, FlushPurpose, Mount, RunningDatabase } from "./ports.ts";
 import type { DatabaseWatch } from "./watch.ts";
@@ -26,6 +28,7 @@ interface Search {
 /** The pause between two searches is this share of the time since the first. */
 const pauseShare = 0.25;
 const pauseMsMax = 600_000;
+const stopFlushMs = 3_000;
 
 export class NodeDatabases implements Databases {
   readonly #ports: DatabasePorts;
@@ -34,6 +37,7 @@ export class NodeDatabases implements Databases {
   readonly #watches = new Map<string, DatabaseWatch>();
   #orders: Orders | undefined;
   #isSearchingShared = false;
+  #mayHaveUnusedFolders = true;
 
   constructor(ports: DatabasePorts) {
     this.#ports = ports;
@@ -51,10 +55,10 @@ export class NodeDatabases implements Databases {
     const mounts = listMounts(this.#ports.tasks());
     for (const [volume] of databasesInView.entries(view)) await this.#watch(volume);
     for (const [volume, watch] of this.#watches) {
-      if (databasesInView.has(view, volume) || (mounts.has(volume) && !watch.isEmpty)) continue;
-      this.#watches.delete(volume);
-      void watch.close();
+      if (databasesInView.has(view, volume) || (mounts.has(volume) && !watch.isEmpty)) watch.check();
+      else this.#close(volume, watch);
     }
+    await this.#removeUnusedFolders(view);
     for (const volume of this.#searches.keys()) if (!mounts.has(volume)) this.#searches.delete(volume);
     for (const [volume, users] of mounts) {
       if (this.#watches.has(volume)) continue;
@@ -78,6 +82,14 @@ export class NodeDatabases implements Databases {
     return (await this.#watch(volume)).flush(purpose, signal);
   }
 
+  /** Undefined if the task has no database. It never rejects. */
+  flushBeforeStop = (task: Task): Promise<void> | undefined => {
+    const watches = volumeIdsOf(task).flatMap((volume) => this.#watches.get(volume) ?? []);
+    if (watches.length === 0) return undefined;
+    const inTime = AbortSignal.timeout(stopFlushMs);
+    return Promise.allSettled(watches.map((watch) => watch.flush("stop", inTime))).then(() => undefined);
+  };
+
   /** Receipts by thing. */
   get states(): Readonly<Record<string, unknown>> {
     return Object.fromEntries(
@@ -96,6 +108,20 @@ export class NodeDatabases implements Databases {
   async close(): Promise<void> {
     this.#orders = undefined;
     await Promise.all(Array.from(this.#watches.values(), (watch) => watch.close()));
+  }
+
+  #close(volume: string, watch: DatabaseWatch): void {
+    this.#watches.delete(volume);
+    void watch.close().then(() => (this.#mayHaveUnusedFolders = true));
+  }
+
+  /** They hold the key of a repository, which the node keeps no longer than it has the database. */
+  async #removeUnusedFolders(view: View): Promise<void> {
+    if (!this.#mayHaveUnusedFolders) return;
+    this.#mayHaveUnusedFolders = false;
+    const dataDir = this.#ports.folder.path;
+    for (const volume of listVolumesWithLogFolder(dataDir))
+      if (databasesInView.get(view, volume)?.terms == null) await removeLogFolders(dataDir, volume);
   }
 
   /** A file server can hang whoever asks it. So such a search holds up no other volume, and takes one of the agent's threads at most. */

@@ -15,7 +15,7 @@ export interface RunningDatabase {
 }
 
 /** Only the flush for a base backup may begin a log that nothing connects with the repository's, because only that backup makes it useful. */
-export type FlushPurpose = "base-backup" | "restore";
+export type FlushPurpose = "base-backup" | "restore" | "stop";
 
 export interface Databases {
   /**

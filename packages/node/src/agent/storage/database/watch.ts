@@ -1,17 +1,32 @@
-/** Follows the database in one volume: finds its server, and reports what it is. */
-import { setTimeout as sleep } from "node:timers/promises";
+/**
+ * Follows the database in one volume. Each round finds its server, unless that is known, and copies its log if the view has terms for that.
+ * Rounds and flushes take turns. The receipt follows a clock of its own, because a round may hang.
+ */
+import { addAbortListener } from "node:events";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { ReportDatabase } from "@aether/core/internal/storage/database/commands";
+import type { DatabaseReport, LogState, LogTerms } from "@aether/core/internal/storage/database/events";
 import type { Database } from "@aether/core/internal/storage/database/kinds";
+import { logLagMsMax } from "@aether/core/internal/storage/database/limits";
+import { databasesInView, type DatabaseOrder } from "@aether/core/internal/storage/database/view-key";
+import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
+import { roomIn } from "../backup/disk-space-guard.ts";
+import { removeLogFolders } from "./log-folders.ts";
+import { chooseRetainedBytesMax } from "./log/bound.ts";
+import { LogCopy } from "./log/copy.ts";
+import { openLogStore } from "./log/repository.ts";
 import { listMounts } from "./mounts.ts";
-import type { DatabasePorts, FlushPurpose } from "./ports.ts";
-import { findServer, listPlaces, type Found } from "./servers.ts";
+import type { DatabasePorts, FlushPurpose, Mount } from "./ports.ts";
+import { nextReceipt, slowCopy } from "./receipt.ts";
+import { findServer, listPlaces, useServer, type Found } from "./servers.ts";
 
-type Receipt = (typeof ReportDatabase.Type)["state"];
-
-const searchMs = 5_000;
-const recheckMs = 300_000;
+/**
+ * A write waits for the next round, and then for its upload: together less than `lagMs`. `recheckMs`: how long a server counts as free of
+ * obstacles. `programMs`: for the programs of one round, so that one which hangs does not end the copy. Tests shorten them.
+ */
+export const watchTimes = { roundMs: 20_000, lagMs: logLagMsMax, recheckMs: 300_000, programMs: 3_600_000 };
 
 export class DatabaseWatch {
   /** The volume is in use, and has no data folder. */
@@ -19,52 +34,203 @@ export class DatabaseWatch {
   readonly #ports: DatabasePorts;
   readonly #volume: string;
   readonly #closing = new AbortController();
-  readonly #done: Promise<void>;
-  #found: Found | null = null;
+  #orders: Orders;
+  #order: DatabaseOrder | undefined;
+  #turn: Promise<unknown> = Promise.resolve();
+  #turnsOpen = 0;
+  /** The times are by `performance.now`. */
+  #roundDueAt = 0;
+  #searchDueAt = 0;
+  readonly #beganAt = performance.now();
+  /** The last server that has answered. */
+  #found: Found | undefined;
+  #copy: LogCopy | undefined;
+  /** The beginning of the last round that left nothing to copy. */
+  #currentAt = performance.now();
+  #fault: string | undefined;
+  /** `off`: the server has been told to keep no log. `resumed`: it had been, and no base backup has been made since. */
+  #keeping: "on" | "off" | "resumed" = "on";
+  #receipt: DatabaseReport | undefined;
 
-  constructor(ports: DatabasePorts, volume: string, _orders: Orders) {
+  constructor(ports: DatabasePorts, volume: string, orders: Orders) {
     this.#ports = ports;
     this.#volume = volume;
-    this.#done = this.#run();
+    this.#orders = orders;
+    this.obey(orders);
+    this.check();
   }
 
   get database(): Database | undefined {
     return this.isEmpty ? undefined : this.#found?.database;
   }
 
-  get receipt(): Receipt | undefined {
-    if (this.isEmpty) return { isGone: true };
-    if (this.#found === null) return undefined;
-    const { database, obstacle } = this.#found;
-    return { database, obstacle: obstacle && reasonOf(obstacle), log: { kind: "off" }, needsBase: null, spans: [] };
+  get receipt(): (typeof ReportDatabase.Type)["state"] | undefined {
+    return this.isEmpty ? { isGone: true } : this.#receipt;
   }
 
-  obey(_orders: Orders): void {}
-
-  flush(_purpose: FlushPurpose, _signal: AbortSignal): Promise<string | null> {
-    return Promise.resolve(null);
+  obey(orders: Orders): void {
+    const before = this.#order;
+    const order = databasesInView.get(orders.view, this.#volume);
+    this.#orders = orders;
+    this.#order = order;
+    if (order === before || isSameJson([order?.terms, order?.bases], [before?.terms, before?.bases])) return;
+    if (order?.terms == null || before?.terms == null || !isSameLog(before.terms, order.terms)) {
+      this.#copy?.close();
+      this.#copy = undefined;
+      this.#currentAt = performance.now();
+    }
+    this.#aimCopy();
+    this.#roundDueAt = 0;
+    this.check();
   }
 
-  close(): Promise<void> {
-    this.#closing.abort();
-    return this.#done;
+  /** Call it every few seconds. */
+  check(): void {
+    if (this.#turnsOpen === 0 && performance.now() >= this.#roundDueAt) this.#inTurn(null).catch(() => undefined);
+    if (this.#lagMs > watchTimes.lagMs) this.#report();
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#closing;
-    while (!signal.aborted) {
-      const answers = await this.#search(signal).catch(() => false);
-      this.#ports.onChange();
-      await sleep(answers ? recheckMs : searchMs, undefined, { signal, ref: false }).catch(() => undefined);
+  /** The caller stops waiting when `signal` aborts, and the copy goes on. */
+  async flush(purpose: FlushPurpose, signal: AbortSignal): Promise<string | null> {
+    if (this.#copy === undefined) return null;
+    const aborted = Promise.withResolvers<never>();
+    const listener = addAbortListener(signal, () => aborted.reject(signal.reason));
+    await Promise.race([this.#inTurn(purpose), aborted.promise]).finally(() => listener[Symbol.dispose]());
+    return this.#found?.obstacle == null ? (this.#copy?.headId ?? null) : null;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort(new Error("the node no longer follows this database"));
+    this.#copy?.close();
+    await this.#turn;
+  }
+
+  #aimCopy(): void {
+    const { terms, bases = [] } = this.#order ?? {};
+    if (terms == null) return;
+    const openStore = (signal: AbortSignal) => openLogStore(this.#ports, this.#volume, terms, signal);
+    const target = { location: terms.repository.location, bases, openStore };
+    this.#copy ??= new LogCopy(target);
+    this.#copy.renew(target);
+  }
+
+  #inTurn(purpose: FlushPurpose | null): Promise<void> {
+    this.#turnsOpen++;
+    const round = this.#turn.then(() => this.#runRound(purpose)).finally(() => this.#turnsOpen--);
+    this.#turn = round.catch(() => undefined);
+    return round;
+  }
+
+  async #runRound(purpose: FlushPurpose | null): Promise<void> {
+    this.#closing.signal.throwIfAborted();
+    const beganAt = performance.now();
+    const order = this.#order;
+    // The rounds are begun on a beat of some seconds, which must not make each of them a beat late.
+    this.#roundDueAt = beganAt + watchTimes.roundMs * 0.9;
+    try {
+      await this.#visitServer(purpose);
+      this.#currentAt = beganAt;
+      this.#fault = undefined;
+    } catch (error) {
+      this.#fault = reasonOf(error);
+      this.#searchDueAt = 0;
+      // A server that starts is found soon. A folder that only holds a copy of a database's files is asked ever more rarely.
+      if (this.#found === undefined && order === undefined)
+        this.#roundDueAt = beganAt + Math.min(watchTimes.recheckMs, (beganAt - this.#beganAt) / 4);
+      throw error;
+    } finally {
+      // What was found out for an earlier order would answer the wrong question.
+      if (isSameJson(order?.bases, this.#order?.bases) && !this.#closing.signal.aborted) this.#report();
     }
   }
 
-  async #search(signal: AbortSignal): Promise<boolean> {
-    const mounts = listMounts(this.#ports.tasks()).get(this.#volume) ?? [];
-    const places = await listPlaces(mounts);
-    const found = await findServer(this.#ports, places, signal);
-    this.isEmpty = places.length === 0 && mounts.some(({ task }) => this.#ports.launcher.runs(task));
-    this.#found = found ?? this.#found;
-    return found !== null;
+  async #visitServer(purpose: FlushPurpose | null): Promise<void> {
+    const copy = this.#copy;
+    if (this.#isStopped) return copy?.open();
+    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(watchTimes.programMs)]);
+    const found = await this.#findServer(signal);
+    const { engine, obstacle, mount } = found;
+    if (copy === undefined) return this.#turnOff(found, signal);
+    if (this.#keeping === "off") this.#keeping = "resumed";
+    // An obstacle may pass, so the server goes on keeping its log, within its bound.
+    if (obstacle !== null) return copy.open();
+    const sizeBytes = volumesInView.get(this.#orders.view, this.#volume)?.sizeBytes ?? 0;
+    const retainedBytesMax = chooseRetainedBytesMax((await roomIn(mount.top)).freeBytes, sizeBytes);
+    await useServer(this.#ports, found, signal, (server) => copy.run(engine, server, retainedBytesMax, purpose));
+    if (copy.progress?.needsBase === false) this.#keeping = "on";
   }
+
+  async #turnOff(found: Found, signal: AbortSignal): Promise<void> {
+    // Only a row says that nobody wants the log. One that a recovery has lost is about to come back.
+    if (this.#order?.terms !== null || !this.#orders.settled || this.#keeping === "off") return;
+    await removeLogFolders(this.#ports.folder.path, this.#volume);
+    await useServer(this.#ports, found, signal, (server) => found.engine.stopKeepingLog(server));
+    this.#keeping = "off";
+  }
+
+  async #findServer(signal: AbortSignal): Promise<Found> {
+    const known = this.#found;
+    const isSameTask = this.#mounts.some(({ task }) => task.id === known?.mount.task.id);
+    if (known !== undefined && isSameTask && performance.now() < this.#searchDueAt) return known;
+    const places = await listPlaces(this.#mounts);
+    this.isEmpty = places.length === 0;
+    const found = await findServer(this.#ports, places, signal);
+    if (found === null) throw new Error("the database's server does not answer");
+    // Another node may have written to the log since the last instance here.
+    if (known !== undefined && !isSameTask) this.#aimCopy();
+    this.#found = found;
+    this.#searchDueAt = performance.now() + (found.obstacle === null ? watchTimes.recheckMs : watchTimes.lagMs);
+    return found;
+  }
+
+  #report(): void {
+    const database = this.#found?.database ?? this.#order?.database;
+    const log = this.#logState;
+    const known = this.#copy === undefined ? { spans: [], needsBase: false } : this.#copy.progress;
+    // Until the repository has answered, the row's last report is the better knowledge.
+    const progress = known ?? (log.kind === "copying" ? null : this.#order?.progress);
+    if (database !== undefined && progress != null) {
+      const obstacle = this.#found?.obstacle == null ? null : reasonOf(this.#found.obstacle);
+      const workload = this.#found && { workload: this.#found.mount.task.workload };
+      const seen = {
+        database,
+        ...workload,
+        obstacle,
+        log,
+        progress,
+        bases: this.#order?.bases ?? [],
+        wasOff: this.#keeping !== "on",
+      };
+      const last = this.#receipt;
+      this.#receipt = nextReceipt(last, seen, Date.now());
+      if (this.#receipt === last && !this.isEmpty) return;
+    }
+    this.#ports.onChange();
+  }
+
+  get #logState(): LogState {
+    if (this.#copy === undefined || this.#found?.obstacle != null) return { kind: "off" };
+    if (this.#isStopped) return { kind: "stopped" };
+    if (this.#lagMs > watchTimes.lagMs) return { kind: "behind", why: this.#fault ?? slowCopy };
+    // A server that has just been started may not answer yet.
+    return this.#fault !== undefined && this.#receipt?.log.kind === "stopped" ? { kind: "stopped" } : { kind: "copying" };
+  }
+
+  get #lagMs(): number {
+    return performance.now() - this.#currentAt;
+  }
+
+  get #mounts(): readonly Mount[] {
+    return listMounts(this.#ports.tasks()).get(this.#volume) ?? [];
+  }
+
+  get #isStopped(): boolean {
+    return !this.#mounts.some(({ task }) => this.#ports.launcher.runs(task));
+  }
+}
+
+/** A new password or window leaves the log where it is. */
+function isSameLog(one: LogTerms, other: LogTerms): boolean {
+  const placeOf = ({ cluster, application, repository, own }: LogTerms) => [cluster, application, repository.location, own?.name];
+  return placeOf(one).join("\n") === placeOf(other).join("\n");
 }

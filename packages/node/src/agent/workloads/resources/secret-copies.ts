@@ -44,6 +44,13 @@ export const copyOnDisk = (folder: AgentFolder, agentKey: string, file: string) 
   save: (copy: Copy): Promise<void> => folder.save(file, seal(agentKey, `/${file}`, copy)),
 });
 
+/** A copy in the run folder of something that is no task. */
+export const copyInMemory = (place: Pick<Task, "folder">, agentKey: string) => ({
+  load: async (): Promise<Copy> => unseal(agentKey, place.folder, textIn(join(makeRunFolder(place), "sealed"))),
+  save: (copy: Copy): Promise<void> =>
+    writeAtomically(join(makeRunFolder(place), "sealed"), seal(agentKey, place.folder, copy), { mode: 0o600 }),
+});
+
 /** `owner`: a task's id, or "/FILE" for a copy that belongs to no task. */
 const deriveKey = (agentKey: string, owner: string): Buffer =>
   Buffer.from(hkdfSync("sha256", agentKey, "aether-sealed-secrets", owner, 32));

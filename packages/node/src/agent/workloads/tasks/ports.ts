@@ -170,6 +170,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly checkHealth: (task: Task, signal: AbortSignal, kind?: CheckKind) => Promise<void>;
   /** Resolves with how the hook has failed, such as "exited with code 1", or with null. `signal` ends it. Never rejects. */
   readonly runHook?: (task: Task, hook: HookCommand, signal: AbortSignal) => Promise<string | null>;
+  /** Copies the logs of the task's databases, within seconds. Undefined if it has none. Never rejects. */
+  readonly flushLogs?: (task: Task) => Promise<void> | undefined;
   /** `observe` would give something new. */
   readonly onChange: () => void;
 }

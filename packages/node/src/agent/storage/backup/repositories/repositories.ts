@@ -19,14 +19,17 @@ export interface RepositoryPorts extends Omit<ResticSetting, "repository" | "pas
   readonly fetchKey: (name: string, password: string) => Promise<Buffer>;
 }
 
+/** What a job's order says of them. The copy of a database's log has no job. */
+type Terms = Pick<JobOrder, "storage"> & { readonly policy: Pick<JobOrder["policy"], "repository"> };
+
 export class Repositories {
-  readonly #order: JobOrder;
+  readonly #order: Terms;
   readonly #ports: RepositoryPorts;
   readonly #all: readonly JobRepository[];
   /** The one that the job works in. */
   #current: string;
 
-  constructor(order: JobOrder, ports: RepositoryPorts) {
+  constructor(order: Terms, ports: RepositoryPorts) {
     const ofPolicy = { name: sharedRepository, keysFrom: [], password: order.policy.repository?.password ?? "" };
     this.#order = order;
     this.#ports = ports;

@@ -2,6 +2,7 @@
 import type { TaskContext } from "../task-context.ts";
 import { AttachedDisksHook } from "./attached-disks.ts";
 import { BeforeStopHook } from "./before-stop.ts";
+import { DatabaseLogHook } from "./database-log.ts";
 import { DrainHook } from "./drain.ts";
 import type { TaskHook } from "./hook.ts";
 import { LastLinesHook } from "./last-lines.ts";
@@ -23,7 +24,8 @@ import { WordingHook } from "./wording.ts";
  * - the wording before secrets, which are fetched for the wording that the task has;
  * - the running task's link after all other steps of a running task, since it has a step whenever it is asked;
  * - the last lines before the drain, so that a rollback shows them without waiting for connections;
- * - the spec's own hook before the drain, since a leader that hands over takes its clients along.
+ * - the spec's own hook before the drain, since a leader that hands over takes its clients along;
+ * - the copy of a database's log last, so that it has the writes that were made during the drain.
  */
 export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new MigrationHook(context),
@@ -39,4 +41,5 @@ export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new LastLinesHook(context),
   new BeforeStopHook(context),
   new DrainHook(context),
+  new DatabaseLogHook(context),
 ];

@@ -1,0 +1,85 @@
+/** What keeps a database from returning to any second. A database whose policy asks for no copy of its log raises nothing. */
+import type { Condition } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { lacksBaseBackup } from "../backup/base-backups.ts";
+import { storeOrigin } from "../backup/blocked.ts";
+import { isCommitted } from "../backup/timeline.ts";
+import { isOpen, replacesData, volumeJobs } from "../job/state.ts";
+import { parseSilentStore } from "../job/waits.ts";
+import type { DatabaseRow } from "./state.ts";
+
+const warning = { severity: "warning", effect: "redundancy" } as const;
+
+const logBehind: Condition<DatabaseRow> = {
+  ...warning,
+  name: "database-log-behind",
+  about: "a database's writes have not reached its repository for more than a minute",
+  forMs: 15_000,
+  check({ terms, log }, id) {
+    if (terms === null || log.kind !== "behind") return null;
+    return {
+      summary: `the log of the database in ${id} does not reach its repository: ${log.why}`,
+      next: { when: "it goes on by itself when the cause is gone; to see how far it got", command: `aether database show ${id}` },
+      ...(parseSilentStore(log.why) !== undefined && { origin: storeOrigin(terms.repository.location) }),
+    };
+  },
+};
+
+const logGap: Condition<DatabaseRow> = {
+  ...warning,
+  name: "database-log-gap",
+  about: "a part of a database's log is lost, and no base backup has been made since",
+  forMs: 0,
+  check(row, id, world) {
+    if (!hasGap(world, id, row)) return null;
+    return {
+      summary: `the log of the database in ${id} has a gap, so no restore reaches what was written since`,
+      next: { when: "a new base backup ends it, and begins by itself; to see it", command: `aether volume job list ${id}` },
+      alternatives: [{ when: "to make one now", command: `aether volume backup create ${id}` }],
+    };
+  },
+};
+
+const baseMissing: Condition<DatabaseRow> = {
+  ...warning,
+  name: "database-base-missing",
+  about: "a database gets no first base backup",
+  forMs: 5 * 60_000,
+  check(row, id, world) {
+    if (row.log.kind !== "copying" || !lacksBaseBackup(world, id, row) || hasGap(world, id, row)) return null;
+    // The first attempt may take hours for a large database.
+    const isUnderWay = world.by(volumeJobs, "volume", id).some((job) => isOpen(job.row) && job.row.task.kind === "backup");
+    if (isUnderWay && row.attempts <= 1) return null;
+    return {
+      summary: `the database in ${id} has no base backup, so its log is not copied`,
+      next: { when: "to see why its backups have failed, if they have", command: `aether volume job list ${id}` },
+      alternatives: [{ when: "to make the present data the newest backup", command: `aether volume backup create ${id}` }],
+      needsPerson: true,
+    };
+  },
+};
+
+const blocked: Condition<DatabaseRow> = {
+  ...warning,
+  name: "database-blocked",
+  about: "a database's own programs cannot copy it, so it is backed up as any folder",
+  forMs: 60_000,
+  check({ terms, obstacle }, id) {
+    if (terms === null || obstacle === null) return null;
+    return {
+      summary: `the log of the database in ${id} cannot be copied: ${obstacle}`,
+      next: { when: "remove the cause, or write restore_window = false; to check", command: `aether database show ${id}` },
+      needsPerson: true,
+    };
+  },
+};
+
+export const databaseConditions = [logBehind, logGap, baseMissing, blocked];
+
+/** The data of a restore may not join the log either, but no log is lost by that. */
+function hasGap(world: World, id: string, row: DatabaseRow): boolean {
+  if (row.needsBase?.cause !== "gap" || !lacksBaseBackup(world, id, row)) return false;
+  const copiedUntil = row.spans.at(-1)?.until ?? 0;
+  const restores = world.by(volumeJobs, "volume", id).filter((job) => replacesData(job.row.task) && isCommitted(job.row));
+  return restores.every((job) => (job.row.endedAt ?? Infinity) < copiedUntil);
+}

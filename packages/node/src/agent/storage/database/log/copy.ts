@@ -1,0 +1,122 @@
+/**
+ * Copies one database's log into its repository (docs/internals/storage/databases.md#the-copy-of-the-log). A round reads what the log has gained,
+ * stores it, and only then lets the server drop it.
+ *
+ * Invariant: only the flush for a base backup stores log that nothing connects with the repository's. Such log is useless without that
+ * backup, and the backup's job has checked that the volume may become the newest. So an empty volume adds nothing to an earlier one's log.
+ */
+import type { BaseBackup } from "@aether/core/internal/storage/database/history";
+import type { Span } from "@aether/core/internal/storage/database/kinds";
+import { formatStoreFault } from "@aether/core/internal/storage/job/waits";
+import { lacksRepository } from "../../backup/restic.ts";
+import type { Engine, LogChanges, Server } from "../engine.ts";
+import type { FlushPurpose } from "../ports.ts";
+import type { LogStore } from "./store.ts";
+import { LogWriter } from "./writer.ts";
+
+export interface CopyTarget {
+  readonly location: string;
+  /** Those that the cluster knows in this repository. */
+  readonly bases: readonly BaseBackup[];
+  /** `signal` ends the store's work. */
+  readonly openStore: (signal: AbortSignal) => Promise<LogStore>;
+}
+
+/** An idle database gets an empty piece so often, which tells a reader of the repository alone that nothing was written. */
+const heartbeatMs = 15 * 60_000;
+/** restic would try a dead store for a quarter of an hour. */
+const openMsMax = 45_000;
+
+export class LogCopy {
+  readonly #closing = new AbortController();
+  #target: CopyTarget;
+  /** Undefined until the repository has been opened, and while there is none. */
+  #writer: LogWriter | undefined;
+  /** False until the first listing, and whenever the writer's knowledge or its secrets may be out of date. */
+  #isFresh = false;
+  #hasListed = false;
+  /** The server's log no longer joins the repository's. */
+  #isBroken = false;
+
+  constructor(target: CopyTarget) {
+    this.#target = target;
+  }
+
+  /** Null until the repository has answered. */
+  get progress(): { readonly spans: readonly Span[]; readonly needsBase: boolean } | null {
+    if (!this.#hasListed) return null;
+    const writer = this.#writer;
+    const isRestorable = writer?.cursor != null && writer.isRestorable && !this.#isBroken;
+    return { spans: writer?.spans ?? [], needsBase: !isRestorable };
+  }
+
+  get headId(): string | null {
+    return this.#writer?.head?.id ?? null;
+  }
+
+  /** For the same log. The next round opens and lists it again. */
+  renew(target: CopyTarget): void {
+    this.#target = target;
+    this.#isFresh = false;
+  }
+
+  /** Lists the repository, unless that is done. */
+  async open(): Promise<void> {
+    if (this.#isFresh) return;
+    const target = this.#target;
+    this.#writer = await this.#openWriter(target);
+    this.#isFresh = target === this.#target;
+    this.#hasListed = true;
+  }
+
+  /** Resolves when the repository has all that was acknowledged before the call, unless only a base backup can help. */
+  async run(engine: Engine, server: Server, retainedBytesMax: number, purpose: FlushPurpose | null): Promise<void> {
+    const read = async (cursor: string | null): Promise<LogChanges> => {
+      const changes = await engine.readLog(server, cursor, retainedBytesMax);
+      this.#isBroken = changes.link.kind === "begins";
+      return changes;
+    };
+    const mayBegin = purpose === "base-backup";
+    // The job of that backup has just made the repository.
+    if (mayBegin && this.#writer === undefined) this.#isFresh = false;
+    // While the store is away, this renews the server's bound, and tells when the log has outgrown it.
+    if (!this.#isFresh && this.#writer?.cursor != null) await read(this.#writer.cursor);
+    await this.open();
+    const writer = this.#writer;
+    if (writer === undefined || (writer.cursor === null && !mayBegin)) return;
+
+    const changes = await read(writer.cursor);
+    if (this.#isBroken && !mayBegin) return engine.releaseLog(server, changes.cursor);
+    if (purpose === null && !isWorthAPiece(writer, changes)) return;
+    await writer.append(changes).catch((error: unknown) => {
+      this.#isFresh = false;
+      throw error;
+    });
+    this.#isBroken = false;
+    await engine.releaseLog(server, changes.cursor);
+  }
+
+  close(): void {
+    this.#closing.abort(new Error("the log is no longer copied there"));
+  }
+
+  async #openWriter({ location, bases, openStore }: CopyTarget): Promise<LogWriter | undefined> {
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(new Error(formatStoreFault(location, "it cannot be opened"))), openMsMax);
+    const signal = AbortSignal.any([this.#closing.signal, late.signal]);
+    try {
+      const store = await openStore(signal).finally(() => clearTimeout(timer));
+      return await LogWriter.open(store, bases);
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!lacksRepository(error)) throw error;
+      if (bases.length > 0) throw new Error(`the repository ${location} is gone; mount it`, { cause: error });
+      // The first base backup makes it.
+      return undefined;
+    }
+  }
+}
+
+function isWorthAPiece({ head, awaitsPiece }: LogWriter, { link, ranges, at }: LogChanges): boolean {
+  return ranges.length > 0 || link.kind !== "continues" || awaitsPiece || at - (head?.at ?? 0) >= heartbeatMs;
+}

@@ -1,0 +1,31 @@
+/** A database's receipt. Each change of it is an event, so it stays as it is while only the end of the last span moves, or a fault's words. */
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import type { DatabaseReport } from "@aether/core/internal/storage/database/events";
+import type { BaseBackup } from "@aether/core/internal/storage/database/history";
+import { spansMax } from "@aether/core/internal/storage/job/limits";
+import type { LogCopy } from "./log/copy.ts";
+
+export interface Observation extends Pick<DatabaseReport, "database" | "workload" | "obstacle" | "log"> {
+  readonly progress: NonNullable<LogCopy["progress"]>;
+  readonly bases: readonly BaseBackup[];
+  /** The log has not been copied all the time because nobody asked for that, so nothing of it was lost. */
+  readonly wasOff: boolean;
+}
+
+/** Why a log is behind if nothing has failed. */
+export const slowCopy = "it is written faster than it is copied, or the store is slow";
+
+export function nextReceipt(last: DatabaseReport | undefined, seen: Observation, now: number): DatabaseReport {
+  const { progress, bases, wasOff, ...state } = seen;
+  // The leader takes a base backup that has ended after `since` for the answer. So one that has not helped must lie before it.
+  const since = Math.max(last?.needsBase?.since ?? now, ...bases.map(({ endedAt }) => endedAt + 1));
+  const cause = progress.spans.length === 0 || wasOff ? "new" : "gap";
+  const needsBase = progress.needsBase ? ({ cause, since } as const) : null;
+  const next = { ...state, needsBase, spans: progress.spans.slice(-spansMax) };
+  return last !== undefined && isSameJson(essenceOf(last), essenceOf(next)) ? last : next;
+}
+
+function essenceOf({ log, spans, ...rest }: DatabaseReport): unknown {
+  const hasFault = log.kind === "behind" && log.why !== slowCopy;
+  return { ...rest, log: log.kind, hasFault, earlierSpans: spans.slice(0, -1), lastFrom: spans.at(-1)?.from ?? null };
+}

@@ -1,0 +1,18 @@
+/** Copies the last writes of a database into its repository before an ordered stop. A slow store holds the stop up for seconds only. */
+import type { Task } from "../../runtime/runtime.ts";
+import type { StopCause } from "../ports.ts";
+import { isOrdered } from "../stop-cause.ts";
+import type { TaskContext } from "../task-context.ts";
+import type { TaskHook } from "./hook.ts";
+
+export class DatabaseLogHook implements TaskHook {
+  readonly #context: TaskContext;
+
+  constructor(context: TaskContext) {
+    this.#context = context;
+  }
+
+  beforeStop(task: Task, cause: StopCause, mustGiveUp: () => boolean): Promise<void> | undefined {
+    return isOrdered(cause) && !mustGiveUp() ? this.#context.ports.flushLogs?.(task) : undefined;
+  }
+}
