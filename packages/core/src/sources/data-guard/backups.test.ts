@@ -10,6 +10,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { registry } from "../../registry.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
 import { catalogOf } from "../../storage/backup/state.ts";
+import type { Backup } from "../../storage/job/shapes.ts";
 import { DeleteVolume } from "../../storage/volume/commands.ts";
 import { VolumeAttachOrdered, VolumeCreated, VolumeDeleted } from "../../storage/volume/events.ts";
 import { operator } from "../../testing/rules-bench.ts";
@@ -41,8 +42,8 @@ class Bench extends BackupBench {
     this.backUp(volume);
   }
 
-  backUp(volume: string): void {
-    const backup = { id: "b359aec7", at: this.now, bytes: 1, consistency: "frozen" } as const;
+  backUp(volume: string, more: Partial<Backup> = {}): void {
+    const backup = { id: "b359aec7", at: this.now, bytes: 1, consistency: "frozen", ...more } as const;
     this.apply([VolumeBackedUp.of(volume, { location: this.policy(volume).repository?.location ?? "", backup })]);
   }
 
@@ -92,6 +93,18 @@ describe("a changed policy", () => {
     ["", `${ownRepository}keep_last = 1`],
   ])("from %j to %j puts nothing at stake", (before, after) => {
     expect(new Bench(databaseWith(before)).stakes(databaseWith(after)).lines).toEqual([]);
+  });
+
+  it.each([
+    ['restore_window = "3d"', "restore_window goes from 7d to 3d"],
+    ["restore_window = false", "restore_window goes from 7d to false"],
+  ])("with %j puts the log of a database at stake, and nothing of another volume", (keys, reason) => {
+    const bench = new Bench(databaseWith(""));
+    expect(bench.stakes(databaseWith(keys)).lines).toEqual([]);
+    const database = { engine: "postgresql", version: "15", path: "", logAfter: "0000000000001-0123abcd", endedAt: 2 } as const;
+    bench.backUp("db.0.data", { id: "0badc0de", database });
+    expect(bench.stakes(databaseWith(keys))).toEqual({ lines: [expect.stringContaining(reason)], asks: ["db.0.data"] });
+    expect(bench.stakes(databaseWith('restore_window = "30d"')).lines).toEqual([]);
   });
 
   it("puts nothing at stake before the first backup", () => {

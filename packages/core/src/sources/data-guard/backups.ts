@@ -7,8 +7,9 @@ import { volumeBackupIn } from "../../config/volume-backup-section.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { jobsOf } from "../../storage/backup/review.ts";
-import { explainShorterRetention, type Retention } from "../../storage/backup/shorter-retention.ts";
+import { explainShorterRetention, explainShorterWindow, type Retention } from "../../storage/backup/shorter-retention.ts";
 import { catalogOf, catalogs } from "../../storage/backup/state.ts";
+import { restoreWindowMsOf } from "../../storage/database/window.ts";
 import { membersOf } from "../../storage/claim/volume-group.ts";
 import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { applicationOwner, describeVolume, workloadOwner, type NameVolume } from "../../storage/consent/volume.ts";
@@ -63,13 +64,15 @@ const describeDeleted = (volume: string) =>
   ({ volume, effect: "loses-backups", node: null, sizeBytes: 0, usedBytes: null, lastBackupAt: null, owner: null }) as const;
 
 function explainLoss(before: World, after: World, volume: string, names: readonly string[]): string | null {
-  const { location } = catalogOf(before, volume);
+  const { location, backups } = catalogOf(before, volume);
   // Rules remove nothing from a repository that they are not for.
   const next = findRetention(after, volume, names, location);
   if (next === undefined) return null;
   // Otherwise a change that leaves the repository, and one that returns to it with other rules, would both pass.
   const old = findRetention(before, volume, names, location) ?? findRetentionOfLastBackup(before, volume, location);
-  return old === undefined ? null : explainShorterRetention(old, next);
+  if (old === undefined) return null;
+  const hasLog = backups.some(({ database }) => database?.logAfter !== undefined);
+  return explainShorterRetention(old, next) ?? (hasLog ? explainShorterWindow(old, next) : null);
 }
 
 /** Undefined if no policy covers the volume, or if its repository is not at this location. */
@@ -93,14 +96,15 @@ function findRetention(world: World, id: string, names: readonly string[], locat
 function findRetentionOfLastBackup(world: World, volume: string, location: string | null): Retention | undefined {
   const policies = jobsOf(world, volume).flatMap(({ row }) => (row.task.kind === "backup" ? (row.order?.policy ?? []) : []));
   const policy = policies.findLast((each) => isAt(each, location));
-  return policy && { keep: policy.keep, schedule: policy.schedule };
+  return policy && { keep: policy.keep, schedule: policy.schedule, windowMs: restoreWindowMsOf(policy) ?? 0 };
 }
 
 /** A path means the same repository with or without a slash at its end. */
 const isAt = ({ repository }: BackupPolicy, location: string | null): boolean =>
   location !== null && repository?.location.replace(/\/+$/, "") === location.replace(/\/+$/, "");
 
-const retentionOf = ({ keep, schedule, volumes: covered }: BackupPolicy, name: string): Retention => ({
-  keep,
-  schedule: covered?.includes(name) === false ? undefined : schedule,
+const retentionOf = (policy: BackupPolicy, name: string): Retention => ({
+  keep: policy.keep,
+  schedule: policy.volumes?.includes(name) === false ? undefined : policy.schedule,
+  windowMs: restoreWindowMsOf(policy) ?? 0,
 });

@@ -7,6 +7,7 @@
  *
  * Each rule is compared by itself, because no other rule keeps just the same backups.
  */
+import { durationText } from "../../config/backup-settings.ts";
 import type { BackupPolicy, Schedule } from "../../workloads/spec/backup.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { recentBackups } from "../job/limits.ts";
@@ -14,6 +15,8 @@ import { recentBackups } from "../job/limits.ts";
 export interface Retention {
   readonly keep: BackupPolicy["keep"];
   readonly schedule: Schedule | undefined;
+  /** How long a database's log is kept. 0: not at all. */
+  readonly windowMs: number;
 }
 
 type Rule = keyof Retention["keep"];
@@ -43,6 +46,13 @@ export function explainShorterRetention(before: Retention, after: Retention): st
   if (lowered !== undefined) return `keep_${lowered} goes from ${formatCount(before, lowered)} to ${formatCount(after, lowered)}`;
   if (before.schedule?.cron === after.schedule?.cron) return null;
   return rules.some((rule) => fillsSooner(rule, before, after)) ? "more frequent backups push them out" : null;
+}
+
+/** The same for the log of a database, which the rules do not concern. */
+export function explainShorterWindow(before: Retention, after: Retention): string | null {
+  if (after.windowMs >= before.windowMs) return null;
+  const shorter = after.windowMs === 0 ? "false" : durationText(after.windowMs);
+  return `restore_window goes from ${durationText(before.windowMs)} to ${shorter}`;
 }
 
 const keepsAll = ({ keep }: Retention): boolean => Object.keys(keep).length === 0;
