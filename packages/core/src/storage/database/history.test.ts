@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { History, type BaseBackup } from "./history.ts";
+import type { ReplayTarget } from "./kinds.ts";
 import { findHead, formatPieceName, makePiece, parsePieceName, type Link, type Piece } from "./pieces.ts";
 
 interface Base extends BaseBackup {
@@ -105,7 +106,7 @@ class Story {
   }
 
   #store(head: Piece | undefined, link: Link): Piece {
-    const piece = makePiece(head, { at: this.now, link }, "0123abcd");
+    const piece = makePiece(head, { at: this.now, link }, String(this.pieces.length).padStart(8, "0"));
     this.pieces.push(piece);
     return piece;
   }
@@ -192,10 +193,28 @@ describe("a database's history", () => {
     expect(story.history.plan(time(135))?.pieces).toHaveLength(4);
   });
 
+  it("ends no replay with a part of a backlog", () => {
+    const story = begun().ship().ship(0).ship(0);
+    const timesOf = (target: ReplayTarget) => story.history.plan(target)?.pieces.map(({ at }) => at);
+    expect(timesOf({ kind: "end" })).toEqual([121]);
+    story.ship();
+    expect(timesOf(time(115))).toEqual([121, 121, 121, 131]);
+  });
+
   it("keeps the newest base backup from before the window, and the pieces from there on", () => {
     const story = begun().ship().ship().backUp().ship().ship().backUp().ship().expire(145);
     expect(story.bases.map(({ endedAt }) => endedAt)).toEqual([132, 153]);
     expect(story.pieces.map(({ at }) => at)).toEqual([131, 142, 152, 163]);
+  });
+
+  it("keeps at most two windows of log if no rule keeps a backup", () => {
+    const story = begun();
+    for (let day = 0; day < 30; day++)
+      story
+        .ship(9)
+        .backUp()
+        .expire(story.now - 50);
+    expect(story.history.listSpans()).toEqual([{ from: expect.toSatisfy((from) => from >= 300 && from <= 361), until: 410 }]);
   });
 
   it("keeps the end of a database that has stopped before the window", () => {

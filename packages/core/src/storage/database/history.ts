@@ -66,7 +66,10 @@ export class History<Base extends BaseBackup, P extends Piece = Piece> {
       const span = findSpan(run);
       return span === null || span.until < windowFrom ? [] : planIn(run, Math.max(span.from, windowFrom));
     });
-    const neededBases = [...new Set([...firstMoments, this.#planEnd()].flatMap((plan) => plan?.base ?? []))];
+    const serving = [...firstMoments, this.#planEnd()].flatMap((plan) => plan?.base ?? []);
+    // Rules that keep few backups would leave none to follow the one from before the window, and the log would grow for ever.
+    const successor = this.#runs.flatMap(({ bases }) => bases).find(({ base }) => base.endedAt > windowFrom);
+    const neededBases = this.#bases.filter((base) => serving.includes(base) || base === successor?.base);
 
     const chain = this.#runs.flatMap(({ pieces }) => pieces);
     const anchors = new Set(neededBases.map(({ logAfter }) => logAfter));
@@ -93,7 +96,7 @@ export class History<Base extends BaseBackup, P extends Piece = Piece> {
       return after === undefined ? [] : { base, after };
     });
     const [first] = pieces;
-    const run = { pieces, bases, from: first?.at ?? 0, until: pieces.at(-1)?.at ?? 0, origin: null };
+    const run = { pieces, bases, from: pieces.find(isWhole)?.at ?? Infinity, until: pieces.at(-1)?.at ?? 0, origin: null };
     if (first?.link.kind !== "forks") return run;
 
     const at = first.link.forkedAt;
@@ -141,12 +144,21 @@ function findFirstServedTime({ from, bases, origin }: Run<BaseBackup, Piece>): n
 }
 
 function planIn<Base extends BaseBackup, P extends Piece>(run: Run<Base, P>, at: number): ReplayPlan<Base, P> | null {
-  // The search goes backwards, so that a piece with a date in the future ends no replay early.
-  const covering = run.pieces.findLastIndex((piece) => piece.at < at) + 1;
-  // A commit has its time before it is acknowledged, so it may lie one piece further on.
-  const end = covering + 2;
+  const end = countNeeded(run.pieces, at);
   const own = run.bases.findLast(({ base }) => base.endedAt <= at);
   if (own !== undefined) return { base: own.base, pieces: run.pieces.slice(own.after + 1, end), reaches: at };
   const earlier = run.origin && planIn(run.origin.run, Math.min(run.origin.at, at));
   return earlier && { base: earlier.base, pieces: [...earlier.pieces, ...run.pieces.slice(0, end)], reaches: at };
 }
+
+/** How many of a run's pieces have its log up to that time. */
+function countNeeded(pieces: readonly Piece[], at: number): number {
+  // The search goes backwards, so that a piece with a date in the future ends no replay early.
+  const earlier = pieces.findLastIndex((piece) => piece.at < at) + 1;
+  const ends = pieces.flatMap((piece, position) => (position >= earlier && isWhole(piece) ? position + 1 : []));
+  // A commit has its time before it is acknowledged, so it may lie one piece further on.
+  return ends[1] ?? ends[0] ?? earlier;
+}
+
+/** A backlog is stored in parts. All but the last have their parent's time, and may end in the middle of a record. */
+const isWhole = ({ at, parent }: Piece): boolean => parent === null || at !== Number.parseInt(parent, 10);
