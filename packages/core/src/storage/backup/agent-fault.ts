@@ -9,9 +9,11 @@ import { findNamedBackup, findSharedOnlyFault } from "./repositories/access.ts";
 export const findAgentFault = (world: World, job: VolumeJobRow, node: string): string | null =>
   findSharedOnlyFault(world, job, node) ?? findFirstPartFault(world, job, node) ?? findReplayFault(world, job, node);
 
-function findReplayFault(world: World, { task }: VolumeJobRow, node: string): string | null {
-  const isTooOld = "replay" in task && !agentSupports(world, node, "databases");
-  return isTooOld ? `the agent of ${node} is too old to replay a database's log; upgrade it` : null;
+function findReplayFault(world: World, job: VolumeJobRow, node: string): string | null {
+  if (agentSupports(world, node, "databases")) return null;
+  if ("replay" in job.task) return `the agent of ${node} is too old to replay a database's log; upgrade it`;
+  const isBase = findNamedBackup(world, job)?.database !== undefined;
+  return isBase ? `the agent of ${node} is too old to read a database's backup; upgrade it` : null;
 }
 
 /**

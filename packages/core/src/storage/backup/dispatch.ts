@@ -232,7 +232,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(capturesInPasses(world, job.row, node) && { inPasses: true as const }),
     ...keepingTerms(world, job, node),
     ...secretTerms(world, job.row),
-    ...serviceTerms(world, job.row),
+    ...serviceTerms(world, job.row, node),
     ...setLabelTerms(world, job, node),
     ...ownerTerms(world, job.row),
     ...replacedClusterTerms(world),

@@ -93,7 +93,7 @@ export const Terms = Schema.Struct({
   setNodeVolumes: Schema.optionalKey(listOf(hex(8, 8), setVolumesMax)),
   /** Of a machine's backup: the spec that goes into it. Of a drill: the spec that it boots. */
   definition: Schema.optionalKey(WorkloadSpec),
-  /** Of a restore with `replay`: the service in whose image the log is replayed, and the volume's name there. Feature level 9. */
+  /** Of a restore that may be a database's: the service in whose image the data is prepared, and the volume's name there. Feature level 9. */
   service: Schema.optionalKey(
     Schema.Struct({ workload: text(128), template: Template, userId: Schema.optionalKey(Index), volumeName: text(128) }),
   ),

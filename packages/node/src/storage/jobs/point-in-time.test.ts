@@ -6,6 +6,7 @@ import type { GapPlan, ReplayPlan } from "@aether/core/internal/storage/backup/p
 import { intersectWindows, showLog } from "@aether/core/internal/storage/backup/point-in-time/window";
 import { planTimeOf } from "@aether/core/internal/storage/backup/sets/decide";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { databaseController } from "@aether/core/internal/storage/database/decide";
 import { DatabaseFound } from "@aether/core/internal/storage/database/events";
 import type { Span } from "@aether/core/internal/storage/database/kinds";
@@ -246,6 +247,16 @@ describe("a restore to a time", () => {
     await shop.order("RestoreApplication", "shop", { at: await shop.mark() });
     expect(shop.open("restore")[0]?.row.order?.service).toMatchObject({ workload: "db", volumeName: "data" });
     expect(volumeJobGrant.pathsFor(shop.world, shop.nodeOf(data))).toContain("shop/locale");
+  });
+
+  it("names the service also for a base backup alone, and not for the backup of other files", async () => {
+    const shop = await DatabaseShop.open();
+    await shop.order("RestoreApplication", "shop", { backup: catalogOf(shop.world, data).backups[0]?.set?.id });
+    const services = shop.open("restore").map(({ row }) => [row.volume, "replay" in row.task, row.order?.service?.workload]);
+    expect(services).toEqual([
+      [data, false, "db"],
+      [uploads, false, undefined],
+    ]);
   });
 
   it("is not ordered of an agent that would restore the base backup alone", async () => {

@@ -1,17 +1,29 @@
-/** A log is replayed by the database's own programs. The node may have no instance of the service, so the order tells it of the service. */
+/** A base backup is prepared, and a log replayed, by the database's own programs. The node may have no instance of the service, so the order tells it of the service. */
+import { agentSupports } from "../../../cluster/agent/state.ts";
+import { supports } from "../../../cluster/cluster/state.ts";
 import type { World } from "../../../kernel/world.ts";
 import { chooseProcessUser } from "../../../workloads/placement/process-user.ts";
 import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
 import type { Terms } from "../../job/events.ts";
 import type { VolumeJobRow } from "../../job/state.ts";
+import { catalogOf } from "../state.ts";
 import { declarationOf } from "../target.ts";
 
-export function serviceTerms(world: World, { volume, task }: VolumeJobRow): Pick<Terms, "service"> {
-  const workload = "replay" in task ? world.get(workloads, workloadOfVolume(world, volume)) : undefined;
+export function serviceTerms(world: World, job: VolumeJobRow, node: string): Pick<Terms, "service"> {
+  const { volume } = job;
+  const isNeeded = mayRestoreDatabase(world, job) && supports(world, "databases") && agentSupports(world, node, "databases");
+  const workload = isNeeded ? world.get(workloads, workloadOfVolume(world, volume)) : undefined;
   const volumeName = declarationOf(world, volume)?.name;
   if (workload === undefined || volumeName === undefined) return {};
   const userId = chooseProcessUser(world, workload)?.id;
   const { template } = workload.row.spec;
   return { service: { workload: workload.id, template, volumeName, ...(userId !== undefined && { userId }) } };
+}
+
+/** Only the node can tell of a backup that no catalog has. */
+function mayRestoreDatabase(world: World, { task, vm }: VolumeJobRow): boolean {
+  if (task.kind !== "restore" || task.path !== undefined || vm !== undefined) return false;
+  const known = catalogOf(world, task.from).backups.find(({ id }) => task.backup.startsWith(id));
+  return task.replay !== undefined || known === undefined || known.database !== undefined;
 }
