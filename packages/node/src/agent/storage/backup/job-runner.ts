@@ -190,7 +190,7 @@ export class JobRunner {
       await noteSnapshots(job).catch(() => undefined);
     await noteKeptData(job).catch(() => undefined);
     await noteLocalRepository(job, this.#ports.folder.path).catch(() => undefined);
-    await removeTree(runPath(this.#place)).catch(() => undefined);
+    for (const folder of [runPath(this.#place), job.scratchFolder]) await removeTree(folder).catch(() => undefined);
     const { fault } = job.outcome;
     return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };
   }
@@ -235,6 +235,7 @@ export class JobRunner {
       outcome: {},
       secret: (reference) => resolveSecret(source, reference),
       runFolder,
+      scratchFolder: this.#place.folder,
       repositories,
       restic: (own) => repositories.open(own),
       writer: () => this.#writer,
@@ -392,7 +393,7 @@ async function carryOut(job: Job): Promise<void> {
     case "list":
       return job.order.storage?.rekeys === true ? changePassword(job) : list(job, task.from);
     case "restore":
-      if (task.path === undefined) return restore(job, task.from, task.backup);
+      if (task.path === undefined) return restore(job, task.from, task.backup, task.replay);
       return restorePaths(job, task.from, task.backup, [task.path, ...(task.morePaths ?? [])]);
     case "reclaim":
       return reclaim(job, task.time);

@@ -42,6 +42,8 @@ export interface Job extends Instances, VolumeAccess {
   readonly folder: Pick<AgentFolder, "path">;
   /** Makes a private folder in memory, which ends with the attempt. */
   readonly runFolder: () => string;
+  /** A private place on the disk of the agent's data, which ends with the attempt. Whoever needs it makes it. */
+  readonly scratchFolder: string;
   readonly artifacts: Pick<ArtifactCache, "fetch">;
   /** As it was when this attempt began. */
   readonly order: JobOrder;

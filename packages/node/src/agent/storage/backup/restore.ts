@@ -1,5 +1,6 @@
 /** Stages new data beside the volume: a backup, or nothing. The driver swaps it in when the leader has ordered that. */
 import { join } from "node:path";
+import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
 import { formatBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { isShared, isStandalone } from "@aether/core/internal/workloads/spec/storage";
@@ -9,6 +10,7 @@ import { refuseForeignData } from "../drivers/data-notes.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { excludedIn, notInBackup } from "./exclusions.ts";
 import { unpackSecrets } from "./data-secrets.ts";
+import { databaseOf } from "./database-tags.ts";
 import { graft } from "./graft.ts";
 import { diskFile, type Job } from "./job.ts";
 import { disksOf } from "./machine-tags.ts";
@@ -20,26 +22,21 @@ import { partsOf } from "./two-parts.ts";
 import { noteOriginal } from "../volumes/originals.ts";
 import { isId } from "../../workloads/tasks/view.ts";
 
-export async function restore(job: Job, from: string, backup: string): Promise<void> {
-  const { volume, sizeBytes, machine, root, tenant, node, location } = job.order;
+export async function restore(job: Job, from: string, backup: string, target?: ReplayTarget): Promise<void> {
+  const { volume, sizeBytes, machine, tenant, node, location } = job.order;
   const driver = await job.driver();
   const notes = await job.notes();
   // Refuse another tenant's leftover data here: if the swap failed, the volume would start with it.
   if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, isStandalone(volume));
-  const source =
-    root === undefined || job.order.secrets !== undefined
-      ? await findBackup(job, from, backup)
-      : { id: backup, host: from, tags: new Map([["root", root]]) };
+  const replay = target && (await (await import("../database/log/replay-plan.ts")).planReplay(job, from, backup, target));
+  const source = replay?.base.backup ?? (await findSource(job, from, backup));
+  const database = machine ? undefined : databaseOf(source);
   await driver.replace(volume, sizeBytes, machine ? "device" : "folder", async (stage) => {
-    await job.withRoom(async (signal) => {
-      const restic = await job.restic(signal);
-      const diskNumber = disksOf(source).indexOf(from);
-      if (diskNumber === -1) return download({ ...job, signal }, restic, source, stage);
-      job.reportProgress({ step: "restoring and verifying" });
-      const { readManifest, restoreDisk } = await import("./machine/restore-disks.ts");
-      const disk = (await readManifest({ restic, backup: source.id })).disks[diskNumber];
-      if (disk === undefined) throw new Error(`the backup has no disk ${from}`);
-      await restoreDisk({ restic, backup: source.id, signal }, disk, stage);
+    await job.withRoom(async (withRoom) => {
+      const downloadBase = (signal: AbortSignal) => downloadVolume({ ...job, signal }, source, from, stage);
+      if (database === undefined) return downloadBase(withRoom);
+      const { stageDatabase } = await import("../database/restore.ts");
+      await stageDatabase({ ...job, signal: withRoom }, { database, replay, stage: stage.path, downloadBase });
     });
     await unpackSecrets(job, source);
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
@@ -51,6 +48,27 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
     await notes.set("tenant", tenant ?? "");
   });
   await notes.set("began", null);
+  if (replay !== undefined) job.outcome.replayedTo = replay.reaches;
+}
+
+/** The order's `root` saves a call of restic, unless the job needs the backup's other tags. */
+async function findSource(job: Job, from: string, backup: string): Promise<Source> {
+  const { root, secrets, service } = job.order;
+  if (root === undefined || secrets !== undefined || service !== undefined) return findBackup(job, from, backup);
+  return { id: backup, host: from, tags: new Map([["root", root]]) };
+}
+
+/** The backup may be one of a whole machine, of which `from` is a disk. */
+async function downloadVolume(job: Job, source: Source, from: string, stage: Disk): Promise<void> {
+  const { signal } = job;
+  const restic = await job.restic(signal);
+  const diskNumber = disksOf(source).indexOf(from);
+  if (diskNumber === -1) return download(job, restic, source, stage);
+  job.reportProgress({ step: "restoring and verifying" });
+  const { readManifest, restoreDisk } = await import("./machine/restore-disks.ts");
+  const disk = (await readManifest({ restic, backup: source.id })).disks[diskNumber];
+  if (disk === undefined) throw new Error(`the backup has no disk ${from}`);
+  await restoreDisk({ restic, backup: source.id, signal }, disk, stage);
 }
 
 /** The backup may be another volume's, also one that had this volume's name under another id. */
@@ -94,8 +112,7 @@ export async function keepExcluded(job: Job, folders: readonly string[], stage: 
 export async function findBackup(job: Job, from: string, backup: string): Promise<Source> {
   const { volume } = job.order;
   job.reportProgress({ step: "reading the repository" });
-  const { all, found } = await job.repositories.list();
-  if (found.length === 0) throw new Error(`there is no repository at ${job.repositories.location}; is its storage mounted?`);
+  const all = await job.repositories.listPresent();
   const [stored, other] = claimBackups(job.order, all, from).filter((each) => partsOf(each).some((id) => id.startsWith(backup)));
   if (stored !== undefined && other === undefined) {
     job.repositories.select(stored);

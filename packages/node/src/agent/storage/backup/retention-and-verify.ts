@@ -22,7 +22,7 @@ export async function list(job: Job, from: string): Promise<void> {
   // Only a cluster that names owners knows this field.
   if (isMissing && job.order.owner !== undefined) job.outcome.isRepositoryMissing = true;
   const claimed = claimBackups(job.order, all, from);
-  job.outcome.backups = listed(markLeftBehind(job.order, all, backupsFor(job.order, all, from), from));
+  await reportBackups(job, all, from);
   if (job.order.owner !== undefined) {
     job.outcome.foreign = listed(claimed.filter(({ ownership }) => ownership === "foreign"));
     const missedSets = listMissedSets(job.order, all, from);
@@ -50,18 +50,39 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
 
   job.reportProgress({ step: `verifying, with ${percent}% of the data` });
   for (const name of names) if (!round?.checked.includes(name)) await runIn(job, name, ["check", ...readingOptions(percent)]);
+  const neededBases = await tendLogs(job, backupsFor(job.order, all, from), percent, isUpkeep);
   job.outcome.verifiedPercent = percent;
 
   const removes = isUpkeep && Object.keys(policy.keep).length > 0;
   if (isUpkeep) await forgetLoneParts(job);
   if (removes) {
-    await applyRetention(job, all, hostOf(vm?.instance ?? volume, tenant), from);
+    await applyRetention(job, all, hostOf(vm?.instance ?? volume, tenant), from, neededBases);
     await forgetLoneParts(job);
-    all = await forgetSpent(job, (await job.repositories.list()).all, from);
+    all = await forgetSpent(job, (await job.repositories.list()).all, from, neededBases);
   }
   // The catalog loses the forgotten backups also if a prune fails.
-  job.outcome.backups = listed(markLeftBehind(job.order, all, backupsFor(job.order, all, from), from));
+  await reportBackups(job, all, from);
   if (removes) await prune(job);
+}
+
+const hasBaseBackup = (backups: readonly Stored[]): boolean => backups.some((backup) => databaseOf(backup) !== undefined);
+
+async function reportBackups(job: Job, all: readonly Stored[], from: string): Promise<void> {
+  const own = backupsFor(job.order, all, from);
+  job.outcome.backups = listed(markLeftBehind(job.order, all, own, from));
+  if (!hasBaseBackup(own)) return;
+  const { listLogs, listSpans } = await import("../database/log/volume-logs.ts");
+  job.outcome.spans = listSpans(await listLogs(job, own));
+}
+
+/** Resolves with the ids of the base backups that a database's window needs. */
+async function tendLogs(job: Job, own: readonly Claimed[], percent: number, isUpkeep: boolean): Promise<ReadonlySet<string>> {
+  if (!hasBaseBackup(own)) return new Set();
+  const { listLogs } = await import("../database/log/volume-logs.ts");
+  const { expireLogs, verifyLogs } = await import("../database/log/upkeep.ts");
+  const logs = await listLogs(job, own);
+  await verifyLogs(job, logs, percent);
+  return new Set(isUpkeep ? (await expireLogs(job, logs)).map(({ id }) => id) : []);
 }
 
 function readingOptions(percent: number): readonly string[] {
@@ -82,7 +103,13 @@ async function runIn(job: Job, repository: string, words: readonly string[]): Pr
  * restic applies the rules in the repository of the last backup. In an earlier repository it would keep the last backups for ever, because
  * it does not see those that have followed. So the same rules are applied to the whole series, and name what goes there.
  */
-async function applyRetention(job: Job, all: readonly Stored[], host: string, from: string): Promise<void> {
+async function applyRetention(
+  job: Job,
+  all: readonly Stored[],
+  host: string,
+  from: string,
+  neededBases: ReadonlySet<string>,
+): Promise<void> {
   const { order, repositories } = job;
   const { policy, at, cluster, lastBackup, keptSets = [] } = order;
   const isInFirst = (backup: Stored): boolean => repositoryOf(backup) === repositories.names[0];
@@ -94,23 +121,31 @@ async function applyRetention(job: Job, all: readonly Stored[], host: string, fr
     from,
   ).filter((backup) => backup.at <= at && isRemovable(order, backup) && !isAfterRestore(backup));
 
-  const scope = retentionScope(order, series.filter(isInFirst), removable.filter(isInFirst));
+  const scope = retentionScope(order, series.filter(isInFirst), removable.filter(isInFirst), neededBases);
   const rules = Object.entries(withRecentBackups(policy.keep, series.filter(isInFirst), at));
   const options = rules.flatMap(([rule, count]) => [`--keep-${rule}`, String(count)]);
   if (scope !== null) await (await job.restic()).run(["forget", "--host", host, ...scope, "--group-by", "host", ...options]);
 
   const isProtected = ({ id, tags }: Stored): boolean =>
-    id.slice(0, 8) === lastBackup || keptSets.includes(tags.get("set") ?? "");
+    id.slice(0, 8) === lastBackup || neededBases.has(id) || keptSets.includes(tags.get("set") ?? "");
   const due = listUnkept(removable, policy.keep, at).filter((backup) => !isInFirst(backup) && !isProtected(backup));
   await forget(job, due);
 }
 
 /** Forgets what restores have added and nothing needs any more, and resolves with the rest. */
-async function forgetSpent(job: Job, all: readonly Stored[], from: string): Promise<readonly Stored[]> {
+async function forgetSpent(
+  job: Job,
+  all: readonly Stored[],
+  from: string,
+  neededBases: ReadonlySet<string>,
+): Promise<readonly Stored[]> {
   const { order } = job;
   const backups = backupsFor(order, all, from);
   const removable = backups.filter((each) => each.tags.get("cluster") === order.cluster && isRemovable(order, each));
-  const spent = [...listSpentBackups(order, removable), ...listSpentNotes(order, all, backups.at(-1))];
+  const spent = [
+    ...listSpentBackups(order, removable).filter(({ id }) => !neededBases.has(id)),
+    ...listSpentNotes(order, all, backups.at(-1)),
+  ];
   await forget(job, spent);
   return all.filter(({ id }) => !spent.some((each) => each.id === id));
 }
@@ -137,16 +172,22 @@ async function forget(job: Job, backups: readonly Stored[]): Promise<void> {
 /**
  * The options of `restic forget` that say which backups the rules apply to, or null for none. The rules go by dates, so a backup that is
  * dated in the future would count as the newest for ever, and push out good ones. It is left out, and stays. The last backup that a job
- * has reported stays too, whatever its date, and whatever a failed job has left after it. So do the sets that the leader names.
+ * has reported stays too, whatever its date, and whatever a failed job has left after it. So do the sets that the leader names,
+ * and the base backups that a database's window needs.
  * The backups of the id's earlier holders are left out too, and so are those that have ended restores.
  */
-function retentionScope(order: JobOrder, stored: readonly Stored[], removable: readonly Stored[]): readonly string[] | null {
+function retentionScope(
+  order: JobOrder,
+  stored: readonly Stored[],
+  removable: readonly Stored[],
+  neededBases: ReadonlySet<string>,
+): readonly string[] | null {
   const { cluster, lastBackup, keptSets = [] } = order;
   const ours = stored.filter(({ tags }) => tags.get("cluster") === cluster);
   const jobTagsOf = (backups: readonly Stored[]) =>
     backups.flatMap(({ tags }) => (tags.has("job") ? `job=${tags.get("job")}` : []));
-  const last = ours.filter(({ id }) => lastBackup !== undefined && id.startsWith(lastBackup));
-  const protection = [...jobTagsOf(last), ...keptSets.map((id) => `set=${id}`)].flatMap((tag) => ["--keep-tag", tag]);
+  const kept = ours.filter(({ id }) => neededBases.has(id) || (lastBackup !== undefined && id.startsWith(lastBackup)));
+  const protection = [...jobTagsOf(kept), ...keptSets.map((id) => `set=${id}`)].flatMap((tag) => ["--keep-tag", tag]);
   if (removable.length === ours.length) return ["--tag", `cluster=${cluster}`, ...protection];
   const removableIds = new Set(removable.map(({ id }) => id));
   const spared = new Set(jobTagsOf(ours.filter(({ id }) => !removableIds.has(id))));

@@ -103,6 +103,13 @@ export class Repositories {
     return { all: all.toSorted((a, b) => a.at - b.at), found };
   }
 
+  /** For a job that needs a backup. */
+  async listPresent(): Promise<readonly Stored[]> {
+    const { all, found } = await this.list();
+    if (found.length === 0) throw new Error(`there is no repository at ${this.location}; is its storage mounted?`);
+    return all;
+  }
+
   async #listOrNull(name: string): Promise<readonly Stored[] | null> {
     return (await this.open(undefined, name)).list().catch((error: unknown) => {
       if (lacksRepository(error)) return null;

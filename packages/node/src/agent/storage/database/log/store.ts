@@ -32,6 +32,10 @@ export function logFolderOf({ cluster, tenant, application, volume }: LogOwner):
   return `database-logs/${name.replaceAll(/[^\w.-]/g, "-")}`;
 }
 
+/** For a reader that needs only the names, and so no key. */
+export const listPieces = (files: RepositoryFiles, owner: LogOwner): Promise<readonly StoredPiece[]> =>
+  listFolder(files, logFolderOf(owner));
+
 export class LogStore {
   readonly #files: RepositoryFiles;
   readonly #masterKey: string;
@@ -55,11 +59,8 @@ export class LogStore {
   }
 
   /** In no order. A week's list is long, so a writer asks when it takes the log over, and then remembers its last piece. */
-  async list(): Promise<readonly StoredPiece[]> {
-    return (await this.#files.list(this.#folder)).flatMap((file) => {
-      const piece = parsePieceName(file.name);
-      return piece === null ? [] : { ...piece, ...file };
-    });
+  list(): Promise<readonly StoredPiece[]> {
+    return listFolder(this.#files, this.#folder);
   }
 
   /** If it rejects, the piece may be there all the same. Another piece with the same parent then leaves it a dead branch. */
@@ -132,6 +133,13 @@ export class LogStore {
     const path = await mkdtemp(join(this.#scratchFolder, "pieces-"));
     return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }) };
   }
+}
+
+async function listFolder(files: RepositoryFiles, folder: string): Promise<readonly StoredPiece[]> {
+  return (await files.list(folder)).flatMap((file) => {
+    const piece = parsePieceName(file.name);
+    return piece === null ? [] : { ...piece, ...file };
+  });
 }
 
 function splitIntoBatches(pieces: readonly StoredPiece[]): readonly (readonly StoredPiece[])[] {

@@ -1,0 +1,105 @@
+/** Fills the stage of a restore from a base backup, and replays the log on it (docs/internals/storage/databases.md#a-restore). */
+import { mkdir } from "node:fs/promises";
+import { join } from "node:path";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import type { Database } from "@aether/core/internal/storage/database/kinds";
+import { removeTree } from "../../workloads/runtime/remove-tree.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+import { roomIn, whileRoomLasts } from "../backup/disk-space-guard.ts";
+import type { Job } from "../backup/job.ts";
+import { sumBytes } from "../backup/repositories/files.ts";
+import { engineOf } from "./engines.ts";
+import { downloadLog } from "./log/log-files.ts";
+import { failReplay, flushLog, type Replay } from "./log/replay-plan.ts";
+import { DamagedPiece } from "./log/store.ts";
+import { openLog } from "./log/volume-logs.ts";
+import { withStage } from "./stage.ts";
+
+export interface DatabaseRestore {
+  readonly database: Database;
+  readonly replay: Replay | undefined;
+  /** The folder that takes the volume's place. */
+  readonly stage: string;
+  /** Puts the files of the base backup there. */
+  readonly downloadBase: (signal: AbortSignal) => Promise<void>;
+}
+
+/** Its name among the folders of the stage. No volume has a name with this ending. */
+const logName = "replayed-log-";
+
+export async function stageDatabase(job: Job, restore: DatabaseRestore): Promise<void> {
+  const { service, volume } = job.order;
+  const { replay } = restore;
+  if (service === undefined)
+    throw new Error(
+      `only the service of ${volume} has the programs that prepare a database's backup; deploy it, and restore again`,
+    );
+  const log = replay !== undefined && replay.pieces.length > 0 ? replay : undefined;
+  await (log === undefined ? restore.downloadBase(job.signal) : downloadWithLog(job, restore, log));
+  try {
+    await prepare(job, restore, service, log);
+  } catch (cause) {
+    if (log === undefined || job.signal.aborted) throw cause;
+    throw failReplay(job, "replay_failed", errorText(cause), cause);
+  } finally {
+    await removeTree(logFolderOf(job));
+  }
+  // What the database has written during the download stays restorable, also after the undo has expired.
+  await flushLog(job, volume);
+}
+
+const logFolderOf = (job: Job): string => join(job.scratchFolder, "log");
+
+/** Both come at the same time, and the first failure ends the other. */
+async function downloadWithLog(job: Job, { downloadBase }: DatabaseRestore, replay: Replay): Promise<void> {
+  const failure = new AbortController();
+  const signal = AbortSignal.any([job.signal, failure.signal]);
+  const totalBytes = sumBytes(replay.pieces);
+  let doneBytes = 0;
+  let hasBase = false;
+  async function fetchLog(full: AbortSignal): Promise<void> {
+    const store = await openLog(job, replay.log, AbortSignal.any([signal, full]));
+    await downloadLog(store, replay.pieces, logFolderOf(job), ({ bytes }) => {
+      signal.throwIfAborted();
+      full.throwIfAborted();
+      doneBytes += bytes;
+      if (hasBase) job.reportProgress({ step: "downloading the database's log", doneBytes, totalBytes });
+    });
+  }
+  await mkdir(job.scratchFolder, { recursive: true, mode: 0o700 });
+  const advice = "the agent's disk, where the database's log is unpacked; make room there, or restore with --node";
+  const downloads = [
+    downloadBase(signal).then(() => (hasBase = true)),
+    whileRoomLasts(() => roomIn(job.scratchFolder), fetchLog, advice),
+  ];
+  await Promise.all(downloads.map((download) => download.catch((error: unknown) => failure.abort(error))));
+  const cause: unknown = failure.signal.reason;
+  if (cause instanceof DamagedPiece)
+    throw failReplay(job, "damaged_log", `${cause.message}; restore to an earlier time, or a later backup by its id`, cause);
+  signal.throwIfAborted();
+}
+
+async function prepare(
+  job: Job,
+  { database, stage }: DatabaseRestore,
+  service: NonNullable<Job["order"]["service"]>,
+  replay: Replay | undefined,
+): Promise<void> {
+  const onNode = logFolderOf(job);
+  const request = {
+    name: `restore ${job.order.volume}`,
+    service: { ...service, tenant: job.order.tenant },
+    signal: job.signal,
+    database,
+    volume: { name: service.volumeName, folder: stage },
+    folders: replay === undefined ? {} : { [logName]: onNode },
+    reportStep: (step: string) => job.reportProgress({ step: step.slice(0, 100) }),
+  };
+  request.reportStep("starting the database's programs");
+  await withStage(job.openBeside, request, async (opened) => {
+    if (replay === undefined) return engineOf(database).prepare(opened, null);
+    // The programs run as the owner of the data folder.
+    if (process.getuid?.() === 0) await runTool("chown", ["-hRP", `--reference=${opened.folder.onNode}`, "--", onNode]);
+    return engineOf(database).prepare(opened, { folder: opened.paths[logName] ?? "", onNode, target: replay.target });
+  });
+}
