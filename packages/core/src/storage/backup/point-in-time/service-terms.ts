@@ -1,4 +1,4 @@
-/** A base backup is prepared, and a log replayed, by the database's own programs. The node may have no instance of the service, so the order tells it of the service. */
+/** A base backup is prepared by the database's own programs. The node may have no instance of the service, so the order describes it. */
 import { agentSupports } from "../../../cluster/agent/state.ts";
 import { supports } from "../../../cluster/cluster/state.ts";
 import type { World } from "../../../kernel/world.ts";

@@ -22,6 +22,8 @@ export interface ToolOptions {
   readonly cwd?: string;
   readonly signal?: AbortSignal;
   readonly timeout?: number;
+  /** Default: SIGKILL. */
+  readonly killSignal?: NodeJS.Signals;
   /** The most bytes of output. Default: 1 MiB. */
   readonly maxBuffer?: number;
   /** For its standard input. */

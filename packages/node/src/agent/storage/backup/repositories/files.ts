@@ -7,7 +7,7 @@ import { stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { formatStoreFault } from "@aether/core/internal/storage/job/waits";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
-import { runTool, ToolError, type ToolOptions } from "../../../workloads/runtime/tool.ts";
+import { runTool, tolerateIf, type ToolOptions } from "../../../workloads/runtime/tool.ts";
 import type { ResticSetting } from "../restic.ts";
 import { prepareSsh } from "../ssh.ts";
 
@@ -50,51 +50,47 @@ export async function openFiles(setting: FilesSetting): Promise<RepositoryFiles>
 }
 
 function openFolderFiles(setting: FilesSetting): RepositoryFiles {
-  const run = (words: readonly string[], bytes: number, names: readonly string[] = []): Promise<string> =>
-    runInTime(setting, "sh", ["-c", folderScript, setting.repository.location, ...words], bytes, { input: names.join("\n") });
+  function operate(words: readonly string[], bytes = 0, names: readonly string[] = []): Promise<string> {
+    const all = ["-c", folderScript, setting.repository.location, ...words];
+    return inTime(setting, bytes, (options) => runTool("sh", all, { ...options, input: names.join("\n") }));
+  }
   return {
-    put: async (path, localFile) => void (await run(["put", path, localFile, makeDraftPath(path)], (await stat(localFile)).size)),
-    list: async (folder) => parseListing(await run(["list", folder], 0), /^(?<bytes>\d+) (?<name>\S+)$/gm),
+    async put(path, localFile) {
+      await operate(["put", path, localFile, makeDraftPath(path)], (await stat(localFile)).size);
+    },
+    list: async (folder) => parseListing(await operate(["list", folder]), /^(?<bytes>\d+) (?<name>\S+)$/gm),
     async download(folder, files, localFolder) {
       const names = files.map(({ name }) => name);
-      await run(["download", folder, localFolder], sumBytes(files), names);
+      await operate(["download", folder, localFolder], sumBytes(files), names);
     },
-    remove: async (folder, names) => void (await run(["remove", folder], 0, names)),
+    remove: async (folder, names) => void (await operate(["remove", folder], 0, names)),
   };
 }
 
 async function openSftpFiles(setting: FilesSetting): Promise<RepositoryFiles> {
   const { repository, secret, runFolder } = setting;
-  const { options, host, folder: top } = await prepareSsh(repository, await secret(repository.sshKey ?? ""), runFolder);
-  const words = ["-b", "-", ...options, host.includes(":") ? `[${host}]` : host];
-  // sftp stops at a command that fails, unless that begins with a hyphen.
-  const run = (commands: readonly string[], bytes: number): Promise<string> =>
-    runInTime(setting, "sftp", words, bytes, { input: [`cd "${top}"`, "ls config", ...commands, ""].join("\n") });
+  const { options: login, host, folder: top } = await prepareSsh(repository, await secret(repository.sshKey ?? ""), runFolder);
+  const words = ["-b", "-", ...login, host.includes(":") ? `[${host}]` : host];
+  /** sftp stops at a command that fails, unless that begins with a hyphen. On SIGTERM it ends its ssh too. */
+  function send(commands: readonly string[], bytes = 0): Promise<string> {
+    const input = [`cd "${top}"`, "ls config", ...commands, ""].join("\n");
+    return inTime(setting, bytes, (options) => runTool("sftp", words, { ...options, input, killSignal: "SIGTERM" }));
+  }
+  const isMissing = async (folder: string) => !(await send([`-ls -1 ${dirname(folder)}`])).split("\n").includes(folder);
   return {
     async put(path, localFile) {
       const draft = makeDraftPath(path);
       const folders = [dirname(dirname(path)), dirname(path)].map((folder) => `-mkdir ${folder}`);
-      await run([...folders, `put -f "${localFile}" ${draft}`, `rename ${draft} ${path}`], (await stat(localFile)).size);
+      await send([...folders, `put -f "${localFile}" ${draft}`, `rename ${draft} ${path}`], (await stat(localFile)).size);
     },
     async list(folder) {
-      try {
-        return parseListing(await run([`cd ${folder}`, "ls -ln"], 0), /^-\S+ +\S+ +\S+ +\S+ +(?<bytes>\d+) .* (?<name>\S+)$/gm);
-      } catch (error) {
-        if (!(error instanceof ToolError && /No such file/i.test(error.message))) throw error;
-      }
-      // What is missing may be the repository itself.
-      await run([], 0);
-      return [];
+      const text = await send([`cd ${folder}`, "ls -ln"]).catch(tolerateIf(() => isMissing(folder)));
+      return parseListing(text ?? "", /^-\S+ +\S+ +\S+ +\S+ +(?<bytes>\d+) .* (?<name>\S+)$/gm);
     },
     async download(folder, files, localFolder) {
-      await run([`lcd "${localFolder}"`, ...files.map(({ name }) => `get ${folder}/${name}`)], sumBytes(files));
+      await send([`lcd "${localFolder}"`, ...files.map(({ name }) => `get ${folder}/${name}`)], sumBytes(files));
     },
-    async remove(folder, names) {
-      await run(
-        names.map((name) => `-rm ${folder}/${name}`),
-        0,
-      );
-    },
+    remove: async (folder, names) => void (await send(names.map((name) => `-rm ${folder}/${name}`))),
   };
 }
 
@@ -103,12 +99,16 @@ function parseListing(text: string, line: RegExp): readonly ListedFile[] {
 }
 
 /** The wait ends by a signal, because a process that hangs on a mount may survive being killed. */
-async function runInTime(setting: FilesSetting, program: string, words: readonly string[], bytes: number, options: ToolOptions) {
+async function inTime(
+  setting: FilesSetting,
+  bytes: number,
+  transfer: (options: ToolOptions) => Promise<string>,
+): Promise<string> {
   const limitMs = Math.round(filesLimits.answerMs + bytes / filesLimits.bytesPerMsMin);
   const deadline = AbortSignal.timeout(limitMs);
   const signal = AbortSignal.any([setting.signal, deadline]);
   try {
-    return await runTool(program, words, { ...options, signal, timeout: 0, maxBuffer: listBytesMax });
+    return await transfer({ signal, timeout: 0, maxBuffer: listBytesMax });
   } catch (cause) {
     setting.signal.throwIfAborted();
     if (!deadline.aborted) throw cause;

@@ -106,7 +106,8 @@ describe.for([
     expect(fs.readdirSync(join(bench.folder, "scratch"))).toEqual([]);
   });
 
-  it.skipIf(!canRun || kind === "s3")("is neither written nor taken for empty where the repository is not mounted", async () => {
+  if (kind === "s3") return;
+  it.skipIf(!canRun)("is neither written nor taken for empty where the repository is not mounted", async () => {
     const bench = await new Bench().serve(kind);
     const store = await bench.open();
     await bench.put(store, 0, 10);
@@ -161,6 +162,13 @@ describe("a piece", () => {
     await store.remove(await store.list(), Date.now());
     expect(fs.readdirSync(bench.logs)).toEqual([expect.stringMatching(/-b$/), "key.age"]);
   });
+});
+
+it.skipIf(!canRunSshd())("a log that sftp cannot enter is not taken for empty", async () => {
+  const bench = await new Bench().serve("sftp");
+  fs.mkdirSync(join(bench.logs, ".."));
+  fs.writeFileSync(bench.logs, "");
+  await expect((await bench.open()).list()).rejects.toThrow("sftp failed");
 });
 
 it.skipIf(!canRunSshd())("a store that hangs is given up", async () => {
