@@ -641,6 +641,7 @@ const entries = [
   ["DatabaseAssigned", { noun: "database", times: [] }],
   ["DatabaseReported", { noun: "database", times: [] }],
   ["DatabaseBaseRequested", { noun: "database", times: ["retryAt"] }],
+  ["DatabaseFlushRequested", { noun: "database", times: ["until"] }],
   ["DatabaseForgotten", { noun: "database", times: [] }],
   ["BackupsKeptUnderName", { noun: "kept-backups", times: [] }],
   ["StandbyBegun", { noun: "standby", times: [] }],

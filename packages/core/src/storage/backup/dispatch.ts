@@ -59,6 +59,7 @@ import { groupOfVolume } from "../claim/application-volumes.ts";
 import { areInStep, listInStep, setLabelTerms, withHooksOnce } from "./sets/jobs.ts";
 import { listKeptSets } from "./sets/retention.ts";
 import { ownerTerms, replacedClusterTerms } from "./owner.ts";
+import { requestFlush } from "./point-in-time/flush.ts";
 import { serviceTerms } from "./point-in-time/service-terms.ts";
 import { timelineTerms } from "./timeline.ts";
 import { findAgentFault } from "./agent-fault.ts";
@@ -195,8 +196,8 @@ function findInitialisingJob(world: World, volume: string, node: string): Volume
   return world.by(volumeJobs, "initialises", location).find(({ row }) => isResponding(world, row.node ?? ""));
 }
 
-/** The event that gives the job to the node, with all that the node needs to know. */
-export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent {
+/** The events that give the job to the node, with all that the node needs to know. */
+export function orderOn(world: World, job: VolumeJob, node: string): readonly DomainEvent[] {
   const { volume, task, dueAt, vm } = job.row;
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
   const policy = withHooksOnce(world, job, withSharedPassword(world, job.row, node, resolveBackupPolicy(world, volume, task)));
@@ -243,7 +244,8 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...(task.kind === "drill" && { room: computeDrillRoom(world, job.row) }),
   };
   const withStorage = { ...terms, ...storageTerms(world, job.row, terms) };
-  return VolumeJobOrdered.of(job.id, { terms: { ...withStorage, ...roundTerms(world, job, withStorage) } });
+  const ordered = VolumeJobOrdered.of(job.id, { terms: { ...withStorage, ...roundTerms(world, job, withStorage) } });
+  return [ordered, ...requestFlush(world, task)];
 }
 
 function capturesInPasses(world: World, { task, vm }: VolumeJobRow, node: string): boolean {
@@ -327,7 +329,7 @@ export function award(world: World, job: VolumeJob, bids: Readonly<Record<string
   const best =
     able.find(({ node }) => node === home) ??
     able.toSorted((a, b) => crowding(a.node) - crowding(b.node) || b.score - a.score)[0];
-  if (best !== undefined) return [orderOn(world, job, best.node)];
+  if (best !== undefined) return orderOn(world, job, best.node);
   const lacks = scored.slice(0, 3).map(({ node, score }) => `${node}: ${score}`);
   const why = `no node can take it: ${lacks.join("; ") || "none matches the workload and answers"}`.slice(0, faultCharsMax);
   return why === job.row.delay ? [] : [VolumeJobDelayed.of(job.id, { why })];

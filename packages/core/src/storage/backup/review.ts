@@ -176,7 +176,7 @@ function dispatchJob(world: World, job: VolumeJob): Events {
     const overQuota = snapshotExcess(world, row.volume, isScheduled, disksOf(row));
     if (overQuota !== null) return endJob(world, job, failure(id, overQuota));
   }
-  return [orderOn(world, job, dispatch.node)];
+  return orderOn(world, job, dispatch.node);
 }
 
 /** Why the job must fail, or null. */

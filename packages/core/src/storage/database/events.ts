@@ -63,8 +63,17 @@ export const DatabaseAssigned = defineEvent({
 export const DatabaseReported = defineEvent({ type: "DatabaseReported", level, fields: { stamp: Stamp, state: DatabaseReport } });
 /** The same entry requests the job. Another may follow at `retryAt`. */
 export const DatabaseBaseRequested = defineEvent({ type: "DatabaseBaseRequested", level, fields: { retryAt: Timestamp } });
+/** A restore waits for a piece that reaches this time, which an idle database would store only much later. */
+export const DatabaseFlushRequested = defineEvent({ type: "DatabaseFlushRequested", level, fields: { until: Timestamp } });
 /** The volume is deleted, or has no database any more. */
 export const DatabaseForgotten = defineEvent({ type: "DatabaseForgotten", level, fields: {} });
 
-export const databaseEvents = [DatabaseFound, DatabaseAssigned, DatabaseReported, DatabaseBaseRequested, DatabaseForgotten];
+export const databaseEvents = [
+  DatabaseFound,
+  DatabaseAssigned,
+  DatabaseReported,
+  DatabaseBaseRequested,
+  DatabaseFlushRequested,
+  DatabaseForgotten,
+];
 export type DatabaseEvent = EventOf<(typeof databaseEvents)[number]>;

@@ -16,6 +16,8 @@ export interface DatabaseRow extends DatabaseReport {
   /** The base backups that the leader has requested for the present need, and when it may request another. */
   readonly attempts: number;
   readonly retryAt: number | null;
+  /** The latest time that a restore has asked for. */
+  readonly flushUntil?: number;
 }
 
 export const databases: Table<DatabaseRow, "view"> = {
@@ -42,6 +44,8 @@ export function evolveDatabase(row: DatabaseRow | undefined, event: DatabaseEven
     }
     case "DatabaseBaseRequested":
       return { ...row, attempts: row.attempts + 1, retryAt: event.retryAt };
+    case "DatabaseFlushRequested":
+      return { ...row, flushUntil: event.until };
     case "DatabaseForgotten":
       return undefined;
     default:

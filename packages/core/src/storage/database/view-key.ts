@@ -5,7 +5,7 @@ import type { DatabaseRow } from "./state.ts";
 export const databasesInView = viewKey<DatabaseOrder>("database");
 
 /** A database as its node's view has it, under "database/ID". */
-export type DatabaseOrder = Pick<DatabaseRow, "database" | "terms"> & {
+export type DatabaseOrder = Pick<DatabaseRow, "database" | "terms" | "flushUntil"> & {
   /** Those in the repository of the log. */
   readonly bases: readonly BaseBackup[];
   /** As it was last reported, perhaps by another node. A node that cannot open the repository knows no better. */

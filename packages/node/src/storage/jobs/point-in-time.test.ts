@@ -10,6 +10,8 @@ import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { databaseController } from "@aether/core/internal/storage/database/decide";
 import { DatabaseFound } from "@aether/core/internal/storage/database/events";
 import type { Span } from "@aether/core/internal/storage/database/kinds";
+import { databases } from "@aether/core/internal/storage/database/state";
+import { databaseView } from "@aether/core/internal/storage/database/view";
 import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
 import { formatRecovery, planRecovery, warnOfOlderFiles } from "@aether/core/internal/storage/recovery/plan";
@@ -247,6 +249,13 @@ describe("a restore to a time", () => {
     await shop.order("RestoreApplication", "shop", { at: await shop.mark() });
     expect(shop.open("restore")[0]?.row.order?.service).toMatchObject({ workload: "db", volumeName: "data" });
     expect(volumeJobGrant.pathsFor(shop.world, shop.nodeOf(data))).toContain("shop/locale");
+  });
+
+  it("asks the database's node for a piece that reaches the time", async () => {
+    const shop = await DatabaseShop.open();
+    const at = await shop.mark();
+    await shop.order("RestoreApplication", "shop", { at });
+    expect(databaseView.render(shop.world.get(databases, data)!.row, 9, shop.world, data)).toMatchObject({ flushUntil: at });
   });
 
   it("names the service also for a base backup alone, and not for the backup of other files", async () => {

@@ -1,4 +1,11 @@
-import { DatabaseAssigned, DatabaseBaseRequested, DatabaseForgotten, DatabaseFound, DatabaseReported } from "../events.ts";
+import {
+  DatabaseAssigned,
+  DatabaseBaseRequested,
+  DatabaseFlushRequested,
+  DatabaseForgotten,
+  DatabaseFound,
+  DatabaseReported,
+} from "../events.ts";
 
 const id = "db.0.data";
 const database = { engine: "postgresql", version: "17", path: "pgdata" } as const;
@@ -30,5 +37,6 @@ export const samples = [
     },
   }),
   DatabaseBaseRequested.of(id, { retryAt: 1_795_261_515_000 }),
+  DatabaseFlushRequested.of(id, { until: 1_795_261_520_000 }),
   DatabaseForgotten.of(id, {}),
 ];

@@ -73,6 +73,7 @@ export class DatabaseWatch {
     const order = databasesInView.get(orders.view, this.#volume);
     this.#orders = orders;
     this.#order = order;
+    if (order?.flushUntil !== before?.flushUntil) this.#roundDueAt = 0;
     if (order === before || isSameJson([order?.terms, order?.bases], [before?.terms, before?.bases])) return;
     if (order?.terms == null || before?.terms == null || !isSameLog(before.terms, order.terms)) {
       this.#copy?.close();
@@ -96,7 +97,7 @@ export class DatabaseWatch {
     const aborted = Promise.withResolvers<never>();
     const listener = addAbortListener(signal, () => aborted.reject(signal.reason));
     await Promise.race([this.#inTurn(purpose), aborted.promise]).finally(() => listener[Symbol.dispose]());
-    return this.#found?.obstacle == null ? (this.#copy?.headId ?? null) : null;
+    return this.#found?.obstacle == null ? (this.#copy?.head?.id ?? null) : null;
   }
 
   async close(): Promise<void> {
@@ -156,7 +157,9 @@ export class DatabaseWatch {
     if (obstacle !== null) return copy.open();
     const sizeBytes = volumesInView.get(this.#orders.view, this.#volume)?.sizeBytes ?? 0;
     const retainedBytesMax = chooseRetainedBytesMax((await roomIn(mount.top)).freeBytes, sizeBytes);
-    await useServer(this.#ports, found, signal, (server) => copy.run(engine, server, retainedBytesMax, purpose));
+    const isAwaited = (copy.head?.at ?? Infinity) < (this.#order?.flushUntil ?? 0);
+    const reason = purpose ?? (isAwaited ? "restore" : null);
+    await useServer(this.#ports, found, signal, (server) => copy.run(engine, server, retainedBytesMax, reason));
     if (copy.progress?.needsBase === false) this.#keeping = "on";
   }
 

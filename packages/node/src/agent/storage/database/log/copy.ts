@@ -7,6 +7,7 @@
  */
 import type { BaseBackup } from "@aether/core/internal/storage/database/history";
 import type { Span } from "@aether/core/internal/storage/database/kinds";
+import type { Piece } from "@aether/core/internal/storage/database/pieces";
 import { formatStoreFault } from "@aether/core/internal/storage/job/waits";
 import { lacksRepository } from "../../backup/restic.ts";
 import type { Engine, LogChanges, Server } from "../engine.ts";
@@ -50,8 +51,8 @@ export class LogCopy {
     return { spans: writer?.spans ?? [], needsBase: !isRestorable };
   }
 
-  get headId(): string | null {
-    return this.#writer?.head?.id ?? null;
+  get head(): Piece | undefined {
+    return this.#writer?.head;
   }
 
   /** For the same log. The next round opens and lists it again. */
