@@ -147,6 +147,13 @@ export const rentedSuites: readonly Suite[] = [
     covers: [...domains("storage"), "packages/core/src/workloads/secret", "packages/cli/src/cluster/rebuild"],
   },
   {
+    name: "database-care",
+    about: "PostgreSQL gets a new password and a new major version as the manual says, under podman and Docker",
+    image: "rented",
+    process: ["packages/cli/src/journey/database-care.process.test.ts"],
+    covers: [...domains("storage"), "packages/node/src/agent/workloads/runtime", "docs/guides/storage/database-care.md"],
+  },
+  {
     name: "rented-tenants",
     about: "a cluster file of only a name and three addresses keeps a stranger and one tenant away from another tenant",
     cost: "alone",

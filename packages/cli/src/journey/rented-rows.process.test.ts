@@ -43,9 +43,9 @@ async function runSql(statement: string): Promise<void> {
   await rented.operator.succeed("exec", "notes/db", "--", "psql", "--host", "/tmp", "--command", statement);
 }
 
-/** As the handbook says: inside the database first, and then in `.env`. */
+/** As the handbook says: by the command first, and then in `.env`. */
 async function changePassword(password: string): Promise<void> {
-  await runSql(`alter role postgres password '${password}'`);
+  await rented.aether(`database password notes/db @${rented.writeFile("new-password", password)}`);
   writePassword(password);
   await deploy();
 }

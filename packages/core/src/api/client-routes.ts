@@ -545,6 +545,11 @@ export const clientRoutes = {
     list: "GET /v1/databases",
     get: "GET /v1/databases/{id}",
   },
+  passwordChanges: {
+    get: "GET /v1/password-changes/{service}",
+    ofSecret: "GET /v1/database-passwords/{name...}",
+    begin: "POST /v1/password-changes/{service}",
+  },
   standbys: {
     switchOver: "POST /v1/volumes/{id}/switchover",
   },
@@ -766,6 +771,7 @@ export interface DeclaredGroups {
   trustRules: typeof import("../identity/pipeline/routes.ts").trustRuleRoutes;
   applicationCopies: typeof import("../delivery/app-copy/routes.ts").appCopyRoutes;
   databases: typeof import("../storage/database/routes.ts").databaseRoutes;
+  passwordChanges: typeof import("../storage/password-change/routes.ts").passwordChangeRoutes;
   standbys: typeof import("../storage/standby/routes.ts").standbyRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;

@@ -4,10 +4,11 @@ import { database } from "./database/database.ts";
 import { databaseLogGrant, volumeJobGrant } from "./job/grant.ts";
 import { keptBackupsNoun } from "./kept-backups/kept-backups.ts";
 import { backupRepository } from "./backup/repositories/noun.ts";
+import { passwordChange } from "./password-change/password-change.ts";
 import { volume } from "./volume/volume.ts";
 import { standby, standbyGrant } from "./standby/standby.ts";
 
 export const storageDomain: Domain = {
-  nouns: [volume, volumeJob, volumeCatalog, vmSnapshot, keptBackupsNoun, backupRepository, database, standby],
+  nouns: [volume, volumeJob, volumeCatalog, vmSnapshot, keptBackupsNoun, backupRepository, database, standby, passwordChange],
   secretGrants: [volumeJobGrant, databaseLogGrant, standbyGrant],
 };

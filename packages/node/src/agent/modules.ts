@@ -11,6 +11,7 @@ import { workloadsModule } from "./workloads/module.ts";
 import { sshFilterModule } from "./workloads/private-ports/ssh-filter.ts";
 import { factsModule } from "./sites/facts/module.ts";
 import { databaseModule } from "./storage/database/module.ts";
+import { passwordModule } from "./storage/database/password-module.ts";
 import { storageModule } from "./storage/module.ts";
 import { volumeUsageModule } from "./storage/volumes/usage-module.ts";
 
@@ -20,6 +21,7 @@ const modules: readonly AgentModule[] = [
   storageModule,
   volumeUsageModule,
   databaseModule,
+  passwordModule,
   deliveryModule,
   networkModule,
   sshFilterModule,

@@ -87,6 +87,7 @@ export class NodeWork implements Work {
   readonly #metadata: MetadataGuard;
   readonly #migrations: LazyMigrations | undefined;
   readonly listTasks = (): Supervisor["tasks"] => this.#supervisor.tasks;
+  readonly refreshSecrets = (task: Task): Promise<void> => this.#resources.refreshSecrets(task);
   readonly #listDiskUsers = () => this.#supervisor.tasks.filter((task) => isWatched(task) && this.runtimes.launcher.runs(task));
   readonly #sessions = new WritingSessions(() => this.#view);
   readonly #figures = volumeFiguresOf(this, () => this.#view);
@@ -203,6 +204,7 @@ export class NodeWork implements Work {
       ...this.#volumes.sources,
       fetchArtifact: (digest, signal) => options.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
+      checkRelease: (release, signal) => this.databases.checkRelease(release, signal),
       findRefusal: async (assignment) =>
         (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ??
         findExceededLimit(this.#figures, assignment) ??

@@ -5,6 +5,7 @@ import { attachmentController } from "./attachments/controller.ts";
 import { volumeJobController } from "./jobs/controller.ts";
 import { volumeBackupHandlers } from "./jobs/handlers.ts";
 import { volumeTargetController } from "./migration/auctions.ts";
+import { passwordHandlers } from "./password-handlers.ts";
 import { replicationController } from "./replication/controller.ts";
 import { relayCopy } from "./replication/relay.ts";
 import { StreamService } from "../workloads/exec/service.ts";
@@ -28,5 +29,5 @@ export const storageModule = defineModule({
     ],
   }),
   controllers: (p: AuctionPorts) => [volumeJobController(p), attachmentController(p), volumeTargetController(p)],
-  handlers: (serve) => serve(volumeBackupHandlers, (s) => ({ ...s.operations, secrets: s.secrets })),
+  handlers: (serve) => serve([...volumeBackupHandlers, ...passwordHandlers], (s) => ({ ...s.operations, secrets: s.secrets })),
 });

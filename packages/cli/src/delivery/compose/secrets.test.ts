@@ -17,7 +17,12 @@ async function deploy(service: string, outcome: OfferOutcome, featureLevel = 8, 
   const lines: string[] = [];
   const shell = { env: {}, err: (text: string) => lines.push(text) } as unknown as Shell;
   const api = {
-    call: async () => ({ featureLevel, answer: { outcome, ...more }, secrets: [{ name: "shop/DB_PASS", outcome, ...more }] }),
+    call: async () => ({
+      featureLevel,
+      databases: [],
+      answer: { outcome, ...more },
+      secrets: [{ name: "shop/DB_PASS", outcome, ...more }],
+    }),
   } as unknown as Api;
   const blueprint = readComposeBlueprint(call, shell, {});
   await blueprint.storeSecrets(api, {});

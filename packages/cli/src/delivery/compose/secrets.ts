@@ -12,9 +12,11 @@ import {
 import type { Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { clusterSupports } from "../../base/context/require-feature-level.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readBytes } from "../../base/terminal/text-file.ts";
+import { findDatabaseOf } from "../../workloads/secret/database-password.ts";
 import { orNew } from "../../workloads/tenancy/change.ts";
 
 export interface StoredSecret extends OfferAnswer {
@@ -68,8 +70,26 @@ export async function storeSecrets(
   const created = shown.flatMap(({ name, outcome }) => (outcome === "created" ? name : []));
   if (created.length === 1) report(`the secret ${created[0]} ${dryRun ? "would be" : "is"} set`);
   if (created.length > 1) report(`the secrets ${someOf(created, namedMax)} ${dryRun ? "would be" : "are"} set`);
-  for (const secret of shown) for (const line of describeChange(secret, byName.get(secret.name)?.database, dryRun)) report(line);
+  for (const secret of isQuiet ? [] : shown) {
+    const database = byName.get(secret.name)?.database;
+    const isChanged = database !== undefined && (secret.outcome === "kept" || secret.outcome === "changed");
+    const command = isChanged ? (await findDatabaseOf(api, secret.name))?.command : undefined;
+    for (const line of describeChange(secret, database, command, dryRun)) report(line);
+  }
   return stored;
+}
+
+/** `offers` are those of a dry run. A database reads its password only when it creates its data, so the new one would lock its clients out. */
+export async function refuseNewPasswords(api: Api, offers: readonly StoredSecret[]): Promise<void> {
+  for (const { name } of offers.filter(({ outcome, goesWithRelease }) => outcome === "changed" && goesWithRelease !== true)) {
+    const database = await findDatabaseOf(api, name);
+    if (database === undefined) continue;
+    throw new Failure(
+      exit.rejected,
+      `the project has a new value for the secret ${name}, and ${database.service} would keep the earlier one as its password`,
+      `give it the new password first, and deploy again: ${database.command}`,
+    );
+  }
 }
 
 /** What a deployment says of these secrets. A cluster below feature level 9 is told nothing. */
@@ -118,29 +138,33 @@ async function readValue(
   });
 }
 
+/** `command` changes the secret together with the password of its database. */
 function describeChange(
   { name, outcome, cameWithData, goesWithRelease }: StoredSecret,
   database: string | undefined,
+  command: string | undefined,
   dryRun: boolean,
 ): readonly string[] {
   if (outcome === "unchanged" || outcome === "created") return [];
+  const byHand = `change it inside ${database ?? "the data"} first, and then: aether secret set ${name} -`;
   if (cameWithData === true)
     return [
       `note: the secret ${name} keeps the value that came back with the restored data, and the project has another; ` +
-        `to take the project's, change it inside ${database ?? "the data"} first, and then: aether secret set ${name} -`,
+        `to take the project's, ${command === undefined ? byHand : `run: ${command}`}`,
     ];
   if (outcome === "kept")
     return [
       `warning: the project has another value for the secret ${name}, which keeps its own: ` +
         "no earlier deployment is known to have set that; " +
-        `to follow the project, give it the project's value once: aether secret set ${name} -`,
+        `to follow the project, give it the project's value once: ${command ?? `aether secret set ${name} -`}`,
     ];
   if (goesWithRelease === true) return [`the secret ${name} ${dryRun ? "would get" : "gets"} a new value with this release`];
   const changed = `the secret ${name} ${dryRun ? "would get" : "has"} a new value, which restarts the services that use it`;
   if (database === undefined) return [changed];
+  const remedy = command ?? `aether shell ${database}`;
   return [
     changed,
-    `warning: ${database} reads that password only when it creates its data, so change it inside the database too: aether shell ${database}; ` +
+    `warning: ${database} reads that password only when it creates its data, so change it inside the database too: ${remedy}; ` +
       "to go back, deploy with the earlier value, since a rollback does not change it",
   ];
 }

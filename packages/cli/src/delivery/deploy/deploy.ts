@@ -15,7 +15,7 @@ import { readContexts } from "../../base/context/contexts.ts";
 import { readStakes } from "../../base/placement/stakes.ts";
 import { composeFlags } from "../compose/commands.ts";
 import type { ComposeBlueprint } from "../compose/deploy.ts";
-import { holdsOtherVariables, toProjectValues } from "../compose/secrets.ts";
+import { holdsOtherVariables, refuseNewPasswords, toProjectValues } from "../compose/secrets.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
@@ -61,6 +61,7 @@ export const run: Run = async (call, shell) => {
     const requests = prepareRequests(fitted, { connection, call, shell });
     const compared =
       "storeSecrets" in blueprint ? await blueprint.storeSecrets(connection.api, { dryRun: true, isQuiet: !isDry }) : undefined;
+    await refuseNewPasswords(connection.api, compared ?? []);
     const unanswered = { ...(await requests.forPlan()), ...copy, ...toProjectValues(compared ?? []) };
     const planned = await submit(connection, name, unanswered);
     const answers = await answerQuestions(shell, name, planned, isDry);

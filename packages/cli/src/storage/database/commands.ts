@@ -1,6 +1,6 @@
 /** `aether database …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, tableAndJson } from "../../base/terminal/flags.ts";
+import { allOutputs, tableAndJson, timeout } from "../../base/terminal/flags.ts";
 import { volumeArgument } from "../backup/volume-commands.ts";
 
 export const databaseCommands: readonly CommandSpec[] = [
@@ -22,5 +22,29 @@ export const databaseCommands: readonly CommandSpec[] = [
     flags: [],
     outputs: tableAndJson,
     load: () => import("./show.ts"),
+  },
+  {
+    path: ["database", "password"],
+    summary: "Change a database's password: in the database, in its secret and in its clients",
+    about: "The database runs on, and its clients restart. The change goes on if the command is interrupted.",
+    examples: [
+      { line: "aether database password shop/db", about: "a generated one" },
+      { line: "aether database password shop/db -", about: "type it, or pipe it in" },
+    ],
+    args: [
+      { name: "service", about: "the database's service", completion: "workload" },
+      {
+        name: "source",
+        about: "the password: - for standard input, or @FILE; default: a generated one",
+        many: true,
+        optional: true,
+      },
+    ],
+    flags: [
+      { name: "root", kind: "switch", about: "of MariaDB's or MySQL's root, and not of the application's user" },
+      timeout("how long to wait (default 2m)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./password.ts"),
   },
 ];

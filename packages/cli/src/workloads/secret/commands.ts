@@ -19,7 +19,7 @@ export const secretCommands: readonly CommandSpec[] = [
       { line: "aether secret set registries/ghcr.io -", about: "USER:PASSWORD, with which nodes pull images" },
     ],
     args: [name, source("the value")],
-    flags: [],
+    flags: [{ name: "force", kind: "switch", about: "also if it is the password of a database, which keeps its own" }],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./change.ts")).set }),
   },

@@ -100,6 +100,7 @@ export function preparationDeadline(world: World, side: Side, row: DeploymentRow
   // An instance that is replaced in place gets no placement while its node cannot load the release.
   const unloaded = world.by(successors, "workload", side.workload).flatMap(({ id, row: { node, report } }) => {
     if (report === null || report.fault === null) return [];
+    if (report.isFinal) return { at: row.since, reason: () => `${id} runs on: ${report.fault}` };
     return { at: row.since + startMs, reason: () => `${node} could not load ${id}: ${report.fault}` };
   });
   const stalled = {

@@ -9,6 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { auctions } from "../../workloads/auction/state.ts";
 import type { Placement } from "../../workloads/placement/state.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
+import { mayOpenDatabase } from "../../workloads/spec/database-server.ts";
 import { listTriedNeeds } from "../../workloads/spec/needs.ts";
 import { referencesOf, referenceText } from "../../workloads/spec/secrets.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -123,7 +124,9 @@ export function listInputs({ template, tenant }: WorkloadSpec): SuccessorRow["in
   const artifacts = [...new Set(artifactsOf(template).map(({ digest }) => digest))];
   const secrets = [...new Set(referencesOf(template, tenant).map(referenceText))];
   const needs = listTriedNeeds(template);
-  if (image === undefined && artifacts.length === 0 && secrets.length === 0 && needs.length === 0) return undefined;
+  const loadsNothing = image === undefined && artifacts.length === 0 && secrets.length === 0 && needs.length === 0;
+  // The node also checks that the release can open the instance's database.
+  if (loadsNothing && !mayOpenDatabase(template)) return undefined;
   return { artifacts, ...(image && { image }), secrets, ...(needs.length > 0 && { needs }) };
 }
 

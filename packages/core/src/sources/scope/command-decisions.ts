@@ -41,6 +41,7 @@ import {
   CompleteDeployment,
 } from "../../delivery/deployment/commands.ts";
 import { SetSecret, OfferSecret, ReadSecret } from "../../workloads/secret/commands.ts";
+import { ChangePassword } from "../../storage/password-change/commands.ts";
 import { admittedNodeRefusal } from "./network.ts";
 
 type Admit = (request: Omit<Proposal, "decision">, scope: AccessScope) => Rejection | null;
@@ -59,6 +60,12 @@ const ofStart: Admit = (request, scope) =>
 
 const ofSecret: Admit = ({ registry, world, command: { id } }, scope) =>
   isOwnSecret(registry, world, scope, id) ? null : secretRefusal(scope, id);
+
+const ofPassword: Admit = (request, scope) => {
+  const { registry, world, command } = request;
+  const foreign = (command as typeof ChangePassword.Type).secrets.find(({ path }) => !isOwnSecret(registry, world, scope, path));
+  return ofService(request, scope) ?? (foreign === undefined ? null : secretRefusal(scope, foreign.path));
+};
 
 export const secretRefusal = (scope: AccessScope, path: string): Rejection => ({
   ...outsideScope(scope, `the secret ${path}`),
@@ -123,6 +130,7 @@ export const commandDecisions: ReadonlyMap<string, Admit> = new Map([
   ...each(ofStart, [StartWorkloadInstance]),
   ...each(ofService, [PromoteDeployment, PauseDeployment, ResumeDeployment, RollBackDeployment, CompleteDeployment]),
   ...each(ofSecret, [SetSecret]),
+  ...each(ofPassword, [ChangePassword]),
   ...each(ofReadableSecret, [OfferSecret, ReadSecret]),
   ...each(byItsPlan, [ApplyObjects, SubmitProposal, ApproveProposal]),
   ...each(inConfinedWorld, [RejectProposal]),

@@ -6,7 +6,18 @@ export type NameKind = (typeof nameKinds)[number];
 
 /** The nouns whose ids begin with the id of a service or job. */
 export const nounsByKind = {
-  workload: ["access", "app-service", "auction", "deployment", "endpoint", "placement", "routing", "vm-snapshot", "workload"],
+  workload: [
+    "access",
+    "app-service",
+    "auction",
+    "deployment",
+    "endpoint",
+    "password-change",
+    "placement",
+    "routing",
+    "vm-snapshot",
+    "workload",
+  ],
   volume: ["database", "volume", "volume-backup", "volume-job"],
 };
 
@@ -44,7 +55,7 @@ export function chooseTypable(id: string, matches: readonly NameMatch[]): string
 /** The commands whose first argument is a name. cli/src/names.test.ts compares this with the table of commands. */
 const commandsByKind: Readonly<Record<NameKind, string>> = {
   workload: [
-    "logs|exec|shell|forward|network (?:check|refusal list)|service show|volume (?:job )?list",
+    "logs|exec|shell|forward|database password|network (?:check|refusal list)|service show|volume (?:job )?list",
     "workload (?:(?:snapshot|backup) [a-z]+|auction show|(?!import|network|cp|browse|list|rebalance|snapshot|backup|auction)[a-z]+)",
   ].join("|"),
   app: [

@@ -59,6 +59,7 @@ import { hostGrants } from "../host-grant/state.ts";
 import { ownerships } from "../../sources/ownership/state.ts";
 import { catalogs } from "../../storage/backup/state.ts";
 import { databases } from "../../storage/database/state.ts";
+import { passwordChanges } from "../../storage/password-change/state.ts";
 import { secrets } from "../secret/state.ts";
 import { secretVersions } from "../secret-version/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
@@ -131,6 +132,7 @@ const ownedTables: ReadonlyMap<string, Owns> = new Map<string, Owns>([
   [standbys.name, ownsVolume],
   [catalogs.name, ofData],
   [databases.name, ownsVolume],
+  [passwordChanges.name, ownsPart],
   [volumeJobs.name, (world, scope, id) => ofData(world, scope, parentOf(id))],
   [secrets.name, ofSecret],
   [secretVersions.name, ofSecret],

@@ -49,6 +49,8 @@ function findPlaces(template: Template): ReadonlyMap<string, readonly Place[]> {
 
 export const isFirstPasswordVariable = (name: string): boolean => firstPassword.test(name);
 
+export const isDatabaseVariable = (name: string): boolean => ofDatabase.test(name) && !ofStoredData.test(name);
+
 export const hasFirstPassword = ({ template }: WorkloadSpec): boolean =>
   Object.keys(template.environment).some(isFirstPasswordVariable);
 
@@ -62,7 +64,7 @@ export function takesAsFirstPassword(spec: WorkloadSpec, path: string): boolean 
 /** Whether the workload has the address of a database, and logs in there with the secret. */
 export function isDatabaseLogin(spec: WorkloadSpec, path: string): boolean {
   const hasAddress = Object.keys(spec.template.environment).some((name) => ofDatabase.test(name) && address.test(name));
-  return hasAddress && listPlaces(spec, path).every(({ name }) => ofDatabase.test(name) && !ofStoredData.test(name));
+  return hasAddress && listPlaces(spec, path).every(({ name }) => isDatabaseVariable(name));
 }
 
 /** Whether somebody else has issued the value, as a mail provider does. That party does not go back in time with a restore. */

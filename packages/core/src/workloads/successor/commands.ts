@@ -9,5 +9,8 @@ export const ReportSuccessor = defineCommand({
   type: "ReportSuccessor",
   roles: ["agent"],
   id: text(128),
-  fields: { stamp: Stamp, state: Schema.Struct({ index: Index, fault: LoadFault }) },
+  fields: {
+    stamp: Stamp,
+    state: Schema.Struct({ index: Index, fault: LoadFault, isFinal: Schema.optionalKey(Schema.Literal(true)) }),
+  },
 });

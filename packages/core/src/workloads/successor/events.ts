@@ -48,7 +48,11 @@ export const SuccessorChosen = defineEvent({
     inputs: optional(Inputs),
   },
 });
-export const SuccessorReported = defineEvent({ type: "SuccessorReported", fields: { stamp: Stamp, fault: LoadFault } });
+/** `isFinal`, of level 9: no further attempt can succeed, as when the release cannot open the instance's data. */
+export const SuccessorReported = defineEvent({
+  type: "SuccessorReported",
+  fields: { stamp: Stamp, fault: LoadFault, isFinal: optional(Schema.Literal(true)) },
+});
 /** The instance has its next placement, or this choice no longer holds. */
 export const SuccessorReleased = defineEvent({ type: "SuccessorReleased", fields: {} });
 

@@ -8,7 +8,7 @@ import type { SuccessorChosen, SuccessorEvent } from "./events.ts";
 export interface SuccessorRow extends Omit<typeof SuccessorChosen.Type, "type" | "v" | "id"> {
   readonly chosen: { readonly index: number; readonly at: number };
   /** Null until the node's first attempt to load the inputs has ended. */
-  readonly report: { readonly stamp: Stamp; readonly fault: string | null } | null;
+  readonly report: { readonly stamp: Stamp; readonly fault: string | null; readonly isFinal?: true } | null;
 }
 export type Successor = Stored<SuccessorRow>;
 
@@ -36,7 +36,7 @@ export function evolveSuccessor(
       return { ...choice, chosen: { index, at }, report: null };
     }
     case "SuccessorReported":
-      return row && { ...row, report: { stamp: event.stamp, fault: event.fault } };
+      return row && { ...row, report: { stamp: event.stamp, fault: event.fault, ...(event.isFinal && { isFinal: true }) } };
     case "SuccessorReleased":
       return undefined;
     default:

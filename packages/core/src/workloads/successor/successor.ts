@@ -1,5 +1,6 @@
 /** The noun `successor` (docs/internals/workloads/successors.md). The scheduler chooses and releases successors. */
 import { agents } from "../../cluster/agent/state.ts";
+import { supports } from "../../cluster/cluster/state.ts";
 import { nothing, reject } from "../../kernel/command.ts";
 import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
@@ -10,6 +11,7 @@ import { evolveSuccessor, successors, type SuccessorRow } from "./state.ts";
 import { successorsInView, type LoadOrder } from "./view-key.ts";
 import { workloadOf } from "../placement/state.ts";
 import { listCheckedMounts } from "../spec/required-volumes.ts";
+import { mayOpenDatabase } from "../spec/database-server.ts";
 import { templateAt, workloads } from "../workload/state.ts";
 
 const report = ReportSuccessor.decidedBy((world, { id, stamp, state }, { actor }) => {
@@ -19,7 +21,8 @@ const report = ReportSuccessor.decidedBy((world, { id, stamp, state }, { actor }
   if (row.node !== actor.name) return reject("forbidden", `agent ${actor.name} is not to load ${id}`);
   if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `successor ${id} has a newer receipt`);
   if (row.report?.fault === state.fault) return nothing;
-  return { events: [SuccessorReported.of(id, { stamp, fault: state.fault })] };
+  const isFinal = state.isFinal === true && supports(world, "databases");
+  return { events: [SuccessorReported.of(id, { stamp, fault: state.fault, ...(isFinal && { isFinal }) })] };
 });
 
 const view: NounView<SuccessorRow, LoadOrder> = {
@@ -31,7 +34,8 @@ const view: NounView<SuccessorRow, LoadOrder> = {
     const workload = world.get(workloads, workloadOf(replaces))?.row;
     const template = workload && templateAt(workload, revision);
     const mounted = template && levelSupports(level, "requiredVolumes") ? listCheckedMounts(template) : undefined;
-    return { ...inputs, ...(mounted && { mounted }), index: chosen.index, tenant };
+    const release = template && mayOpenDatabase(template) && levelSupports(level, "databases") && { replaces, template };
+    return { ...inputs, ...(mounted && { mounted }), ...(release && { release }), index: chosen.index, tenant };
   },
   receipt: ReportSuccessor.type,
 };

@@ -2,7 +2,7 @@ import { viewKey } from "../../kernel/view-key.ts";
 import type { Template } from "../spec/spec.ts";
 import type { MountedPaths } from "../spec/required-volumes.ts";
 
-/** What a node is to load for an instance that it will run next. Its receipt is `{index, fault}`. */
+/** What a node is to load for an instance that it will run next. Its receipt is `{index, fault, isFinal}`. */
 export interface LoadOrder {
   readonly index: number;
   readonly tenant: string | null;
@@ -15,6 +15,8 @@ export interface LoadOrder {
   readonly secrets: readonly string[];
   /** Those whose trial must have passed. */
   readonly needs?: readonly string[];
+  /** Of a release that keeps volumes: the node checks that it can open the databases there, which the placement `replaces` has now. */
+  readonly release?: { readonly replaces: string; readonly template: Template };
 }
 
 export const successorsInView = viewKey<LoadOrder>("successor");

@@ -59,6 +59,7 @@ describe("role × route", () => {
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "privateNetwork: refusals; vmRoutes: get; applicationCopies: get; databases: list get; " +
+        "passwordChanges: get ofSecret; " +
         "owners: list get; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
         "findings: list outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
@@ -81,6 +82,7 @@ describe("role × route", () => {
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take takeTemplate remove revert clone; volumeMigrations: plan start get; " +
         "privateNetwork: refusals check; vmRoutes: get set remove; applicationCopies: create get; databases: list get; " +
+        "passwordChanges: get ofSecret begin; " +
         "standbys: switchOver; " +
         "owners: list get remove; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
         "findings: list outages; " +

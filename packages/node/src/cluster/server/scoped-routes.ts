@@ -18,6 +18,7 @@ const scopedRouteKeys: Readonly<Record<string, readonly string[]>> = {
   cluster: ["level"],
   dashboard: ["link", "end", "tunnel"],
   databases: ["list", "get"],
+  passwordChanges: ["get", "ofSecret", "begin"],
   deployments: ["list", "get", "traffic", "promote", "pause", "resume", "rollback", "complete"],
   entrances: ["list"],
   feeds: ["events"],

@@ -19,6 +19,8 @@ export interface Engine {
   releaseLog(server: Server, cursor: string): Promise<void>;
   /** Nobody copies the log any more, so the server keeps none for that. */
   stopKeepingLog(server: Server): Promise<void>;
+  /** Resolves with why the server has refused, or null. It rejects if that is not known. The password reaches no command line and no log. */
+  setPassword?(server: Server, users: readonly string[], password: string): Promise<string | null>;
   /** Turns a downloaded base backup into data that the service can start on. With `log` it first replays that. */
   prepare(stage: Stage, log: FetchedLog | null): Promise<void>;
 }

@@ -7,6 +7,7 @@ import { levelSupports } from "@aether/core/internal/kernel/features";
 import { foundDatabasesMax } from "@aether/core/internal/cluster/agent/fault-limit";
 import { databasesInView } from "@aether/core/internal/storage/database/view-key";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import { Lazy } from "../../lazy.ts";
 import type { Orders, View } from "../../ports.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
@@ -89,6 +90,14 @@ export class NodeDatabases implements Databases {
     const inTime = AbortSignal.timeout(stopFlushMs);
     return Promise.allSettled(watches.map((watch) => watch.flush("stop", inTime))).then(() => undefined);
   };
+
+  /** Rejects if the release cannot open a database of the task that it is to replace. */
+  async checkRelease({ replaces, template }: NonNullable<LoadOrder["release"]>, signal: AbortSignal): Promise<void> {
+    for (const [mount] of listMounts(this.#ports.tasks().filter(({ id }) => id === replaces)).values()) {
+      if (mount === undefined || !(await hasDataFolder([mount]))) continue;
+      await (await import("./release-check.ts")).checkRelease(this.#ports, mount, template, signal);
+    }
+  }
 
   /** Receipts by thing. */
   get states(): Readonly<Record<string, unknown>> {

@@ -1,5 +1,6 @@
 /** What the rest of an agent may ask about the node's databases, and what they need of the node. */
 import type { NodeWorkOptions } from "../../node-work-options.ts";
+import type { OpenBeside } from "../../workloads/runtime/beside.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { ExecRequest, Execution, Task } from "../../workloads/runtime/runtime.ts";
 import type { Engine, Server } from "./engine.ts";
@@ -32,6 +33,7 @@ export interface Databases {
 
 export interface DatabasePorts extends Pick<NodeWorkOptions, "node" | "folder" | "key" | "fetchSecrets" | "log" | "onChange"> {
   readonly tasks: () => readonly Task[];
+  readonly openBeside: OpenBeside;
   readonly launcher: Pick<Launcher, "runs">;
   readonly exec: (task: string, request: ExecRequest) => Promise<Execution>;
   readonly environmentOf: (task: Task) => Promise<Readonly<Record<string, string>>>;

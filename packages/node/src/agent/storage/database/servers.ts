@@ -94,7 +94,7 @@ function inDataFolder<T>(top: string, path: string, work: (folder: OpenFolder) =
 const pathOf = ({ handle }: OpenFolder): string => `/proc/${process.pid}/fd/${handle.fd}/.`;
 
 /** Where the task's programs see this folder of the volume. Undefined if a container mounts only other parts of it. */
-function findInside({ task, name }: Mount, path: string): string | undefined {
+export function findInside({ task, name }: Mount, path: string): string | undefined {
   if (task.template.kind === "process") return posix.join(volumePathOf(task, name), path);
   const whole = task.template.volumes.find((entry) => entry.name === name)?.path ?? "";
   if (whole !== "") return posix.join("/", whole, path);

@@ -15,6 +15,8 @@ export interface LoadSources {
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly fetchSecrets?: FetchSecrets;
   readonly lackOf: (need: string) => Promise<string | null>;
+  /** Rejects if the release cannot open a database of the instance. */
+  readonly checkRelease?: (release: NonNullable<LoadOrder["release"]>, signal: AbortSignal) => Promise<void>;
 }
 
 /** Waits for the probes and trials that a bid may not have waited for. Rejects with the first lack. */
@@ -42,8 +44,9 @@ export async function loadAhead(sources: LoadSources, id: string, order: LoadOrd
       await rm(folder, { recursive: true, force: true });
     }
   }
-  // Secrets come last, since a long download would leave the check outdated.
+  // Secrets come after the downloads, since a long one would leave the check outdated.
   await checkSecrets(sources, order.secrets);
+  if (order.release !== undefined) await sources.checkRelease?.(order.release, signal);
 }
 
 /** Reads each secret as a start would. It keeps no value: the start fetches the newest. */

@@ -32,7 +32,8 @@ import type { TaskSecrets } from "./task-secrets.ts";
 import type { TaskStore } from "./task-store.ts";
 import { attachVolumes, deleteVolume, discardNewVolumes, type VolumeSources } from "../../storage/volumes/volumes.ts";
 
-interface Sources extends VolumeSources, Pick<LoadSources, "fetchSecrets" | "lackOf">, Pick<WorkPorts, "linksOf"> {
+interface Sources
+  extends VolumeSources, Pick<LoadSources, "fetchSecrets" | "lackOf" | "checkRelease">, Pick<WorkPorts, "linksOf"> {
   readonly node: string;
   readonly origin?: string;
   readonly store: TaskStore;
@@ -210,6 +211,16 @@ export class Resources {
   /** The environment of the task's latest start, if this agent process started it; otherwise a new one. */
   async environmentOf(task: Task): Promise<Inputs["environment"]> {
     return this.#environments.get(task.id) ?? this.#newEnvironment(task, (await this.#sources.secrets.of(task)).read);
+  }
+
+  /** Gives the task's files, and what is run inside it from now on, the newest values. Its program is not told. */
+  async refreshSecrets(task: Task): Promise<void> {
+    const outage = await this.fetchSecrets(task);
+    if (outage !== null) throw new Error(outage.why);
+    this.#environments.delete(task.id);
+    await (
+      await this.rewriteOf(task)
+    )?.();
   }
 
   async release(id: string, task?: Task): Promise<void> {

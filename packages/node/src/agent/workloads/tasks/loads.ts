@@ -10,6 +10,15 @@ const retryMsMax = 300_000;
 type Ports = Pick<WorkPorts, "clock" | "onChange">;
 type Load = (id: string, order: LoadOrder, signal: AbortSignal) => Promise<void>;
 
+/** No further attempt can succeed. */
+export class FinalFault extends Error {}
+
+interface Result {
+  readonly order: LoadOrder;
+  readonly fault: string | null;
+  readonly isFinal?: true;
+}
+
 interface Attempts {
   readonly order: LoadOrder;
   readonly abort: AbortController;
@@ -19,7 +28,7 @@ interface Attempts {
 /** Nothing of it is stored: the next agent loads again, and finds the files there. */
 export class Loads {
   /** How the latest attempt has ended, for each order that is still wanted. */
-  readonly results = new Map<string, { readonly order: LoadOrder; readonly fault: string | null }>();
+  readonly results = new Map<string, Result>();
   readonly #ports: Ports;
   readonly #load: Load;
   readonly #attempts = new Map<string, Attempts>();
@@ -49,10 +58,13 @@ export class Loads {
 
   async #attempt(id: string, attempts: Attempts, failures: number): Promise<void> {
     const { order, abort } = attempts;
-    const fault = await this.#load(id, order, abort.signal).then(() => null, reasonOf);
+    const result = await this.#load(id, order, abort.signal).then(
+      (): Result => ({ order, fault: null }),
+      (error: unknown): Result => ({ order, fault: reasonOf(error), ...(error instanceof FinalFault && { isFinal: true }) }),
+    );
     if (abort.signal.aborted) return;
-    this.results.set(id, { order, fault });
-    if (fault !== null) {
+    this.results.set(id, result);
+    if (result.fault !== null && result.isFinal !== true) {
       const retry = (): void => void this.#attempt(id, attempts, failures + 1);
       attempts.cancelRetry = this.#ports.clock.after(backoffMs(retryMs, failures, retryMsMax), retry);
     }

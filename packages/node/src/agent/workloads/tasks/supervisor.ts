@@ -133,8 +133,8 @@ export class Supervisor implements Work {
           ...reportLink(record.task),
         };
     }
-    for (const [id, { order, fault }] of this.#successorLoads.results)
-      states[successorsInView.key(id)] = { index: order.index, fault };
+    for (const [id, { order, ...result }] of this.#successorLoads.results)
+      states[successorsInView.key(id)] = { index: order.index, ...result };
     for (const [id, { wanted, index }] of this.#volumes)
       if (wanted === "deleted" && this.#deletions.get(id) === index) states[volumesInView.key(id)] = { deleted: index };
     return { running, states };

@@ -12,6 +12,10 @@ export interface Session {
 /** The server runs, but the service's variables lead to no superuser. */
 export class NoLogin extends Error {}
 
+export class FailedStatement extends Error {}
+
+/** Of psql. A lost connection has another. */
+const failedStatementCode = 3;
 const answerCharsMax = 4 * 2 ** 20;
 const psql = ["psql", "-XAtqw", "--set=ON_ERROR_STOP=1", "--set=VERBOSITY=terse", "--file=-"];
 
@@ -46,7 +50,8 @@ export async function withSession<T>(server: Server, work: (session: Session) =>
       const chunk = await chunks.next();
       if (chunk.done === true) {
         const end = await ended;
-        throw end.code === noLoginCode ? new NoLogin(explainEnd(end)) : new Error(`PostgreSQL: ${explainEnd(end)}`);
+        if (end.code === noLoginCode) throw new NoLogin(explainEnd(end));
+        throw new (end.code === failedStatementCode ? FailedStatement : Error)(`PostgreSQL: ${explainEnd(end)}`);
       }
       answer += String(chunk.value);
       if (answer.length > answerCharsMax) throw new Error("PostgreSQL's answer is too long");

@@ -1,0 +1,9 @@
+import { viewKey } from "../../kernel/view-key.ts";
+import type { PasswordChangeRow } from "./state.ts";
+
+/** The logins are to get the values that their secrets have now. Its receipt is `{index, fault}`. */
+export interface PasswordOrder extends Pick<PasswordChangeRow, "volume" | "logins"> {
+  readonly index: number;
+}
+
+export const passwordChangesInView = viewKey<PasswordOrder>("password-change");
