@@ -70,6 +70,20 @@ export const tools: readonly Tool[] = [
   { for: "a database on a volume", bare: ["postgresql"] },
   { for: "the oldest PostgreSQL that Aether copies", conda: "postgresql=13", folder: "aether-postgresql-13" },
   { for: "the newest PostgreSQL, and its image", conda: "postgresql=18", folder: "aether-postgresql-18" },
+  { for: "base backups of MariaDB", bare: ["mariadb-server-core", "mariadb-client", "mariadb-backup"] },
+  {
+    for: "a newer MariaDB",
+    unpack: [
+      ...["server-core", "server", "client-core", "client", "backup"].map((part) => `mariadb-${part}`),
+      ...["c6", "stdc++6", "ssl3t64", "aio1t64", "uring2", "numa1", "pcre2-8-0", "systemd0", "cap2", "zstd1"].map(
+        (name) => `lib${name}`,
+      ),
+      ...["crypt1", "mariadb3", "edit2", "ncurses6", "tinfo6"].map((name) => `lib${name}`),
+      "zlib1g",
+    ],
+    release: "trixie",
+    folder: "aether-mariadb-11",
+  },
   {
     for: "the journey and the operator's guide",
     apt: ["default-jdk-headless", "gunicorn"],

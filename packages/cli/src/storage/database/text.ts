@@ -1,6 +1,6 @@
 /** A database in words. */
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
-import type { EngineName } from "@aether/core/internal/storage/database/kinds";
+import { canBeCopied, type EngineName } from "@aether/core/internal/storage/database/kinds";
 import type { DatabaseShown } from "@aether/core/internal/storage/database/shapes";
 import { momentText } from "../../base/terminal/moment.ts";
 
@@ -19,6 +19,7 @@ export function logWord({ windowMs, obstacle, log, needsBase }: DatabaseShown): 
 
 function logText(database: DatabaseShown): string {
   const { windowMs, obstacle, log, needsBase } = database;
+  if (!canBeCopied(database)) return "not copied: MySQL's image lacks the programs, so its volume is backed up as any other";
   if (windowMs === null) return "not copied: it has no scheduled backups, or restore_window is false";
   if (obstacle !== null) return `not copied: ${obstacle}`;
   if (log.kind === "behind") return `behind: ${log.why}`;

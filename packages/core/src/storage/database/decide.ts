@@ -15,7 +15,7 @@ import { usersOfVolume } from "../failover/volume-failover.ts";
 import { volumes } from "../volume/state.ts";
 import { ReportDatabase, ReviewDatabase } from "./commands.ts";
 import { DatabaseAssigned, DatabaseForgotten, DatabaseFound, DatabaseReported } from "./events.ts";
-import { engineNames, type Database } from "./kinds.ts";
+import { canBeCopied, engineNames, type Database } from "./kinds.ts";
 import { databases } from "./state.ts";
 import { findLogTerms } from "./terms.ts";
 
@@ -52,14 +52,15 @@ function reviewDatabase(world: World, id: string): readonly DomainEvent[] {
   // A new host of the node's name lacks the data, so it gets no key until the volume has a user there.
   const keepsHost = row?.node === node && usersOfVolume(world, id).length === 0;
   const incarnation = keepsHost ? row.incarnation : (world.get(agents, node)?.row.incarnation ?? 0);
-  const assignment = { node, incarnation, terms: findLogTerms(world, id, row?.terms ?? null) };
+  // Only the volume's own node is believed, because the row gives it the key of a repository.
+  const database = row?.database ?? findReported(world, node, id);
+  if (database === undefined) return [];
+  const assignment = { node, incarnation, terms: canBeCopied(database) ? findLogTerms(world, id, row?.terms ?? null) : null };
   if (row !== undefined) {
     const isCurrent = isSameJson(assignment, { node: row.node, incarnation: row.incarnation, terms: row.terms });
     return isCurrent ? [] : [DatabaseAssigned.of(id, assignment)];
   }
-  // Only the volume's own node is believed, because the row gives it the key of a repository.
-  const database = findReported(world, node, id);
-  return database === undefined ? [] : [DatabaseFound.of(id, { database }), DatabaseAssigned.of(id, assignment)];
+  return [DatabaseFound.of(id, { database }), DatabaseAssigned.of(id, assignment)];
 }
 
 const listFound = (world: World, node: string) => world.get(agents, node)?.row.report?.state.foundDatabases ?? [];

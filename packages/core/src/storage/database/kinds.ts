@@ -12,6 +12,9 @@ export interface Database {
   readonly path: string;
 }
 
+/** MySQL is only recognised: its image has no program that copies a running server, and none that reads its log. */
+export const canBeCopied = ({ engine }: Pick<Database, "engine">): boolean => engine !== "mysql";
+
 /** Times to each of which a database can return. Both ends are included. */
 export interface Span {
   readonly from: number;

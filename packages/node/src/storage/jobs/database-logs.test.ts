@@ -11,6 +11,8 @@ import { repositoryKeyPath } from "@aether/core/internal/storage/job/repository-
 import { isOpen } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { VolumeRestored } from "@aether/core/internal/storage/volume/events";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { renderAssignment } from "@aether/core/internal/workloads/placement/view";
 import { describe, expect, it } from "vitest";
 import { fromPure } from "../../cluster/runner/controller.ts";
 import { applicationOf, ClusterStorage } from "./testing/cluster-storage.ts";
@@ -124,6 +126,27 @@ describe("a database", () => {
     expect(cluster.findings).toEqual(["database-blocked"]);
     await cluster.configure({ ...policy, restore_window: false });
     expect(cluster.findings).toEqual([]);
+  });
+
+  it("of MySQL gets no terms and raises nothing", async () => {
+    const cluster = await Cluster.open();
+    await cluster.reportLog({ database: { ...database, engine: "mysql" }, obstacle: "no programs", log: { kind: "off" } });
+    expect([cluster.row?.terms, cluster.findings]).toEqual([null, []]);
+  });
+
+  it("of MariaDB starts with its binary log, also before it has data, while a policy asks for that", async () => {
+    const cluster = await Cluster.open(applicationOf("shop").replace('["run"]', '["mariadbd"]'));
+    const needsLog = () =>
+      [...cluster.world.all(placements)].some(({ row }) => renderAssignment(cluster.world, row)?.needsBinaryLog);
+    expect(needsLog()).toBe(false);
+    cluster.receipt("a1", "ReportDatabase", id, { isGone: true });
+    await cluster.pass();
+    expect(needsLog()).toBe(true);
+    await cluster.find("a1");
+    await cluster.reportLog({ database: { ...database, engine: "mariadb" } });
+    expect(needsLog()).toBe(true);
+    await cluster.configure({ ...policy, restore_window: false });
+    expect(needsLog()).toBe(false);
   });
 
   it("is in no view of an older agent", async () => {

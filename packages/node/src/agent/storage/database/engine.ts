@@ -8,6 +8,8 @@ export interface Engine {
   recognise(folder: string): Promise<Omit<Database, "path"> | null>;
   /** Why its own programs cannot copy this server, with the remedy, or null. It rejects while the server does not answer. */
   findObstacle(server: Server): Promise<string | null>;
+  /** Why the log cannot be copied although base backups can be made, with the remedy, or null. */
+  findLogObstacle?(server: Server): Promise<string | null>;
   /** Makes a base backup without a pause. The backup holds all of the log that it needs to start. */
   backUp(server: Server, target: BackupTarget): Promise<void>;
   /**

@@ -13,6 +13,7 @@ import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { roomIn } from "../backup/disk-space-guard.ts";
+import type { Server } from "./engine.ts";
 import { removeLogFolders } from "./log-folders.ts";
 import { chooseRetainedBytesMax } from "./log/bound.ts";
 import { LogCopy } from "./log/copy.ts";
@@ -177,8 +178,13 @@ export class DatabaseWatch {
     if (known !== undefined && isSameTask && performance.now() < this.#searchDueAt) return known;
     const places = await listPlaces(this.#mounts);
     this.isEmpty = places.length === 0;
-    const found = await findServer(this.#ports, places, signal);
-    if (found === null) throw new Error("the database's server does not answer");
+    const answering = await findServer(this.#ports, places, signal);
+    if (answering === null) throw new Error("the database's server does not answer");
+    const findLogObstacle = async (server: Server) => (await answering.engine.findLogObstacle?.(server)) ?? null;
+    const found = {
+      ...answering,
+      obstacle: answering.obstacle ?? (await useServer(this.#ports, answering, signal, findLogObstacle)),
+    };
     // Another node may have written to the log since the last instance here.
     if (known !== undefined && !isSameTask) this.#aimCopy();
     this.#found = found;

@@ -17,7 +17,7 @@ import { appendNote, logName } from "../runtime/log-format.ts";
 import { fillCommand, fillText } from "../runtime/references.ts";
 import type { Inputs, NodeAssignment, Task } from "../runtime/runtime.ts";
 import type { SecretOutage, WorkPorts } from "../tasks/ports.ts";
-import { artifactsForStart } from "../tasks/view.ts";
+import { artifactsForStart, placementsOf } from "../tasks/view.ts";
 import { PortClaims } from "./addresses.ts";
 import { commandInputs } from "./command-secrets.ts";
 import { ownVariables } from "./environment.ts";
@@ -168,9 +168,10 @@ export class Resources {
       files.push({ path, source, mode });
     }
     const { userData, tpmKey } = task.template.vm ?? {};
+    const added = await this.#prepareBinaryLog(task);
     const inputs = {
-      environment: this.#newEnvironment(task, secrets.read),
-      files,
+      environment: { ...added?.environment, ...this.#newEnvironment(task, secrets.read) },
+      files: [...files, ...(added?.files ?? [])],
       userData: userData && withSecrets(fillText(task, userData), task.tenant, secrets.read),
       tpmKey: tpmKey && withSecrets(tpmKey, task.tenant, secrets.read),
       ...commandInputs(task, secrets.read),
@@ -240,6 +241,13 @@ export class Resources {
 
   async deleteVolume(id: string, storage: Storage): Promise<void> {
     await deleteVolume(this.#sources, id, storage);
+  }
+
+  /** The view decides, because the policy may have changed since the task was stored. */
+  async #prepareBinaryLog(task: Task): Promise<Pick<Inputs, "environment" | "files"> | undefined> {
+    const assignment = placementsOf(this.#sources.view()).get(task.id) ?? task;
+    if (assignment.wanted === "ended" || assignment.needsBinaryLog !== true) return undefined;
+    return (await import("../../storage/database/mariadb/start-options.ts")).prepareBinaryLog(task);
   }
 
   /** A file with a secret is in memory. */

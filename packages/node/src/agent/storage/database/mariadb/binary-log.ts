@@ -1,0 +1,163 @@
+/**
+ * Reads the binary log of a running server, and bounds it. A log that the user has turned on is only read: its replicas and its settings
+ * decide how long it is kept. Aether's own log is known by its name (start-options.ts).
+ */
+import { hash, randomUUID } from "node:crypto";
+import { readdir } from "node:fs/promises";
+import type { LogChanges, LogRange, Server } from "../engine.ts";
+import { readBytes, withFile } from "../postgresql/data-folder.ts";
+import { baseOf, followWithoutGap, headOf, listSiblings, numberOf, parsePosition, type LogPosition } from "./log-files.ts";
+import { readOutput, restartCommand, runSql } from "./programs.ts";
+import { ownLogName } from "./start-options.ts";
+
+interface LogStatus extends LogPosition {
+  /** A power cut leaves the log and the tables with the same transactions. */
+  readonly isDurable: boolean;
+  /** The server's own limit of the log's size. Null before MariaDB 11.4. */
+  readonly boundBytes: number | null;
+  readonly expirySeconds: number;
+}
+
+interface LogFile {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** A replay needs the first events of a file, also if it begins in the middle. So a piece has them as a file of their own. */
+const headBytes = 2_048;
+/** It changes whenever the server is seen without a log, and so ends each cursor from before: writes have passed that log by. */
+const offNote = ".aether-log-was-off";
+/** The server sets this bit of the first event while it writes the file. It stays after a crash. */
+const inUseAt = 21;
+const digestedBytes = 4_096;
+/** Before 11.4 the server can bound its log only by age. That counts while the agent is dead. */
+const expirySecondsWithoutBound = 86_400;
+
+const statusSql = `
+  SELECT @@log_bin_basename LIKE CONCAT(@@datadir, '%') AND @@log_bin_basename NOT LIKE CONCAT(@@datadir, '%/%'), @@encrypt_binlog,
+    @@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit IN (1, 3), @@binlog_expire_logs_seconds,
+    (SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_VARIABLES WHERE VARIABLE_NAME = 'max_binlog_total_size');
+  SHOW MASTER STATUS;`;
+
+export async function findLogObstacle(server: Server): Promise<string | null> {
+  const status = await readStatus(server);
+  return "obstacle" in status ? status.obstacle : null;
+}
+
+export async function readLog(server: Server, cursor: string | null, retainedBytesMax: number): Promise<LogChanges> {
+  const at = Date.now();
+  const status = await readStatus(server);
+  if ("obstacle" in status) throw new Error(status.obstacle);
+  const files = await keepWithinBound(server, status, retainedBytesMax);
+  const start = cursor === null ? null : await findStart(server, cursor, files, status);
+  const ranges = listRanges(server, files, start ?? status);
+  const next = `${status.file} ${status.offset} ${await digestBefore(server, status)}`;
+  return { link: { kind: start === null ? "begins" : "continues" }, ranges, cursor: next, at };
+}
+
+export async function releaseLog(server: Server, cursor: string): Promise<void> {
+  const stored = parsePosition(...cursor.split(" "));
+  if (stored === null || baseOf(stored.file) !== ownLogName) return;
+  const [oldest] = listSiblings(await readdir(server.folder.onNode), stored.file);
+  // A restore may have replaced the log since, and its numbers begin again.
+  const isSameLog = cursor.endsWith(` ${await digestBefore(server, stored)}`);
+  if (oldest !== stored.file && isSameLog) await runSql(server, `PURGE BINARY LOGS TO '${stored.file}';`);
+}
+
+/** The server writes its log until its next start. Meanwhile it removes each file when it has filled the next one. */
+export async function stopKeepingLog(server: Server): Promise<void> {
+  if (!(await readdir(server.folder.onNode)).includes(`${ownLogName}.index`)) return;
+  const status = await readStatus(server);
+  if (!("obstacle" in status) && baseOf(status.file) === ownLogName)
+    await runSql(server, "SET GLOBAL binlog_expire_logs_seconds = 1; RESET MASTER;");
+}
+
+async function readStatus(server: Server): Promise<LogStatus | { readonly obstacle: string }> {
+  const [[isInDataFolder, isEncrypted, isDurable, expirySeconds, bound] = [], status] = await runSql(server, statusSql);
+  if (status === undefined) {
+    await noteLogOff(server);
+    const restart = restartCommand(server);
+    return {
+      obstacle: `its binary log is off; the next start turns it on, unless the server's own options prevent that: ${restart}`,
+    };
+  }
+  const [file, offset, ...filters] = status;
+  const position = parsePosition(file, offset);
+  if (position === null || isInDataFolder !== "1")
+    return { obstacle: "its binary log is not in plain files of the data folder; give log_bin a name without a folder" };
+  if (isEncrypted === "1") return { obstacle: "its binary log is encrypted, which hides its times; turn encrypt_binlog off" };
+  if (filters.join("") !== "")
+    return { obstacle: "its binary log leaves databases out; remove binlog_do_db and binlog_ignore_db" };
+  const boundBytes = bound === "NULL" ? null : Number(bound);
+  return { ...position, isDurable: isDurable === "1", boundBytes, expirySeconds: Number(expirySeconds) };
+}
+
+/** A server without a log purges none, so the files of Aether's own log go too. */
+async function noteLogOff(server: Server): Promise<void> {
+  const { folder, exec } = server;
+  if (!(await readdir(folder.onNode)).some((name) => name.endsWith(".index"))) return;
+  const execution = await exec(["sh", "-c", `cd "$0" && cat >${offNote} && rm -f ${ownLogName}.*`, folder.inside]);
+  execution.stdin.end(randomUUID());
+  await readOutput(server, execution);
+}
+
+/** It resolves with the files that stay. The last one ends with the last commit, although the server may have written more. */
+async function keepWithinBound(server: Server, status: LogStatus, bytesMax: number): Promise<readonly LogFile[]> {
+  const files: LogFile[] = [];
+  for (const name of listSiblings(await readdir(server.folder.onNode), status.file)) {
+    if (numberOf(name) >= numberOf(status.file)) break;
+    const bytes = await withFile(server.folder.onNode, name, async (file) => (await file.stat()).size);
+    if (bytes !== undefined) files.push({ name, bytes });
+  }
+  files.push({ name: status.file, bytes: status.offset });
+  if (baseOf(status.file) !== ownLogName) return files;
+
+  const kept = [...files];
+  while (kept.length > 1 && kept.reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax) kept.shift();
+  const statements = kept.length < files.length ? [`PURGE BINARY LOGS TO '${kept[0]?.name}';`] : [];
+  if (status.boundBytes !== null && status.boundBytes !== bytesMax)
+    statements.push(`SET GLOBAL max_binlog_total_size = ${bytesMax};`);
+  if (status.expirySeconds !== expirySecondsWithoutBound)
+    statements.push(`SET GLOBAL binlog_expire_logs_seconds = ${expirySecondsWithoutBound};`);
+  if (statements.length > 0) await runSql(server, statements.join("\n"));
+  return kept;
+}
+
+/** Null if the present log does not lead on from the cursor. The names of files repeat after a restore, so the bytes decide. */
+async function findStart(
+  server: Server,
+  cursor: string,
+  files: readonly LogFile[],
+  status: LogStatus,
+): Promise<LogPosition | null> {
+  const start = parsePosition(...cursor.split(" "));
+  if (start === null || baseOf(start.file) !== baseOf(status.file)) return null;
+  const names = files.map(({ name }) => name).filter((name) => numberOf(name) >= numberOf(start.file));
+  if (!followWithoutGap(names, start.file) || !cursor.endsWith(` ${await digestBefore(server, start)}`)) return null;
+  // After a crash, a server that does not sync both may have transactions in its tables that its log lacks, or the reverse.
+  for (const name of status.isDurable ? [] : names.slice(0, -1))
+    if ((await readBytes(server.folder.onNode, name, inUseAt, 1))?.[0] !== 0) return null;
+  return start;
+}
+
+function listRanges({ folder }: Server, files: readonly LogFile[], start: LogPosition): readonly LogRange[] {
+  const unread = files.filter(({ name }) => numberOf(name) >= numberOf(start.file));
+  if (unread.length === 1 && unread[0]?.bytes === start.offset) return [];
+  return unread.flatMap(({ name, bytes }) => {
+    const path = `${folder.onNode}/${name}`;
+    if (name !== start.file) return [{ name, path, from: 0, to: bytes }];
+    // A crash adds nothing to a file. Its last byte goes again, because a replay takes an absent file for a lost one.
+    const from = Math.min(start.offset, bytes - 1);
+    return [
+      { name: headOf(name), path, from: 0, to: Math.min(bytes, headBytes) },
+      { name, path, from, to: bytes },
+    ];
+  });
+}
+
+async function digestBefore({ folder }: Server, { file, offset }: LogPosition): Promise<string> {
+  const from = Math.max(inUseAt + 1, offset - digestedBytes);
+  const bytes = await readBytes(folder.onNode, file, from, Math.max(0, offset - from));
+  const note = await readBytes(folder.onNode, offNote, 0, 64);
+  return hash("sha256", Buffer.concat([note, bytes].filter((each) => each !== undefined))).slice(0, 16);
+}

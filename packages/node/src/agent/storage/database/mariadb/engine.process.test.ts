@@ -1,0 +1,222 @@
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { beforeEach, describe, expect, it } from "vitest";
+import { mariadb } from "./engine.ts";
+import { Archive } from "./testing/archive.ts";
+import { hasMariadb, rootPassword, type TestMariadb } from "./testing/mariadb.ts";
+
+const table = "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY, note LONGTEXT);";
+const insert = (id: number, note = "''"): string => `INSERT INTO shop.orders VALUES (${id}, ${note});`;
+const readIds = (server: TestMariadb): Promise<string> => server.sql("SELECT GROUP_CONCAT(id ORDER BY id) FROM shop.orders");
+const listLogFiles = ({ folder }: TestMariadb): string[] => readdirSync(folder).filter((name) => /-bin\.\d+$/.test(name));
+const end = { kind: "end" } as const;
+
+/** Resolves with the time at which the next second begins, once it has. */
+async function nextSecond(): Promise<number> {
+  const at = Math.floor(Date.now() / 1_000 + 1) * 1_000;
+  await sleep(at - Date.now() + 10);
+  return at;
+}
+
+describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
+  beforeEach(({ skip }) => skip(!hasMariadb(major)));
+
+  it("returns to a second with whole transactions, from a backup under writes, without root's password", async () => {
+    const settings = ["default-time-zone = +05:30", "innodb-page-size = 8k", "lower-case-table-names = 1"];
+    const archive = await Archive.start({ major, settings });
+    const { source } = archive;
+    expect(await mariadb.recognise(source.folder)).toEqual({
+      engine: "mariadb",
+      version: expect.stringMatching(`^${major}\\.\\d+$`),
+    });
+    expect(await mariadb.recognise(join(source.folder, "mysql"))).toBeNull();
+    expect(await mariadb.findObstacle(source.server)).toBeNull();
+    writeFileSync(join(source.folder, ".my-healthcheck.cnf"), "[mariadb-client]\n");
+    await source.sql(`${table} CREATE TABLE shop.cache (id INT) ENGINE=MEMORY; INSERT INTO shop.cache VALUES (1);`);
+    await source.sql(`CREATE TABLE shop.ticks (id SERIAL); ${insert(1, "REPEAT('x', 9000)")}`);
+    expect(await archive.copyLog()).toBe("begins");
+
+    const ticking = source.sql("INSERT INTO shop.ticks VALUES (); DO SLEEP(0.01);".repeat(200));
+    await archive.backUp();
+    await ticking;
+    await source.sql(`INSERT INTO SHOP.Orders VALUES (2, ''); CREATE TABLE SHOP.Later (id INT); FLUSH BINARY LOGS;`);
+    expect(await archive.copyLog()).toBe("continues");
+    // This transaction begins before the second, and ends after it.
+    const long = source.sql(`BEGIN; ${insert(4)} DO SLEEP(3); ${insert(5)} COMMIT;`);
+    await source.sql(`UPDATE shop.cache SET id = 2; ${insert(3)}`);
+    const at = await nextSecond();
+    await long;
+    await source.sql("DELETE FROM shop.orders WHERE id < 5");
+    await archive.copyLog();
+
+    const before = await archive.restore({ kind: "time", at: at + 999 });
+    expect(await readIds(before)).toBe("1,2,3");
+    expect(await before.sql("SELECT COUNT(*) FROM shop.ticks; SELECT COUNT(*) FROM shop.later")).toBe("200\n0");
+    expect(readFileSync(join(before.folder, ".my-healthcheck.cnf"), "utf8")).toBe("[mariadb-client]\n");
+    expect(await mariadb.recognise(before.folder)).toEqual(await mariadb.recognise(source.folder));
+    expect(await mariadb.findObstacle(before.server)).toBeNull();
+    expect(await before.sql("SHOW DATABASES")).toBe(await source.sql("SHOW DATABASES"));
+    expect(before.log).not.toContain("ERROR");
+    expect(await readIds(await archive.restore(end))).toBe("5");
+    expect(await readIds(await archive.restore(null))).toBe("1");
+
+    // The restored server's files have the same names, and soon more bytes.
+    await before.sql(`FLUSH BINARY LOGS; ${insert(6, "REPEAT('x', 9000)")}`);
+    expect((await mariadb.readLog(before.server, archive.cursor, 2 ** 30)).link.kind).toBe("begins");
+  });
+
+  it("replays accounts, roles, triggers, events and tables of all engines, across a restart and a crash", async () => {
+    const archive = await Archive.start({ major, settings: ["event-scheduler = ON"] });
+    const { source } = archive;
+    await source.sql(`${table} CREATE ROLE clerk;`);
+    await archive.copyLog();
+    await archive.backUp();
+    await source.stop("SIGKILL");
+    await source.start();
+    await source.sql("CREATE USER app@localhost; GRANT ALL ON shop.* TO app@localhost; GRANT clerk TO app@localhost;");
+    const ofApplication = `USE shop; CREATE TABLE audit (id INT) ENGINE=MyISAM;
+      CREATE FUNCTION twice(n INT) RETURNS INT RETURN 2 * n;
+      CREATE TRIGGER noted AFTER INSERT ON orders FOR EACH ROW INSERT INTO audit VALUES (twice(NEW.id));
+      CREATE EVENT nightly ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DELETE FROM orders; ${insert(1)}`;
+    await source.sql(ofApplication, "app");
+    await source.stop();
+    await source.start();
+    await source.sql(insert(2));
+    await source.stop("SIGKILL");
+    appendFileSync(join(source.folder, listLogFiles(source).at(-1) ?? ""), "half of an event, as a power cut leaves it");
+    await source.start();
+    await source.sql(`${insert(3)} INSERT INTO shop.audit VALUES (7);`);
+    expect(await archive.copyLog()).toBe("continues");
+
+    const restored = await archive.restore(end);
+    const all = `SELECT id FROM shop.orders; SELECT id FROM shop.audit; SELECT * FROM mysql.roles_mapping ORDER BY User;
+      SELECT name, definer, status FROM mysql.event; SELECT User, Host FROM mysql.user ORDER BY 1, 2; SELECT @@gtid_slave_pos;`;
+    expect(await restored.sql(all)).toBe(await source.sql(all));
+    expect(await readIds(restored)).toBe("1,2,3");
+  });
+
+  it("fails a replay that lacks a part of the log, or that the server cannot apply", async () => {
+    const archive = await Archive.start({ major });
+    const { source } = archive;
+    await source.sql(table);
+    await archive.copyLog();
+    await archive.backUp();
+    const rotate = "FLUSH BINARY LOGS;";
+    for (const [id, after] of ["", "", rotate, rotate, ""].entries()) {
+      await source.sql(`${insert(id, "REPEAT('x', 2000)")} ${after}`);
+      await archive.copyLog();
+    }
+    const withoutFile = archive.pieces.map((piece) => piece.filter(({ name }) => name !== "aether-bin.000002"));
+    for (const pieces of [archive.pieces.toSpliced(1, 1), archive.pieces.toSpliced(2, 1), withoutFile])
+      await expect(archive.restore(end, pieces)).rejects.toThrow("a part of the binary log is missing at aether-bin.000001");
+
+    await source.sql(`SET sql_log_bin = 0; ${insert(9)} SET sql_log_bin = 1; DELETE FROM shop.orders WHERE id = 9;`);
+    await archive.copyLog();
+    await expect(archive.restore(end)).rejects.toThrow(/could not be replayed.*Can't find record in 'orders'/);
+  });
+
+  it("purges only what is stored, keeps its bound without a repository, and sees each gap", async () => {
+    const archive = await Archive.start({ major, environment: { AETHER_WORKLOAD: "shop-db" } });
+    const { source } = archive;
+    const fill = (id: number): Promise<string> =>
+      source.sql(`${insert(id, "REPEAT('x', 400000)")} FLUSH BINARY LOGS; DO SLEEP(1.2);`);
+    await source.sql(table);
+    await archive.copyLog();
+    await fill(1);
+    await fill(2);
+    expect(await archive.copyLog({ bound: 2 ** 20, isStored: false })).toBe("continues");
+    expect(listLogFiles(source)).toHaveLength(3);
+    await fill(3);
+    expect(await archive.copyLog({ bound: 2 ** 20, isStored: false })).toBe("begins");
+    expect(listLogFiles(source)).not.toContain("aether-bin.000001");
+    const limit = major === "10" ? "@@binlog_expire_logs_seconds = 86400" : "@@max_binlog_total_size = 1048576";
+    expect(await source.sql(`SELECT ${limit}`)).toBe("1");
+    await archive.copyLog();
+    expect(listLogFiles(source)).toEqual(["aether-bin.000004"]);
+
+    // The volume goes back to a snapshot.
+    await source.stop();
+    cpSync(source.folder, join(source.home, "snapshot"), { recursive: true });
+    await source.start();
+    await source.sql(insert(4));
+    expect(await archive.copyLog()).toBe("continues");
+    await source.stop();
+    rmSync(source.folder, { recursive: true });
+    cpSync(join(source.home, "snapshot"), source.folder, { recursive: true });
+    source.give(source.folder);
+    await source.start();
+    await source.sql(insert(5, "REPEAT('x', 1000)"));
+    expect(await archive.copyLog()).toBe("begins");
+
+    await source.stop();
+    await source.start({ withLog: false });
+    await expect(archive.copyLog()).rejects.toThrow(/binary log is off.*aether workload restart shop-db$/);
+    await source.stop();
+    await source.start();
+    expect(await archive.copyLog()).toBe("begins");
+
+    await fill(6);
+    await mariadb.stopKeepingLog(source.server);
+    expect(listLogFiles(source)).toEqual(["aether-bin.000001"]);
+  });
+
+  it("leaves a user's own log alone, and does not trust it after a crash unless it is synced", async () => {
+    const archive = await Archive.start({
+      major,
+      settings: ["log-bin = mine-bin", "sync-binlog = 0", "binlog-format = STATEMENT"],
+    });
+    const { source } = archive;
+    await source.sql(table);
+    await archive.copyLog();
+    await archive.backUp();
+    await source.sql(`${insert(1)} FLUSH BINARY LOGS; ${insert(2)}`);
+    await source.stop();
+    await source.start();
+    expect(await archive.copyLog({ bound: 1 })).toBe("continues");
+    await mariadb.stopKeepingLog(source.server);
+    expect(listLogFiles(source)).toEqual(["mine-bin.000001", "mine-bin.000002", "mine-bin.000003"]);
+    expect(await source.sql("SELECT @@sync_binlog, @@binlog_format, @@expire_logs_days")).toMatch(/^0\tSTATEMENT\t10\b/);
+    expect(await readIds(await archive.restore(end))).toBe("1,2");
+
+    await source.stop("SIGKILL");
+    await source.start();
+    expect(await archive.copyLog()).toBe("begins");
+
+    await source.stop();
+    await source.start({ options: ["--skip-log-bin"] });
+    expect(await mariadb.findLogObstacle?.(source.server)).toContain("binary log is off");
+    await source.stop();
+    await source.start();
+    expect(await archive.copyLog()).toBe("begins");
+  });
+
+  it("says what hinders it, and makes base backups while the log is off", async () => {
+    const archive = await Archive.start({ major, environment: { MYSQL_ROOT_PASSWORD: rootPassword } }, { withLog: false });
+    const { source } = archive;
+    const { server } = source;
+    expect(await mariadb.findObstacle(server)).toBeNull();
+    expect(await mariadb.findObstacle({ ...server, environment: {} })).toContain("no known login");
+    writeFileSync(join(source.home, "secret"), `${rootPassword}\n`);
+    const exec = (command: readonly string[]) =>
+      source.exec(command, { MARIADB_ROOT_PASSWORD_FILE: join(source.home, "secret") });
+    expect(await mariadb.findObstacle({ ...server, environment: {}, exec })).toBeNull();
+    const elsewhere = { ...server, folder: { onNode: source.home, inside: source.home } };
+    await expect(mariadb.findObstacle(elsewhere)).rejects.toThrow("has another data folder");
+
+    await source.sql(`${table} ${insert(1)}`);
+    await archive.backUp();
+    expect(await readIds(await archive.restore(null))).toBe("1");
+    await expect(archive.restore(end)).rejects.toThrow("made while the binary log was off");
+
+    await source.sql("CHANGE MASTER TO MASTER_HOST = 'none'");
+    expect(await mariadb.findObstacle(server)).toContain("it is a replica");
+    await source.stop();
+    await expect(mariadb.findObstacle(server)).rejects.toThrow("Can't connect");
+    await expect(archive.backUp()).rejects.toThrow("Can't connect");
+    await source.start({ options: ["--skip-networking"] });
+    await expect(mariadb.findObstacle(server)).rejects.toThrow("still setting the database up");
+    expect(await source.sql("SELECT COUNT(*) FROM mysql.user WHERE User = 'mysql'")).toBe("0");
+    expect(existsSync(join(source.folder, "aether-bin.index"))).toBe(true);
+  });
+});
