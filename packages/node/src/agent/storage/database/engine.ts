@@ -23,8 +23,11 @@ export interface Engine {
   stopKeepingLog(server: Server): Promise<void>;
   /** Resolves with why the server has refused, or null. It rejects if that is not known. The password reaches no command line and no log. */
   setPassword?(server: Server, users: readonly string[], password: string): Promise<string | null>;
-  /** Turns a downloaded base backup into data that the service can start on. With `log` it first replays that. */
-  prepare(stage: Stage, log: FetchedLog | null): Promise<void>;
+  /**
+   * Turns a downloaded base backup into data that the service can start on. With `log` it first replays that. `forkedAt` is the moment that
+   * the data will have, if it comes from the log that goes on in this volume.
+   */
+  prepare(stage: Stage, log: FetchedLog | null, forkedAt?: number): Promise<void>;
 }
 
 /** The files of the log, with holes where no piece has a range. An engine may change them. */
@@ -85,9 +88,13 @@ export interface LogChanges {
 export interface BackupTarget {
   /**
    * Reads the live files of the volume, without those that `excluded` names below the data folder. `finish` then ends the backup, and
-   * writes into `folder` the files that are to be laid over the data folder.
+   * writes into `folder` the files that are to be laid over the data folder. Until then `keepUp` is called every few seconds, to write some early.
    */
-  storeLiveFiles(excluded: readonly string[], finish: (folder: string) => Promise<void>): Promise<void>;
+  storeLiveFiles(
+    excluded: readonly string[],
+    finish: (folder: string) => Promise<void>,
+    keepUp?: (folder: string) => Promise<void>,
+  ): Promise<void>;
   /** Stores one stream, which `prepare` finds in the data folder under that name. It is discarded unless `exited` resolves with 0. */
   storeStream(name: string, stream: Readable, exited: Promise<number>): Promise<void>;
 }

@@ -32,6 +32,9 @@ export function withFile<T>(folder: string, path: string, work: (file: FileHandl
 export const withFolder = <T>(folder: string, steps: readonly string[], work: (found: OpenFolder) => Promise<T>): Promise<T> =>
   OpenFolder.use(`${folder}/.`, (top) => top.below(steps, false, work));
 
+/** For calls that take no descriptor. It leads to this very file, whatever has its name by now. */
+export const pathOf = ({ fd }: FileHandle): string => `/proc/self/fd/${fd}`;
+
 /** Fewer bytes if the file ends before. */
 export function readBytes(folder: string, path: string, from: number, bytes: number): Promise<Buffer | undefined> {
   return withFile(folder, path, async (file) => {

@@ -1,17 +1,10 @@
 /** PostgreSQL 13 and later (docs/internals/storage/databases.md#postgresql). */
 import type { Engine } from "../engine.ts";
+import { backUp } from "./base-backup.ts";
 import { recognise } from "./data-folder.ts";
+import { readLog, releaseLog, stopKeepingLog } from "./log.ts";
+import { findObstacle } from "./obstacles.ts";
 import { setPassword } from "./password.ts";
+import { prepare } from "./prepare.ts";
 
-const notYet = () => Promise.reject(new Error("this agent cannot copy PostgreSQL"));
-
-export const postgresql: Engine = {
-  recognise,
-  setPassword,
-  findObstacle: async () => "this agent cannot copy PostgreSQL",
-  backUp: notYet,
-  readLog: notYet,
-  releaseLog: notYet,
-  stopKeepingLog: notYet,
-  prepare: notYet,
-};
+export const postgresql: Engine = { recognise, findObstacle, backUp, readLog, releaseLog, stopKeepingLog, setPassword, prepare };

@@ -1,0 +1,176 @@
+/**
+ * Replays the log on a downloaded base backup, and leaves a cleanly stopped database on a new timeline. All settings of the replay are on its
+ * command line, so none stays in the data.
+ *
+ * PostgreSQL takes a damaged record for the end of its log. So a replay to a time names the record that it must reach, and the end of any
+ * other is compared with the end of the files.
+ */
+import { appendFile, open, readdir, symlink, truncate, unlink } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { createInterface } from "node:readline";
+import { embed } from "@aether/core/internal/kernel/programs/embed";
+import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
+import { ifErrno, setAccess, type OpenFolder } from "../../../workloads/runtime/container/filling/open-folder.ts";
+import type { Engine, FetchedLog, Stage } from "../engine.ts";
+import { backupEndFile } from "./base-backup.ts";
+import { pathOf, readText, withFile, withFolder } from "./data-folder.ts";
+import { awaitEnd, explainEnd } from "./programs.ts";
+import { createSlotSql } from "./slot.ts";
+import { damaged, findLastCommit } from "./stop-point.ts";
+import * as wal from "./wal.ts";
+
+/** What pg_wal holds for the replay. */
+interface Log {
+  readonly segmentBytes: number;
+  readonly segments: readonly string[];
+  /** The newest. */
+  readonly timeline: number;
+  readonly backupEnd: number;
+  /** Of the pieces, or of the base backup if that is later. */
+  readonly end: number;
+}
+
+const script = embed(import.meta.url, "./replay.sh");
+
+/** The image's shell runs beside the agent and may replace a folder by a link, so the agent holds the data folder by its descriptor. */
+export const prepare: Engine["prepare"] = (stage, fetched, forkedAt) => {
+  const steps = stage.database.path.split("/").filter((name) => name !== "");
+  return withFolder(join(stage.folder.onNode, ...steps.map(() => "..")), steps, ({ handle }) => {
+    const folder = { ...stage.folder, onNode: `/proc/self/fd/${handle.fd}` };
+    return prepareHeld({ ...stage, folder }, fetched, forkedAt);
+  });
+};
+
+async function prepareHeld(stage: Stage, fetched: FetchedLog | null, forkedAt: number | undefined): Promise<void> {
+  const folder = stage.folder.onNode;
+  const log = await withFolder(folder, [wal.walFolder], (into) => gatherLog(folder, into, fetched));
+  const target = await chooseTarget(stage, log, fetched?.target ?? { kind: "end" });
+  await replay(stage, log, target);
+
+  const timeline = log.timeline + 1;
+  const reached = (await wal.readHistory(folder, timeline)).ancestors.at(-1)?.to ?? 0;
+  if (target.length === 0 && reached < log.end) {
+    const place = `${wal.formatLsn(reached)}, before its end at ${wal.formatLsn(log.end)}`;
+    throw new Error(`${damaged}: its replay has stopped at ${place}`);
+  }
+  const note = wal.formatRestoreNote(forkedAt);
+  await withFile(folder, `${wal.walFolder}/${wal.historyName(timeline)}`, (file) =>
+    appendFile(pathOf(file), note, { flush: true }),
+  );
+  await withFolder(folder, [wal.walFolder], async (left) => {
+    for (const name of log.segments) if ((await left.inspect(name))?.isSymbolicLink()) await unlink(left.at(name));
+  });
+  for (const name of [backupEndFile, "backup_label.old"]) await unlink(join(folder, name)).catch(ifErrno("ENOENT"));
+}
+
+/**
+ * Links the fetched segments into pg_wal, where copies would take of the volume's size. The base backup's own segments stay: they are whole,
+ * whereas the first fetched one may lack its beginning.
+ */
+async function gatherLog(dataFolder: string, into: OpenFolder, fetched: FetchedLog | null): Promise<Log> {
+  const listSegments = async () => (await readdir(into.at("."))).filter((name) => wal.segmentPattern.test(name)).toSorted();
+  const [first] = await listSegments();
+  const noted = await readText(dataFolder, backupEndFile);
+  if (first === undefined || noted === undefined) throw new Error("the data is no base backup of PostgreSQL");
+  const segmentBytes = wal.parseSegmentBytes((await into.inspect(first))?.size);
+  const backupEnd = wal.parseLsn(noted.trim());
+
+  let end = backupEnd;
+  const { onNode = "", folder = "" } = fetched ?? {};
+  for (const name of fetched === null ? [] : (await readdir(onNode)).toSorted()) {
+    const isNew = (await into.inspect(name)) === undefined;
+    if (wal.historyPattern.test(name) && isNew) {
+      await using copy = await open(into.at(name), "wx");
+      await copy.writeFile((await readText(onNode, name)) ?? "", "latin1");
+      await setAccess(copy, await into.handle.stat(), 0o600);
+    }
+    if (!wal.segmentPattern.test(name)) continue;
+    await withFile(onNode, name, async (file) => {
+      // The names are sorted by their timelines first, so the last one ends the newest.
+      end = Math.max(backupEnd, wal.startOf(name, segmentBytes) + (await file.stat()).size);
+      await truncate(pathOf(file), segmentBytes);
+    });
+    if (isNew) await symlink(`${folder}/${name}`, into.at(name));
+  }
+  const segments = await listSegments();
+  return { segmentBytes, segments, timeline: wal.timelineOf(segments.at(-1) ?? first), backupEnd, end };
+}
+
+/** The settings that stop the replay. None: it goes to the end. */
+async function chooseTarget(stage: Stage, log: Log, target: ReplayTarget): Promise<readonly string[]> {
+  if (target.kind === "end") return [];
+  stage.reportStep("finding that time in the database's log");
+  const { ancestors } = await wal.readHistory(stage.folder.onNode, log.timeline);
+  const all = [...ancestors, { timeline: log.timeline, from: ancestors.at(-1)?.to ?? 0, to: log.end }];
+  const stretches = all.map((stretch) => ({ ...stretch, from: Math.max(stretch.from, log.backupEnd) }));
+  const last = await findLastCommit(stage, stretches, log.segmentBytes, target.at);
+  return [last === undefined ? "recovery_target=immediate" : `recovery_target_lsn=${wal.formatLsn(last)}`];
+}
+
+async function replay(stage: Stage, log: Log, target: readonly string[]): Promise<void> {
+  const { folder, database } = stage;
+  const settings = [...(await listServiceSettings(stage)), ...listReplaySettings(stage, log, target)];
+  const options = settings.flatMap((setting) => ["-c", setting]);
+  stage.reportStep("replaying the database's log");
+  const execution = await stage.exec(["sh", "-c", script, "sh", folder.inside, database.version, ...options]);
+  // The slot keeps the new timeline from its start, so the log's copy goes on without a gap. A line break ends a statement in this mode.
+  execution.stdin.end(`${createSlotSql}\n`);
+  execution.stdout.resume();
+  const numbers = new Map(log.segments.map((name, at) => [name, at + 1]));
+  createInterface({ input: execution.stderr }).on("line", (line) => {
+    if (numbers.has(line))
+      stage.reportStep(`replaying the database's log: ${Math.floor((10 * (numbers.get(line) ?? 0)) / numbers.size) * 10}%`);
+  });
+  const ended = await awaitEnd(execution, stage.signal);
+  if (ended.code === 0) return;
+  const isCut = /recovery ended before|WAL ends before|could not locate required checkpoint/.test(ended.complaints);
+  throw new Error(`${isCut ? damaged : "PostgreSQL cannot replay its log"}: ${explainEnd(ended)}`);
+}
+
+/** These come last, and so replace those of the service. */
+function listReplaySettings({ folder }: Stage, { timeline }: Log, target: readonly string[]): readonly string[] {
+  const unset = ["", "_lsn", "_name", "_time", "_xid"].map((ending) => `recovery_target${ending}=`);
+  return [
+    // A configuration outside the data names the folder of the running instance.
+    `data_directory=${folder.inside}`,
+    // The command finds nothing, so the server reads pg_wal. Its output is the progress.
+    "restore_command=echo %f >&2; exit 1",
+    ...unset,
+    ...target,
+    `recovery_target_timeline=${timeline}`,
+    "recovery_target_inclusive=on",
+    "recovery_target_action=promote",
+    "recovery_min_apply_delay=0",
+    "recovery_end_command=",
+    "archive_cleanup_command=",
+    "archive_mode=off",
+    // Only a hot standby needs as many connections and locks as the log's writer had. Prepared transactions need their places anyway.
+    "hot_standby=off",
+    "max_prepared_transactions=1024",
+    // The instance may be using its memory on the same node.
+    "shared_buffers=128MB",
+    "huge_pages=off",
+    "wal_recycle=off",
+    "synchronous_standby_names=",
+    "default_transaction_read_only=off",
+    "statement_timeout=0",
+    "search_path=pg_catalog",
+    "exit_on_error=on",
+    "lc_messages=C",
+    "log_destination=stderr",
+    "log_line_prefix=",
+  ];
+}
+
+/** An extension may be needed to read its own records. If a script starts the server, the server's note of its last start has the options. */
+async function listServiceSettings({ command, folder }: Stage): Promise<readonly string[]> {
+  const at = command.findIndex((word) => basename(word) === "postgres");
+  const isDirect = at !== -1 || command[0]?.startsWith("-") === true;
+  const noted = Array.from(
+    ((await readText(folder.onNode, "postmaster.opts")) ?? "").matchAll(/ "([^"]*)"/g),
+    ([, word = ""]) => word,
+  );
+  const words = isDirect ? command.slice(at + 1) : noted;
+  const settings = words.map((word, place) => (words[place - 1] === "-c" ? word : (/^-[-c](.*)/s.exec(word)?.[1] ?? "")));
+  return settings.filter((setting) => /^[\w.-]+=/.test(setting));
+}
