@@ -1,6 +1,7 @@
 /** Follows the jobs of a command to their end, and prints the result. */
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { clientOf } from "../../base/context/api.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { findFailure, followSets } from "./api.ts";
@@ -23,6 +24,9 @@ export async function carryOut(subject: Subject, what: string, work: Work): Prom
   if (failure !== undefined) throw (await work.explain?.(jobs, failure)) ?? failure;
   const pausedMs = Math.max(0, ...jobs.map(({ outcome }) => outcome.pausedMs ?? 0));
   if (pausedMs > 0) shell.err(`the writers were frozen for ${humanDuration(pausedMs)}\n`);
+  for (const { volume, outcome } of jobs)
+    if (outcome.databaseObstacle !== undefined)
+      shell.err(`note: the database in ${volume} was backed up as plain files: ${printable(outcome.databaseObstacle)}\n`);
   const result = await work.describe?.(jobs);
   if (result !== undefined) printResult(call, shell, result.json, result.words);
   shell.err(result?.notes ?? "");

@@ -333,6 +333,8 @@ export const Outcome = Schema.Struct({
   isSharedMissing: optional(Schema.Literal(true)),
   /** Of a backup: the repository is a folder on the file system of the volume, or of the agent's data. */
   isRepositoryLocal: optional(Schema.Literal(true)),
+  /** Why the backup of a volume with a database is no base backup. Feature level 9. */
+  databaseObstacle: optional(Fault),
   /** How long the instance was frozen. Feature level 9. */
   pausedMs: optional(Index),
   /** A file that keeps changing makes the pause long, or has failed the job. Feature level 9. */

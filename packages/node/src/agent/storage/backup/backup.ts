@@ -11,6 +11,7 @@ import { inFolder } from "../capture/tree.ts";
 import { noData, type Disk } from "../drivers/content.ts";
 import { FolderContent } from "../drivers/folder-content.ts";
 import { backUpInPasses } from "./backup-in-passes.ts";
+import { backUpDatabase, sparingDatabases } from "./databases.ts";
 import { hasFiles } from "./two-parts.ts";
 import { packSecrets } from "./data-secrets.ts";
 import { betweenHooks } from "./hooks.ts";
@@ -47,7 +48,7 @@ export async function backUp(job: Job): Promise<void> {
   if (scheduled === true && (await notes.values("began")).includes("empty"))
     await refuseOverEarlier(job, (await job.repositories.list()).all, volume);
   await prepareRepository(job, restic);
-  await readAndStore(job, driver, restic);
+  if (!(await backUpDatabase(job))) await readAndStore(await sparingDatabases(job), driver, restic);
   // The note says that the volume began empty. It has a backup of its own now, so the schedule need not wait any more.
   await notes.set("began", null);
 }

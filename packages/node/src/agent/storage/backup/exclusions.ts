@@ -12,9 +12,11 @@ type Tagged = Pick<Stored, "id" | "tags">;
 /** restic matches the patterns against absolute paths, so `top` must be free of links. A tag can hold no comma, hence the encoding. */
 export const exclusionWords = (top: string, folders: readonly string[]): readonly string[] =>
   folders.flatMap((folder, at) => [
-    `--exclude=${literalPattern(`${top}/${folder}`)}`,
+    skippingWord(top, folder),
     `--tag=exclude-${at}=${Buffer.from(folder).toString("base64url")}`,
   ]);
+
+export const skippingWord = (top: string, path: string): string => `--exclude=${literalPattern(`${top}/${path}`)}`;
 
 /** A repository may hold anything, so a path that leads out of the volume is dropped. */
 export function excludedIn({ tags }: Tagged): readonly string[] {

@@ -35,6 +35,13 @@ export interface VolumeAccess {
   readonly withRoom: (work: (signal: AbortSignal) => Promise<void>) => Promise<void>;
 }
 
+/** Writers that a backup pauses only if they may be changing what it captures. */
+export interface Spared {
+  readonly tasks: ReadonlySet<string>;
+  /** Whether anything that the backup captures in a pause has changed since that time. */
+  readonly hasChangedSince: (at: number) => Promise<boolean>;
+}
+
 /** It has the access to its own volume. */
 export interface Job extends Instances, VolumeAccess {
   readonly id: string;
@@ -63,6 +70,8 @@ export interface Job extends Instances, VolumeAccess {
   readonly writer: () => Task | undefined;
   /** All of them. Only an application's volume has several. */
   readonly writers: () => readonly Task[];
+  /** Of a backup: its writers that run a database. */
+  readonly spared?: Spared;
   readonly reportProgress: (progress: Progress) => void;
   /** Stores whether the `after` hook is still to run, so that the next agent runs it after a crash. */
   readonly oweHook: (isOwed: boolean) => Promise<void>;

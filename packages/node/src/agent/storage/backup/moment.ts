@@ -3,7 +3,10 @@
  *
  * The jobs of a set take each step together, on whatever nodes they are. The writers stay paused until the leader has heard that all volumes
  * are captured, so no volume has a write that follows from one which another volume lacks.
+ * A database is not paused. Its backup ends before the others pause, so that no other volume is older (base-backup.ts).
  */
+import { setTimeout as sleep } from "node:timers/promises";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { hasNewWriter, whilePaused, type Writer } from "../replication/pause.ts";
@@ -19,7 +22,14 @@ export interface Capture {
   readonly take: Work;
   /** A file system's snapshot is of one moment by itself, so only a set pauses for it. */
   readonly isAtomic?: true;
+  /** `take` may be called again, and its last call counts. */
+  readonly isRepeatable?: true;
 }
+
+/** A write sets a file's times before it copies its bytes, so a younger change may still be under way. */
+const settledMs = 2_000;
+/** A capture that cannot be repeated goes without a pause only if a change is unlikely. */
+const idleMs = 60_000;
 
 /** The pauses that jobs hold, by set and pid. Each resolves when its task is paused. */
 const pauses = new Map<string, Promise<AbortSignal>>();
@@ -32,49 +42,81 @@ export function refuseSecondMoment({ order: { set } }: Job): void {
     throw new Error("it was interrupted, and a second snapshot would be of another moment than the other volumes; try again");
 }
 
-export async function captureMoment(job: Job, { prepare, take, isAtomic }: Capture): Promise<Consistency> {
+export async function captureMoment(job: Job, capture: Capture): Promise<Consistency> {
   const hasAllSteps = isInStep(job) && job.order.inPasses === true;
   // A hook may hold a lock or make a dump, so none runs while another volume's first pass may still take hours.
   if (hasAllSteps) await job.awaitStep("read", job.signal);
-  const pausesWriters = isInStep(job) || isAtomic !== true;
+  const pausesWriters = isInStep(job) || capture.isAtomic !== true;
   let consistency: Consistency = "stopped";
   await betweenHooks(job, async () => {
     // The hook of another job may write its dump into this volume.
     if (hasAllSteps) await job.awaitStep("hooked", job.signal);
-    await prepare?.();
+    await capture.prepare?.();
+    // What a hook has just written is no reason to pause a database.
+    if (await job.spared?.hasChangedSince(Date.now() - settledMs)) await sleep(settledMs, undefined, { signal: job.signal });
     if (isInStep(job)) await job.awaitStep("prepared", job.signal);
     job.reportProgress({ step: "taking a snapshot" });
-    if (job.writer() !== undefined) consistency = pausesWriters ? "frozen" : "snapshot";
-    await (pausesWriters ? whileStill(job, take) : take(job.signal));
+    const hasWriter = job.writer() !== undefined;
+    const wasPaused = pausesWriters && (await whileStill(job, capture));
+    if (!pausesWriters) await capture.take(job.signal);
+    if (hasWriter) consistency = wasPaused ? "frozen" : "snapshot";
   });
   return consistency;
 }
 
-async function whileStill(job: Job, take: Work): Promise<void> {
-  const writers = locateWriters(job).toSorted((a, b) => (a.pid ?? 0) - (b.pid ?? 0));
+/** It resolves with false if it has spared all writers. */
+async function whileStill(job: Job, capture: Capture): Promise<boolean> {
+  const isSpared = ({ id }: Task): boolean => job.spared?.tasks.has(id) === true;
+  const ordinary = locateWriters(job, (task) => !isSpared(task));
+  const databases = locateWriters(job, isSpared);
+  const writers = [...ordinary, ...databases];
   if (writers.some(({ pid }) => pid === undefined))
     throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
   const stopWatching = job.writer() === undefined ? job.restartOnWriter() : undefined;
-  await whileSharingPauses(job, writers, async (pauseEnded) => {
-    const pausedAt = performance.now();
-    try {
-      await take(pauseEnded);
-      if (isInStep(job)) await job.awaitStep("captured", AbortSignal.any([pauseEnded, job.signal]));
-      if (writers.length > 0 && job.order.inPasses === true) job.outcome.pausedMs = Math.ceil(performance.now() - pausedAt);
-    } catch (error) {
-      throw pauseEnded.aborted ? pauseEnded.reason : error;
-    }
+  let isSparing = false;
+  await whileSharingPauses(job, ordinary, async (othersEnded) => {
+    const othersPausedAt = performance.now();
+    isSparing = databases.length > 0 && (await takeUnpaused(job, capture, othersEnded));
+    await whileSharingPauses(job, isSparing ? [] : databases, async (ownEnded) => {
+      const pauseEnded = AbortSignal.any([othersEnded, ownEnded]);
+      const pausedAt = ordinary.length > 0 ? othersPausedAt : performance.now();
+      try {
+        if (!isSparing) await capture.take(pauseEnded);
+        if (isInStep(job)) await job.awaitStep("captured", AbortSignal.any([pauseEnded, job.signal]));
+        const hasPaused = (isSparing ? ordinary : writers).length > 0;
+        if (hasPaused && job.order.inPasses === true) job.outcome.pausedMs = Math.ceil(performance.now() - pausedAt);
+      } catch (error) {
+        throw pauseEnded.aborted ? pauseEnded.reason : error;
+      }
+    });
   }).finally(stopWatching);
   if (hasNewWriter(writers, locateWriters(job)))
     throw new Error("an instance has started while the files were copied; try again");
   await job.refuseIfMoved();
+  return !isSparing || ordinary.length > 0;
 }
 
-/** A user that only reads an application's volume need not be paused. */
-function locateWriters({ writers, launcher, order }: Job): readonly Writer[] {
+/** A folder that nothing changes during its capture is of one moment without a pause. False: the databases must be paused after all. */
+async function takeUnpaused(
+  { spared }: Job,
+  { take, isAtomic, isRepeatable }: Capture,
+  pauseEnded: AbortSignal,
+): Promise<boolean> {
+  if (isAtomic) return take(pauseEnded).then(() => true);
+  const since = Date.now() - (isRepeatable ? settledMs : idleMs);
+  if (await spared?.hasChangedSince(since)) return false;
+  if (isRepeatable) return (await succeeds(take(pauseEnded))) && !(await spared?.hasChangedSince(since));
+  await take(pauseEnded);
+  if (await spared?.hasChangedSince(since)) throw new Error("a file has changed while the files were copied; try again");
+  return true;
+}
+
+/** In the order of their pids. A user that only reads an application's volume need not be paused. */
+function locateWriters({ writers, launcher, order }: Job, counts: (task: Task) => boolean = () => true): readonly Writer[] {
   const onlyReads = ({ template }: Task): boolean =>
     template.volumes.some(({ ofApplication, readOnly }) => ofApplication?.id === order.volume && readOnly === true);
-  return writers().flatMap((task) => (onlyReads(task) ? [] : launcher.locate(task)));
+  const located = writers().flatMap((task) => (onlyReads(task) || !counts(task) ? [] : launcher.locate(task)));
+  return located.toSorted((a, b) => (a.pid ?? 0) - (b.pid ?? 0));
 }
 
 function whileSharingPauses(job: Job, [first, ...others]: readonly Writer[], work: Work): Promise<void> {

@@ -92,10 +92,12 @@ async function refuseWithoutRoom(job: Job, scratch: string, bytes: number, large
   );
 }
 
+/** `afterHooks` runs before the last changes are searched. */
 export async function endCapture(
   job: Job,
   capture: FolderCapture,
   firstPass: FirstPass,
+  afterHooks?: () => Promise<void>,
 ): Promise<Captured & { readonly consistency: Consistency }> {
   const { maxPauseMs, before } = job.order.policy;
   let forecastAt = 0;
@@ -114,7 +116,9 @@ export async function endCapture(
   }
   const pauseMs = await catchUp();
   const consistency = await captureMoment(job, {
+    isRepeatable: true,
     async prepare() {
+      await afterHooks?.();
       const hasHook = before !== undefined;
       if (hasHook || performance.now() - forecastAt > Math.max(freshMs, pauseMs)) await catchUp();
     },

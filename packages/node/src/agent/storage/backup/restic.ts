@@ -59,6 +59,8 @@ export interface ResticSetting extends LockEvidence {
 export interface Call {
   /** Runs restic through a shell script, which gets restic's command as "$@" and `path` as $0. So the agent opens no path that may hang. */
   readonly through?: readonly [script: string, path: string];
+  /** The descriptor of its standard input. */
+  readonly input?: number;
   /** A file that gets its output, with holes in place of zeros. */
   readonly into?: string;
   /** Gets its output unread, and must consume it. */
@@ -329,7 +331,7 @@ export class Restic {
     const child = spawn("setpriv", ["--pdeathsig", "INT", ...shell, "restic", ...this.#options, ...words], {
       cwd: "/",
       env: { ...this.#environment, RESTIC_PASSWORD: password },
-      stdio: ["ignore", "pipe", "pipe"],
+      stdio: [(call.input ?? "ignore") as "ignore", "pipe", "pipe"],
     });
     let printed = "";
     let errors = "";

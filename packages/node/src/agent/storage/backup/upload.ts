@@ -4,7 +4,7 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { literalPattern } from "../capture/tree.ts";
 import type { Disk } from "../drivers/content.ts";
 import { afterRestoreTags } from "./after-restore.ts";
-import { exclusionWords } from "./exclusions.ts";
+import { exclusionWords, skippingWord } from "./exclusions.ts";
 import { diskFile, type Job } from "./job.ts";
 import { Omissions } from "./omissions.ts";
 import { ownerTags } from "./ownership.ts";
@@ -15,6 +15,7 @@ interface Upload {
   /** restic's last arguments, which name what it reads. */
   readonly words: readonly string[];
   readonly through: NonNullable<Call["through"]>;
+  readonly input?: number;
   readonly host: string;
   /** Retention and restores go by the date, so it is the cluster's and not this node's. */
   readonly at: number;
@@ -22,6 +23,8 @@ interface Upload {
   /** restic may not skip the files whose times are as in the last backup. */
   readonly rereadsAll: boolean;
 }
+
+export type Source = Pick<Upload, "words" | "through" | "input"> & { readonly isEmpty: boolean; readonly root?: string };
 
 export interface Uploaded {
   readonly id: string;
@@ -37,7 +40,7 @@ export class NothingRead extends Error {}
 export async function runBackup(
   job: Job,
   restic: Restic,
-  { words, through, host, at, tags, rereadsAll }: Upload,
+  { words, through, input, host, at, tags, rereadsAll }: Upload,
 ): Promise<Uploaded> {
   const options = ["--host", host, "--time", timeText(at), ...tags.flatMap((tag) => ["--tag", tag])];
   const { onLine, summarize } = followBackup(job);
@@ -45,7 +48,7 @@ export async function runBackup(
   let omission: Omission | null = null;
   job.reportProgress({ step: "backing up" });
   try {
-    const call = { through, onLine, onErrorLine: omissions.take };
+    const call = { through, onLine, onErrorLine: omissions.take, ...(input !== undefined && { input }) };
     await restic.run(["backup", "--json", ...options, ...(rereadsAll ? ["--force"] : []), ...words], call);
   } catch (error) {
     const gravest = await omissions.gravest(through[1]);
@@ -105,16 +108,16 @@ export async function describeSource(
   { type, path: given }: Disk,
   enter: string,
   exclude: readonly string[],
-  { skipsFiles = false } = {},
-): Promise<Pick<Upload, "words" | "through"> & { readonly isEmpty: boolean; readonly root?: string }> {
-  const path = exclude.length === 0 ? given : (await runTool("realpath", ["--", given])).replace(/\n$/, "");
+  { skipsFiles = false, skipped = [] as readonly string[] } = {},
+): Promise<Source> {
+  const path = exclude.length + skipped.length === 0 ? given : (await runTool("realpath", ["--", given])).replace(/\n$/, "");
   if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], through: [fromFile, path], isEmpty: false };
   const root = await readRoot(path);
   // restic also refuses a backup of which all is excluded.
   const notExcluded = exclude.flatMap((folder) => (folder.includes("/") ? [] : ["!", "-name", literalPattern(folder)]));
   const test = ["-mindepth", "1", "-maxdepth", "1", ...notExcluded, "-printf", "found", "-quit"];
   const hasFiles = !skipsFiles && (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })) !== "";
-  const words = ["--tag", `root=${root}`, ...exclusionWords(path, exclude)];
+  const words = ["--tag", `root=${root}`, ...exclusionWords(path, exclude), ...skipped.map((each) => skippingWord(path, each))];
   if (hasFiles) return { words: [...words, "."], through: [enter, path], isEmpty: false, root };
   const placeholder = ["--tag", "empty=true", "--stdin", "--stdin-filename", "empty"];
   return { words: [...words, ...placeholder], through: [fromFile, "/proc/version"], isEmpty: true };
