@@ -18,6 +18,8 @@ import { withStage } from "./stage.ts";
 export interface DatabaseRestore {
   readonly database: Database;
   readonly replay: Replay | undefined;
+  /** The moment that the data will have. Undefined if it is another volume's, whose log does not go on here. */
+  readonly forkedAt: number | undefined;
   /** The folder that takes the volume's place. */
   readonly stage: string;
   /** Puts the files of the base backup there. */
@@ -81,7 +83,7 @@ async function downloadWithLog(job: Job, { downloadBase }: DatabaseRestore, repl
 
 async function prepare(
   job: Job,
-  { database, stage }: DatabaseRestore,
+  { database, stage, forkedAt }: DatabaseRestore,
   service: NonNullable<Job["order"]["service"]>,
   replay: Replay | undefined,
 ): Promise<void> {
@@ -97,9 +99,9 @@ async function prepare(
   };
   request.reportStep("starting the database's programs");
   await withStage(job.openBeside, request, async (opened) => {
-    if (replay === undefined) return engineOf(database).prepare(opened, null);
+    if (replay === undefined) return engineOf(database).prepare(opened, null, forkedAt);
     // The programs run as the owner of the data folder.
     if (process.getuid?.() === 0) await runTool("chown", ["-hRP", `--reference=${opened.folder.onNode}`, "--", onNode]);
-    return engineOf(database).prepare(opened, { folder: opened.paths[logName] ?? "", onNode, target: replay.target });
+    return engineOf(database).prepare(opened, { folder: opened.paths[logName] ?? "", onNode, target: replay.target }, forkedAt);
   });
 }
