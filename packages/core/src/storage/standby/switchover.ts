@@ -2,6 +2,7 @@
  * Moves a database to its standby while its node is well: both nodes prepare, the instance stops, the other volumes of its set get their
  * last copy, and all are promoted. Writes wait only from the stop on, so all that can refuse is asked before it.
  */
+import { agents } from "../../cluster/agent/state.ts";
 import { isSettled } from "../../cluster/generation/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -93,6 +94,8 @@ export function findObstacle(world: World, volume: Volume): Obstacle | null {
     const why = `its standby on ${node} is not in sync yet${fault == null ? "" : `: ${fault}`}`;
     return findServer(world, id) === undefined ? lasting(why) : passing(why);
   }
+  // The instance could not start there yet.
+  if (world.get(agents, node)?.row.handover != null) return passing(`${node} has just restarted, and has no lease yet`);
   return findObstacleInSet(world, volume);
 }
 

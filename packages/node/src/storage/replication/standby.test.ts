@@ -171,6 +171,18 @@ it("a drain waits for a standby that catches up, and not for one whose node is l
   expect(m.where("db")).not.toContain("a1 running");
 });
 
+it("a drain waits until a standby's node that has just restarted can get a lease", async () => {
+  const m = await StandbyMarket.inSync();
+  const stamp = { epoch: { generation: 1, index: m.world.index }, boot: "another boot", sequence: 1 };
+  const state = m.world.get(agents, "a2")?.row.report?.state;
+  m.must("ReportAgent", "a2", { stamp, state }, { name: "a2", role: "agent" });
+  await m.order("DrainAgent", "a1");
+  expect([m.standby()?.switchover, whyDrainAwaitsStandby(m.world, "a1")]).toEqual([
+    null,
+    expect.stringContaining("no lease yet"),
+  ]);
+});
+
 it("a switchover whose standby falls silent leaves the database where it was", async () => {
   const m = await StandbyMarket.inSync();
   await m.order("SwitchToStandby", id);
