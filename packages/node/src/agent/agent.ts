@@ -23,6 +23,7 @@ import { dependsOnLease, hasLeasedWorkload, isSameForLease } from "./link/lease-
 import { Receipts } from "./link/receipts.ts";
 import { Uplink } from "./link/uplink.ts";
 import { changedThings, dialAddresses, emptyView, fallbackAddresses, nextView, deriveOrders, ownView } from "./link/view.ts";
+import { awaitsRelease } from "@aether/core/internal/storage/standby/view-key";
 
 /** A lease counts only together with the view that came before it. */
 interface Knowledge {
@@ -220,7 +221,10 @@ export class Agent {
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [agentsInView.key(identity.name)]: own });
     this.#hasReportedFullDisk = own.warnings?.some(({ name }) => name === diskFull) === true;
-    if (frame !== null) this.#uplink.send(frame);
+    if (frame === null) return;
+    this.#uplink.send(frame);
+    // The lost host may have had this session's member too, and the next regular heartbeat would show that too late.
+    if (awaitsRelease(ofView)) this.#uplink.beatNow();
   }
 
   #pauseReports(ms: number): void {
