@@ -64,7 +64,7 @@ export const run: Run = (call, shell) =>
     });
     const notes = leftovers.flatMap(
       ({ node: other, folders }) =>
-        folders?.map((folder) => leftoverText(id, other, folder)) ?? `${other} may still have earlier data`,
+        folders?.map((folder) => leftoverText(volume, other, folder)) ?? `${other} may still have earlier data`,
     );
     printResult(call, shell, { ...volume, backup, ...(database && { database }) }, [facts, ...notes].join("\n").trimEnd());
     if (backup !== null) shell.err(warningsOf(backup));
@@ -76,8 +76,9 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-function leftoverText(id: string, node: string, folder: string): string {
+function leftoverText({ id, replication }: VolumeShown, node: string, folder: string): string {
   const time = asideTimeOf(folder);
+  if (time === undefined && replication?.standby !== undefined) return `${node} keeps ${folder} until the standby is in sync`;
   const wayBack = time === undefined ? "" : `\n  to go back to it: aether volume restore ${id} --aside ${node}/${time}`;
   return `set aside on ${node}: ${folder}${wayBack}`;
 }

@@ -125,7 +125,9 @@ export function Replicas({ volume }: { readonly volume: VolumeShown }) {
       title="Replicas"
       tools={replication?.promotable && !replication.promoting && <Promote id={id} replication={replication} />}
     >
-      {replication?.fault != null && replication.standby?.node !== null && <Callout tone="warn" text={`The last copy failed: ${replication.fault}`} />}
+      {replication?.fault != null && replication.standby?.node !== null && (
+        <Callout tone="warn" text={`The last copy failed: ${replication.fault}`} />
+      )}
       {diverged && (
         <Callout tone="bad" text={`The copy on ${diverged.node} differs. To discard it and fill it again:`}>
           <Command text={aether`volume resync ${id} ${diverged.node}`} />

@@ -14,6 +14,10 @@ import { rehearseOn } from "../../monitoring/rehearsal/testing/rehearse-on.ts";
 import { fenceController } from "./controller.ts";
 import { formatStakes } from "@aether/core/internal/storage/consent/text";
 import { findStakesOfDisk } from "@aether/core/internal/storage/consent/volume";
+import { DatabaseFound, DatabaseReported } from "@aether/core/internal/storage/database/events";
+import { standby } from "@aether/core/internal/storage/standby/standby";
+import { standbys } from "@aether/core/internal/storage/standby/state";
+import { fromPure } from "../../cluster/runner/controller.ts";
 
 const id = "db.0.data";
 const service = (name: string, more = ""): string => `[[services]]\nname = "${name}"\ncommand = ["run"]\ncpu = 0.1\n${more}\n`;
@@ -36,7 +40,8 @@ class Servers extends Site {
 
   protected override moreControllers() {
     const gateway = { barrier: () => Promise.resolve(this.world.index) };
-    return [fenceController({ timers: this.clock, gateway, openSwitch: () => Promise.reject(new Error("no BMC")) })];
+    const fences = fenceController({ timers: this.clock, gateway, openSwitch: () => Promise.reject(new Error("no BMC")) });
+    return [fences, fromPure(standby.controller!)];
   }
 
   async lose(node = "a1"): Promise<void> {
@@ -48,6 +53,11 @@ class Servers extends Site {
   async reportVolume(node: string, state: object, volume = id): Promise<void> {
     this.receipt(node, "ReportVolume", volume, { index: this.world.get(volumes, volume)?.row.index, leftovers: [], ...state });
     await this.pass(3_000);
+  }
+
+  async reportStandby(link: string, volume = id): Promise<void> {
+    this.receipt("a1", "ReportStandby", volume, { round: this.world.get(standbys, volume)?.row.round, link, fault: null });
+    await this.pass();
   }
 
   get promotions(): readonly string[] {
@@ -260,6 +270,69 @@ it("a rehearsal suggests failover, and then predicts it", async () => {
   expect(await servers.rehearse()).toMatchObject({ afterMs: 50_000 });
 });
 
+describe('a database with failover = "0s"', () => {
+  const noLoss = 'failover = "0s"\n';
+
+  /** Its standby on a2 is in sync. */
+  async function withStandby(text: string, volumeOf: (servers: Servers) => string = () => id): Promise<Servers> {
+    const servers = new Servers();
+    for (const node of ["a1", "a2"]) servers.reportAgent(node, { level: 9 });
+    await servers.contact("a2", "suspected");
+    await servers.deploy(text);
+    const volume = volumeOf(servers);
+    const postgres = { engine: "postgresql", version: "17", path: "" } as const;
+    const state = {
+      database: postgres,
+      workload: "db",
+      obstacle: null,
+      log: { kind: "off" },
+      needsBase: null,
+      spans: [],
+    } as const;
+    const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 1 };
+    servers.apply([DatabaseFound.of(volume, { database: postgres }), DatabaseReported.of(volume, { stamp, state })]);
+    await servers.contact("a2", "reachable");
+    await servers.pass(20_000);
+    for (const link of ["caught-up", "confirmed"]) await servers.reportStandby(link, volume);
+    return servers;
+  }
+
+  it("is rehearsed without a loss while its standby is in sync, and with the rows since its release", async () => {
+    const servers = await withStandby(noLoss + database);
+    const rehearse = async (node: string) => (await rehearseOn(servers, [node])).losses[0];
+    expect(await rehearse("a1")).toMatchObject({
+      outcomes: [{ verdict: "returns", afterMs: 40_000 }],
+      notes: expect.arrayContaining([expect.stringContaining("loses no row: its standby on a2")]),
+    });
+    expect((await rehearse("a2"))?.outcomes).toMatchObject([{ verdict: "returns", afterMs: 5_000 }]);
+    await servers.reportStandby("lost");
+    await servers.pass(120_000);
+    expect(await rehearse("a1")).toMatchObject({
+      outcomes: [{ verdict: "loses-data", availability: "waits" }],
+      notes: expect.arrayContaining([expect.stringContaining("loses the rows of up to the last 2m")]),
+    });
+  });
+
+  it("takes along a service that shares its volume, and that service's own volume", async () => {
+    const own = '{ name = "dumps", path = "dumps", size = "1GiB" }';
+    const text = noLoss + uploads + service("archiver", `volumes = [${mount}, ${own}]`) + service("db", `volumes = [${mount}]`);
+    const sharedOf = (servers: Servers) => servers.world.by(volumes, "shortName", "uploads")[0]!.id;
+    const servers = await withStandby(text, sharedOf);
+    expect(servers.world.get(standbys, sharedOf(servers))?.row).toMatchObject({
+      state: "promotable",
+      instance: { workload: "db" },
+    });
+    await servers.order("SwitchToStandby", sharedOf(servers));
+    await servers.pass(62_000);
+    for (const volume of servers.promotions) await servers.reportVolume("a2", { unpacked: true }, volume);
+    expect([servers.promotions.length, servers.where("db"), servers.where("archiver")]).toEqual([
+      2,
+      ["a2 running"],
+      ["a2 running"],
+    ]);
+  });
+});
+
 describe("the setting", () => {
   it("makes the instance stop with its lease whatever the pool says, and leaves a service without data as it is", async () => {
     const servers = await Servers.running(database + service("web"));
@@ -271,7 +344,8 @@ describe("the setting", () => {
   });
 
   it.each([
-    ['failover = "30s"\n' + database, "from 2m"],
+    ['failover = "30s"\n' + database, '"0s", or a time from 2m'],
+    ['failover = "0s"\n' + service("db", withData(', max_loss = "1h"')), "above the loss that failover accepts"],
     [failover + service("db", withData(', driver = "shared"')), "only after a proven fence"],
     [failover + service("db", withData(', replicate_every = "90s"')), "does not cover replicate_every"],
     [failover + service("db", withData(', max_loss = "1h"')), "above the loss that failover accepts"],
