@@ -40,12 +40,12 @@ import { runToEnd } from "@aether/system/internal/run-to-end";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Recovery } from "../recovery-file/format.ts";
 import { remoteOf } from "../recovery-file/read.ts";
-import { drillVolumes } from "./drill-volumes.ts";
+import { drillVolumes, type DatabaseChecks } from "./drill-volumes.ts";
 
 /** A commit of the cluster that the command line means, or of another repository. */
 export type DrillSource = { readonly cluster: string } | { readonly place: BackupPlace; readonly recovery?: Recovery };
 
-export interface Drilled {
+export interface Drilled extends DatabaseChecks {
   /** 40 hex digits. */
   readonly commit: string;
   /** The cluster that made the commit. Absent if its manifest is damaged. */

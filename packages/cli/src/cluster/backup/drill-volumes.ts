@@ -8,6 +8,7 @@ import type { WantedThing } from "@aether/core/internal/cluster/backup-format/th
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import { services } from "@aether/core/internal/delivery/application/state";
 import type { ServiceRelease } from "@aether/core/internal/delivery/release/release";
+import { drillPool } from "@aether/core/internal/storage/job/limits";
 import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
@@ -17,6 +18,8 @@ import { storageOf } from "@aether/core/internal/workloads/spec/storage";
 import type { Desired } from "@aether/core/internal/workloads/workload/restore";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { stringify } from "smol-toml";
+import type { Api } from "../../base/context/api.ts";
+import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";
 import type { OpenedPlace } from "../../base/repository/open-place.ts";
@@ -33,6 +36,13 @@ import { backupRepositories } from "@aether/core/internal/storage/repository/sta
 import { artifacts } from "@aether/core/internal/workloads/artifact/state";
 import { notCopiedText } from "../bootstrap/restore-artifacts.ts";
 import { keepRotatedSecret } from "../../base/pki/rotated-secret.ts";
+
+export interface DatabaseChecks {
+  /** The volumes whose databases were started and read. */
+  readonly checkedDatabases?: readonly string[];
+  /** This computer cannot run their programs, so only their backups and logs were downloaded and verified. */
+  readonly unstartedDatabases?: readonly { readonly volume: string; readonly why: string }[];
+}
 
 interface Drilling {
   readonly call: Invocation;
@@ -86,7 +96,8 @@ export async function drillVolumes(
 
   const connection = await connectContext(chooseContext(await readContexts(shell.home), recovery.name, undefined));
   const session = { api: connection.api, context: connection.context, call, shell };
-  const restored = await restoreLostVolumes(session).finally(() => connection.close());
+  const restore = async () => ({ restored: await restoreLostVolumes(session), checks: await readDatabaseChecks(connection.api) });
+  const { restored, checks } = await restore().finally(() => connection.close());
 
   const things: WantedThing[] = [];
   for await (const thing of backup.reader.things(backup.commit)) things.push(thing);
@@ -96,11 +107,29 @@ export async function drillVolumes(
   ]);
   return {
     volumes: restored.volumes.length - restored.notBack.length,
+    ...checks,
     uncovered: restored.notBack.flatMap(({ volume }) => (expected.has(volume) ? [] : volume)),
     faults: [
       ...restored.notBack.flatMap(({ volume, what }) => (expected.has(volume) ? what : [])),
       ...steps.warnings.filter((text) => text.includes(notCopiedText)),
     ],
+  };
+}
+
+/** Empty if no volume has a database. One that has failed its check has not come back. */
+async function readDatabaseChecks(api: Api): Promise<DatabaseChecks> {
+  const { items } = await allItems(
+    api,
+    listRoute("volumeBackups", "jobs", "jobs", ({ id }) => id),
+    {},
+  );
+  const checks = items.flatMap(({ volume, state, outcome: { databaseCheck } }) =>
+    state === "succeeded" && databaseCheck !== undefined ? { volume, why: databaseCheck.whyNot } : [],
+  );
+  if (checks.length === 0) return {};
+  return {
+    checkedDatabases: checks.flatMap(({ volume, why }) => (why === undefined ? volume : [])),
+    unstartedDatabases: checks.flatMap(({ volume, why }) => (why === undefined ? [] : { volume, why })),
   };
 }
 
@@ -116,7 +145,7 @@ function disarm(spec: WorkloadSpec): WorkloadSpec {
     ...spec,
     // A daemon's volume is restored only on the node whose name it has.
     type: spec.type === "daemon" ? "service" : spec.type,
-    constraints: { ...spec.constraints, pool: "no-node-of-a-drill" },
+    constraints: { ...spec.constraints, pool: drillPool },
   };
   if (spec.backup === undefined) return unplaceable;
   const { schedule: _schedule, snapshotSchedule: _snapshotSchedule, drillSchedule: _drillSchedule, ...backup } = spec.backup;

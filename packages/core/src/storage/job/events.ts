@@ -95,7 +95,14 @@ export const Terms = Schema.Struct({
   definition: Schema.optionalKey(WorkloadSpec),
   /** Of a restore that may be a database's: the service in whose image the data is prepared, and the volume's name there. Feature level 9. */
   service: Schema.optionalKey(
-    Schema.Struct({ workload: text(128), template: Template, userId: Schema.optionalKey(Index), volumeName: text(128) }),
+    Schema.Struct({
+      workload: text(128),
+      template: Template,
+      userId: Schema.optionalKey(Index),
+      volumeName: text(128),
+      /** The cluster is a drill's. The node also checks the database, and only says so if it cannot run the service's programs. */
+      isDrill: Schema.optionalKey(Schema.Literal(true)),
+    }),
   ),
   owner: Schema.optionalKey(Owner),
   /** Of a restore: each volume's last backup, and the one that is the newest after the swap, if any. Feature level 9. */

@@ -66,3 +66,6 @@ export const recentBackups = { withinMs: 24 * 3_600_000, countMax: 10 } as const
 /** What helps where a large file of a plain folder keeps changing, since every copy by files must copy all of it in the pause. */
 export const busyFileRemedy =
   "move the volume to a disk with snapshots or reflinks, give it a size and migrate it, or exclude the file's folder and dump it by a hook";
+
+/** The cluster of `aether backup drill` moves all workloads into this pool, which has no node. */
+export const drillPool = "no-node-of-a-drill";

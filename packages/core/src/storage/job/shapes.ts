@@ -319,6 +319,8 @@ export const Outcome = Schema.Struct({
   spans: optional(Spans),
   /** Of a restore with `replay`: the moment that the data has. Feature level 9. */
   replayedTo: optional(Timestamp),
+  /** Of a database's restore in a drill: it has passed its check, unless the node could not start it. Feature level 9. */
+  databaseCheck: optional(Schema.Struct({ whyNot: optional(Fault) })),
   /** The kind of `fault`, if the replay has failed. Feature level 9. */
   replayFault: optional(Schema.Literals(replayFaults)),
   /** Of a list: those of other applications under the same id. */

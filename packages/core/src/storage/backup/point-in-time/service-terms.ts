@@ -6,6 +6,7 @@ import { chooseProcessUser } from "../../../workloads/placement/process-user.ts"
 import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
 import type { Terms } from "../../job/events.ts";
+import { drillPool } from "../../job/limits.ts";
 import type { VolumeJobRow } from "../../job/state.ts";
 import { catalogOf } from "../state.ts";
 import { declarationOf } from "../target.ts";
@@ -17,8 +18,9 @@ export function serviceTerms(world: World, job: VolumeJobRow, node: string): Pic
   const volumeName = declarationOf(world, volume)?.name;
   if (workload === undefined || volumeName === undefined) return {};
   const userId = chooseProcessUser(world, workload)?.id;
-  const { template } = workload.row.spec;
-  return { service: { workload: workload.id, template, volumeName, ...(userId !== undefined && { userId }) } };
+  const { template, constraints } = workload.row.spec;
+  const drill = constraints.pool === drillPool && { isDrill: true as const };
+  return { service: { workload: workload.id, template, volumeName, ...(userId !== undefined && { userId }), ...drill } };
 }
 
 /** Only the node can tell of a backup that no catalog has. */

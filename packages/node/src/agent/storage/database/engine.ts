@@ -28,6 +28,12 @@ export interface Engine {
    * the data will have, if it comes from the log that goes on in this volume.
    */
   prepare(stage: Stage, log: FetchedLog | null, forkedAt?: number): Promise<void>;
+  readonly drill?: {
+    /** Ends with 0 if the stage has the server's program. */
+    startProbe(stage: Stage): Promise<Execution>;
+    /** Starts the server on prepared data, and reads all tables. It rejects with what is damaged. */
+    check(stage: Stage): Promise<void>;
+  };
 }
 
 /** The files of the log, with holes where no piece has a range. An engine may change them. */

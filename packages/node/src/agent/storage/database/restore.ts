@@ -8,12 +8,13 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { roomIn, whileRoomLasts } from "../backup/disk-space-guard.ts";
 import type { Job } from "../backup/job.ts";
 import { sumBytes } from "../backup/repositories/files.ts";
+import { drillStage } from "./drill.ts";
 import { engineOf } from "./engines.ts";
 import { downloadLog } from "./log/log-files.ts";
 import { failReplay, flushLog, type Replay } from "./log/replay-plan.ts";
 import { DamagedPiece } from "./log/store.ts";
 import { openLog } from "./log/volume-logs.ts";
-import { withStage } from "./stage.ts";
+import { withStage, type OpenStage } from "./stage.ts";
 
 export interface DatabaseRestore {
   readonly database: Database;
@@ -98,10 +99,11 @@ async function prepare(
     reportStep: (step: string) => job.reportProgress({ step: step.slice(0, 100) }),
   };
   request.reportStep("starting the database's programs");
-  await withStage(job.openBeside, request, async (opened) => {
+  const work = async (opened: OpenStage): Promise<void> => {
     if (replay === undefined) return engineOf(database).prepare(opened, null, forkedAt);
     // The programs run as the owner of the data folder.
     if (process.getuid?.() === 0) await runTool("chown", ["-hRP", `--reference=${opened.folder.onNode}`, "--", onNode]);
     return engineOf(database).prepare(opened, { folder: opened.paths[logName] ?? "", onNode, target: replay.target }, forkedAt);
-  });
+  };
+  await (service.isDrill === true ? drillStage(job, request, work) : withStage(job.openBeside, request, work));
 }

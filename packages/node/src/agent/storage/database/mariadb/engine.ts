@@ -7,10 +7,21 @@ import type { BackupTarget, Engine, Server } from "../engine.ts";
 import { readBytes, readText } from "../postgresql/data-folder.ts";
 import { awaitEnd } from "../postgresql/programs.ts";
 import { findLogObstacle, readLog, releaseLog, stopKeepingLog } from "./binary-log.ts";
+import { drill } from "./check.ts";
 import { prepare, streamName } from "./prepare.ts";
 import { explainFailure, listServerOptions, Obstacle, readOutput, runSql, startClient } from "./programs.ts";
 
-export const mariadb: Engine = { recognise, findObstacle, findLogObstacle, backUp, readLog, releaseLog, stopKeepingLog, prepare };
+export const mariadb: Engine = {
+  recognise,
+  findObstacle,
+  findLogObstacle,
+  backUp,
+  readLog,
+  releaseLog,
+  stopKeepingLog,
+  prepare,
+  drill,
+};
 
 const smallFilesScript = embed(import.meta.url, "./small-files.sh");
 

@@ -18,12 +18,7 @@ for name in $names; do
   echo "$relay"
 done >"$work/relay.index"
 
-# The service's settings decide what its statements mean. Those go that name a port or a peer, which only an instance has.
-{
-  echo '[mariadbd]'
-  { my_print_defaults ${defaults:+"$defaults"} ${extra:+"$extra"} --mysqld; printf '%s\n' "$@"; } |
-    sed -n '/[$]{/d; /^--\(no-\)\{0,1\}defaults/d; /^--\(user\|log[-_]bin[-_]index\)=/d; s/\\/\\\\/g; s/=\(.*\)/="\1"/; s/^--//p'
-} >"$work/my.cnf"
+. ./service-settings.sh
 
 mariadbd --defaults-file="$work/my.cnf" --datadir="$data" --user="$(id -un 2>/dev/null || id -u)" \
   --skip-networking --socket="$work/socket" --pid-file="$work/pid" --tmpdir="$work" --secure-file-priv="$work" \

@@ -1,10 +1,21 @@
 /** PostgreSQL 13 and later (docs/internals/storage/databases.md#postgresql). */
 import type { Engine } from "../engine.ts";
 import { backUp } from "./base-backup.ts";
+import { drill } from "./check.ts";
 import { recognise } from "./data-folder.ts";
 import { readLog, releaseLog, stopKeepingLog } from "./log.ts";
 import { findObstacle } from "./obstacles.ts";
 import { setPassword } from "./password.ts";
 import { prepare } from "./prepare.ts";
 
-export const postgresql: Engine = { recognise, findObstacle, backUp, readLog, releaseLog, stopKeepingLog, setPassword, prepare };
+export const postgresql: Engine = {
+  recognise,
+  findObstacle,
+  backUp,
+  readLog,
+  releaseLog,
+  stopKeepingLog,
+  setPassword,
+  prepare,
+  drill,
+};

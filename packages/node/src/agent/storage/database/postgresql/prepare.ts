@@ -109,7 +109,7 @@ async function chooseTarget(stage: Stage, log: Log, target: ReplayTarget): Promi
 
 async function replay(stage: Stage, log: Log, target: readonly string[]): Promise<void> {
   const { folder, database } = stage;
-  const settings = [...(await listServiceSettings(stage)), ...listReplaySettings(stage, log, target)];
+  const settings = [...(await listStageSettings(stage)), ...listReplaySettings(log, target)];
   const options = settings.flatMap((setting) => ["-c", setting]);
   stage.reportStep("replaying the database's log");
   const execution = await stage.exec(["sh", "-c", script, "sh", folder.inside, database.version, ...options]);
@@ -128,11 +128,9 @@ async function replay(stage: Stage, log: Log, target: readonly string[]): Promis
 }
 
 /** These come last, and so replace those of the service. */
-function listReplaySettings({ folder }: Stage, { timeline }: Log, target: readonly string[]): readonly string[] {
+function listReplaySettings({ timeline }: Log, target: readonly string[]): readonly string[] {
   const unset = ["", "_lsn", "_name", "_time", "_xid"].map((ending) => `recovery_target${ending}=`);
   return [
-    // A configuration outside the data names the folder of the running instance.
-    `data_directory=${folder.inside}`,
     // The command finds nothing, so the server reads pg_wal. Its output is the progress.
     "restore_command=echo %f >&2; exit 1",
     ...unset,
@@ -143,6 +141,15 @@ function listReplaySettings({ folder }: Stage, { timeline }: Log, target: readon
     "recovery_min_apply_delay=0",
     "recovery_end_command=",
     "archive_cleanup_command=",
+  ];
+}
+
+/** For any server on the stage: the service's own, and then those that replace them. */
+export async function listStageSettings(stage: Stage): Promise<readonly string[]> {
+  return [
+    ...(await listServiceSettings(stage)),
+    // A configuration outside the data names the folder of the running instance.
+    `data_directory=${stage.folder.inside}`,
     "archive_mode=off",
     // Only a hot standby needs as many connections and locks as the log's writer had. Prepared transactions need their places anyway.
     "hot_standby=off",

@@ -1,0 +1,19 @@
+# Prepares a server in single-user mode. $data is the data folder, $version its major version, and the arguments are the server's options.
+# In that mode the server has no socket and no other process, so neither a subscription, a background worker nor an archiver acts.
+
+. ./programs.sh
+
+# That mode needs a name for its user. Images that run under any user id bring nss_wrapper for this.
+if ! id -un >/dev/null 2>&1; then
+  for library in /usr/lib/libnss_wrapper.so /usr/lib/*/libnss_wrapper.so /opt/bitnami/common/lib/libnss_wrapper.so; do
+    [ -f "$library" ] || continue
+    echo "postgres:x:$(id -u):$(id -g)::/:/bin/false" >"$data/aether_passwd"
+    echo "postgres:x:$(id -g):" >"$data/aether_group"
+    export LD_PRELOAD="$library" NSS_WRAPPER_PASSWD="$data/aether_passwd" NSS_WRAPPER_GROUP="$data/aether_group"
+  done
+fi
+trap 'rm -f "$data/aether_passwd" "$data/aether_group"' EXIT
+
+# The configuration may lie outside the data, or an entry point may write it. A replay can do without.
+postgres -C data_directory -D "$data" "$@" >/dev/null 2>&1 </dev/null || set -- "$@" -c config_file=/dev/null
+chmod 700 "$data"
