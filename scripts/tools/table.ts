@@ -68,6 +68,7 @@ export const tools: readonly Tool[] = [
   { for: "alerts by mail", bare: ["python3-aiosmtpd"] },
   { for: "the ONNX interpreter, against ONNX's own tests", bare: ["python3-onnx"] },
   { for: "a database on a volume", bare: ["postgresql"] },
+  { for: "a database's replay under a user id without a name", bare: ["libnss-wrapper"] },
   { for: "the oldest PostgreSQL that Aether copies", conda: "postgresql=13", folder: "aether-postgresql-13" },
   { for: "the newest PostgreSQL, and its image", conda: "postgresql=18", folder: "aether-postgresql-18" },
   { for: "base backups of MariaDB", bare: ["mariadb-server-core", "mariadb-client", "mariadb-backup"] },

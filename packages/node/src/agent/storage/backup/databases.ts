@@ -6,7 +6,7 @@ import { faultCharsMax } from "@aether/core/internal/storage/job/limits";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { inFolderWithoutLinks, listInodes } from "../capture/tree.ts";
-import { listDataFolders } from "../database/data-folders.ts";
+import { ifUnreachable, listDataFolders } from "../database/data-folders.ts";
 import { listMounts } from "../database/mounts.ts";
 import type { RunningDatabase } from "../database/ports.ts";
 import type { Job } from "./job.ts";
@@ -27,7 +27,7 @@ export async function backUpDatabase(job: Job): Promise<boolean> {
   const top = knowsDatabases(job) ? topOf(job) : undefined;
   if (top === undefined) return false;
   const isExcluded = (path: string): boolean => exclude.some((folder) => folder === path || isBelow(path, folder));
-  if ((await listDataFolders(top)).every(isExcluded)) return false;
+  if (((await listDataFolders(top).catch(ifUnreachable)) ?? []).every(isExcluded)) return false;
 
   const refuse = (obstacle: string): false => {
     job.outcome.databaseObstacle = obstacle.slice(0, faultCharsMax).toWellFormed();
@@ -43,19 +43,20 @@ export async function backUpDatabase(job: Job): Promise<boolean> {
     await makeBaseBackup(withSpared(job, [found.task.id], folder, [...exclude, path]), found, folder);
     return true;
   }
-  for (const until = performance.now() + startMs; performance.now() < until && job.writer() !== undefined;) {
+  const until = performance.now() + ("afterRestore" in job.order.task ? startMs : 0);
+  for (;;) {
     const result = await job.databases?.withServer(volume, job.signal, (found) => attempt(found, top));
     if (result !== "silent") return result === true;
+    if (performance.now() >= until || job.writer() === undefined) return refuse("no server has answered for its data");
     job.reportProgress({ step: "waiting for the database to answer" });
     await sleep(1_000, undefined, { signal: job.signal });
   }
-  return refuse("no server has answered for its data");
 }
 
 /** For another volume of an instance that runs a database, such as one for dumps or for its socket. */
 export async function sparingDatabases(job: Job): Promise<Job> {
   const top = knowsDatabases(job) ? topOf(job) : undefined;
-  if (top === undefined || job.outcome.databaseObstacle !== undefined) return job;
+  if (top === undefined) return job;
   const tasks: string[] = [];
   for (const volume of listMounts(job.writers()).keys()) {
     if (volume === job.order.volume) continue;

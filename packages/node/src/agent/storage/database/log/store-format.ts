@@ -5,6 +5,7 @@
 import { hkdfSync } from "node:crypto";
 import { constants as fileFlags, createReadStream, createWriteStream } from "node:fs";
 import { open } from "node:fs/promises";
+import { basename, dirname } from "node:path";
 import { Readable } from "node:stream";
 import { json } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
@@ -13,6 +14,7 @@ import { isRecord } from "@aether/core/internal/kernel/json";
 import { bech32 } from "@scure/base";
 import { Decrypter, Encrypter, identityToRecipient } from "age-encryption";
 import { padding, readTar, tarEnd, tarHeader } from "../../../../host/tar.ts";
+import { OpenFolder } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { LogRange } from "../engine.ts";
 
 export interface PieceHeader {
@@ -97,9 +99,10 @@ async function* archive(header: PieceHeader, ranges: readonly LogRange[]): Async
   yield tarEnd;
 }
 
-/** The database's user can put a link or a pipe in the file's place. */
+/** The database's user can put a link or a pipe in the place of the file, or of the folder that holds it. */
 async function* readRange({ name, path, from, to }: LogRange): AsyncGenerator<Buffer> {
-  await using file = await open(path, fileFlags.O_RDONLY | fileFlags.O_NOFOLLOW | fileFlags.O_NONBLOCK);
+  const flags = fileFlags.O_RDONLY | fileFlags.O_NOFOLLOW | fileFlags.O_NONBLOCK;
+  await using file = await OpenFolder.use(dirname(path), (folder) => open(folder.at(basename(path)), flags));
   if (!(await file.stat()).isFile()) throw new Error(`${name} of the database's log is no plain file`);
   for (let position = from; position < to;) {
     const { buffer, bytesRead } = await file.read({ buffer: Buffer.allocUnsafe(Math.min(chunkBytes, to - position)), position });

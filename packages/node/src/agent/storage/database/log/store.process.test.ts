@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { findHead, makePiece, type Piece } from "@aether/core/internal/storage/database/pieces";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
@@ -151,6 +151,10 @@ describe("a piece", () => {
     fs.rmSync(bench.source);
     execFileSync("mkfifo", [bench.source]);
     await expect(bench.put(store, 0, 10)).rejects.toThrow("no plain file");
+    fs.symlinkSync(dirname(bench.source), join(bench.folder, "linked"));
+    const ranges = [{ name: "log", path: join(bench.folder, "linked", `${basename(bench.source)}.real`), from: 0, to: 10 }];
+    const piece = makePiece(undefined, { at: 1, link: { kind: "begins" } }, "00000000");
+    await expect(store.put(piece, { cursor: "", ranges })).rejects.toThrow("ENOTDIR");
     expect(await store.list()).toEqual([]);
   });
 

@@ -13,7 +13,8 @@ const slotsNeeded = 2;
 
 const factsSql = `
   select pg_is_in_recovery() as "isStandby", current_setting('wal_level') as level,
-    current_setting('max_replication_slots')::int - (select count(*) from pg_replication_slots where slot_name !~ '^aether_(log|backup_.*)$') as slots,
+    current_setting('max_replication_slots')::int -
+      (select count(*) from pg_replication_slots where slot_name !~ '^aether_(log|backup_.*)$') as slots,
     (select min(spcname::text) from pg_tablespace where pg_tablespace_location(oid) like '/%') as tablespace`;
 
 export async function findObstacle(server: Server): Promise<string | null> {

@@ -114,7 +114,7 @@ async function replay(stage: Stage, log: Log, target: readonly string[]): Promis
   stage.reportStep("replaying the database's log");
   const execution = await stage.exec(["sh", "-c", script, "sh", folder.inside, database.version, ...options]);
   // The slot keeps the new timeline from its start, so the log's copy goes on without a gap. A line break ends a statement in this mode.
-  execution.stdin.end(`${createSlotSql}\n`);
+  execution.stdin.end(`${createSlotSql.replaceAll("\n", " ")}\n`);
   execution.stdout.resume();
   const numbers = new Map(log.segments.map((name, at) => [name, at + 1]));
   createInterface({ input: execution.stderr }).on("line", (line) => {

@@ -1,12 +1,15 @@
 /** Base backups, pieces and replays of real servers. */
+import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { execute } from "../../../workloads/runtime/execution.ts";
 import { postgresql } from "./engine.ts";
 import { Archive, readNotes } from "./testing/archive.ts";
 import { hasPostgres } from "./testing/postgres.ts";
 
 const MiB = 2 ** 20;
+const canWrapUsers = process.getuid?.() === 0 && fs.globSync("/usr/lib/*/libnss_wrapper.so").length > 0;
 
 describe.for([undefined, "13", "18"])("PostgreSQL %s", (version) => {
   it.skipIf(!hasPostgres(version))("returns to each time, also across earlier restores", async () => {
@@ -151,6 +154,17 @@ describe.skipIf(!hasPostgres())("a replay", () => {
       /cluster state: +shut down\n[^]*max_connections setting: +300\n[^]*track_commit_timestamp setting: +on/,
     );
     expect(restored.steps.at(-1)).toMatch(/replaying.*\d%/);
+  });
+
+  it.runIf(canWrapUsers)("runs under a user id without a name, as Docker gives one", async () => {
+    const archive = await Archive.start();
+    const { stage, folder } = archive.copy(await archive.backUp());
+    execFileSync("chown", ["-R", "4242:4242", folder]);
+    const asNameless = ["setpriv", "--reuid=4242", "--regid=4242", "--clear-groups"];
+    const exec = (command: readonly string[]) =>
+      execute({ command: [...asNameless, ...command], environment: { PATH: "/usr/bin:/bin" }, cwd: "/" });
+    await postgresql.prepare({ ...stage, exec }, null);
+    expect(fs.readdirSync(folder).filter((name) => name.startsWith("aether"))).toEqual([]);
   });
 
   it("needs no configuration in the data", async () => {

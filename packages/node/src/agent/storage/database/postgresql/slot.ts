@@ -16,8 +16,10 @@ const ownBound = `aether.${bound}`;
 
 /** A slot that has exceeded the bound keeps nothing any more, and is made anew. */
 export const createSlotSql = `
-  select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name = '${logSlot}' and (restart_lsn is null or wal_status = 'lost');
-  select pg_create_physical_replication_slot('${logSlot}', true) where not exists (select from pg_replication_slots where slot_name = '${logSlot}');`;
+  select pg_drop_replication_slot(slot_name) from pg_replication_slots
+  where slot_name = '${logSlot}' and (restart_lsn is null or wal_status = 'lost');
+  select pg_create_physical_replication_slot('${logSlot}', true)
+  where not exists (select from pg_replication_slots where slot_name = '${logSlot}');`;
 
 export async function keepLog(session: Session, retainedBytesMax: number): Promise<void> {
   await setBound(session, Math.ceil(retainedBytesMax / 2 ** 20));
