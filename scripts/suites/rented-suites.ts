@@ -47,6 +47,14 @@ export const rentedSuites: readonly Suite[] = [
     covers: domains("fencing", "storage"),
   },
   {
+    name: "standby",
+    about: "PostgreSQL with a standby loses no row through a drain, power cuts and partitions",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/standby.process.test.ts"],
+    covers: domains("fencing", "storage"),
+  },
+  {
     name: "rented-compose",
     about:
       "three Compose projects under podman and under Docker, through an update, a reboot and a restore; and releases from git",

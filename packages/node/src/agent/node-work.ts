@@ -145,7 +145,9 @@ export class NodeWork implements Work {
     const ofRuntimes = { runtimes, launcher: runtimes.launcher, openBeside: lazyBeside(options, runtimes) };
     const ofNode = { ...options, ...ofRuntimes, dataDir: options.folder.path, view: () => this.#view };
     this.#findLinks = lazyLinks({ ...ofNode, network: this.network });
-    this.#volumes = new NodeVolumes({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
+    const environmentOf = (task: Task) => this.#resources.environmentOf(task);
+    const ofTasks = { ...ofNode, driver: runtimes.driver, tasks: this.listTasks, exec: this.exec.bind(this), environmentOf };
+    this.#volumes = new NodeVolumes({ ...ofTasks, privateAddress: () => this.network.sources()?.agent });
     runtimes.tryNetwork = this.network.tryInterface;
     runtimes.nodeLabels = () => ownView(this.#view, options.node)?.labels ?? {};
     this.#metadata = guardMetadata({ ...ofNode, tasks: this.listTasks });
@@ -172,8 +174,7 @@ export class NodeWork implements Work {
     this.#resources = this.#buildResources(secrets);
     this.#deadman = new Deadman({ ...ofNode, setting: options.watchdog ?? "off", supervisor: () => this.#supervisor });
     runtimes.launcher.guardOf = this.#deadman.guardOf;
-    const ofTasks = { ...ofNode, driver: runtimes.driver, tasks: this.listTasks, exec: this.exec.bind(this) };
-    this.databases = new NodeDatabases({ ...ofTasks, environmentOf: (task) => this.#resources.environmentOf(task) });
+    this.databases = new NodeDatabases(ofTasks);
     this.#jobs = new LazyJobs({
       ...ofTasks,
       databases: this.databases,

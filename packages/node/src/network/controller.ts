@@ -18,6 +18,8 @@ import { ChooseNetworkRelay, namesMax, UpdateNetworkNodes } from "@aether/core/i
 import { planNodes, type Plan } from "@aether/core/internal/network/node/plan";
 import { planRelayChange } from "@aether/core/internal/network/node/relays";
 import { networkNodes } from "@aether/core/internal/network/node/state";
+import { groups } from "@aether/core/internal/network/policy/groups";
+import { standbys } from "@aether/core/internal/storage/standby/state";
 import { migrations } from "@aether/core/internal/migration/vm/state";
 import { findOwner } from "@aether/core/internal/workloads/names/grant";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -157,6 +159,7 @@ class NetworkReconciler {
       this.#followOwner(id);
       for (const release of world.by(workloads, "service", id)) this.#followWorkload(release.id);
     }
+    for (const id of changedIds(wakeup, standbys.name)) this.#followStandby(id);
     const changedAgents = changedIds(wakeup, agents.name);
     for (const name of [...changedAgents, ...changedIds(wakeup, entrances.name)]) this.#nodes.add(name);
     // A broken path counts once its other end is reachable.
@@ -168,6 +171,12 @@ class NetworkReconciler {
   #followWorkload(id: string): void {
     this.#addInstancesOf(id);
     this.#followOwner(id);
+  }
+
+  #followStandby(volume: string): void {
+    const row = this.#world.get(standbys, volume)?.row;
+    for (const { node } of row === undefined ? [] : [row.primary, row.standby]) this.#nodes.add(node);
+    for (const { id } of this.#world.by(networkNodes, "group", groups.standby(volume))) this.#nodes.add(id);
   }
 
   #followOwner(id: string): void {

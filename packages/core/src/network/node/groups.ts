@@ -1,5 +1,6 @@
 import { entrances } from "../../delivery/ingress/state.ts";
 import type { World } from "../../kernel/world.ts";
+import { standbys } from "../../storage/standby/state.ts";
 import { groups, isNodeGroup, type Group } from "../policy/groups.ts";
 import { NetworkNodeGrouped, type NetworkNodeEvent } from "./events.ts";
 import { routerOf, type NetworkNodeRow } from "./state.ts";
@@ -16,6 +17,7 @@ export function regroupNode(
     // An address that migrates is in the groups of two nodes, which must not come to see all of each other's.
     ...addresses.flatMap((address) => address.groups.filter((group) => !isNodeGroup(group))),
     ...(world.get(entrances, name) === undefined ? [] : [groups.entrances]),
+    ...world.by(standbys, "view", name).map(({ id }) => groups.standby(id)),
     ...(row.relaySlot === undefined ? [] : [groups.relays]),
     ...(routerOf(row)?.isBehindNat === true || row.relayedUntil !== undefined ? [groups.relayed] : []),
   ]);

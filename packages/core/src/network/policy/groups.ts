@@ -23,6 +23,7 @@ const kinds: Readonly<Record<string, { readonly counterpart: string; readonly ad
   scrapers: { counterpart: "metrics" },
   relays: { counterpart: "relayed" },
   relayed: { counterpart: "relays" },
+  standby: { counterpart: "standby" },
   node: { counterpart: "node" },
 };
 
@@ -50,6 +51,8 @@ export const groups = {
   scrapers: (tenant: string | null): Group => `scrapers:${tenant ?? ""}`,
   relays: "relays:",
   relayed: "relayed:",
+  /** The two nodes of a database with a standby, whose agents talk to each other. It admits nobody. */
+  standby: (volume: string): Group => `standby:${volume}`,
   /** Puts a node's own things into its view. It admits nobody. */
   node: (name: string): Group => `node:${name}`,
 } as const;

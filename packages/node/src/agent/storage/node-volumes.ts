@@ -2,6 +2,9 @@
 import type { AgentClock, Orders } from "../ports.ts";
 import { refuseStrayData } from "../workloads/runtime/volume-links.ts";
 import { volumesOf } from "../workloads/tasks/view.ts";
+import type { Task } from "../workloads/runtime/runtime.ts";
+import { LazyStandbys } from "./database/standby/lazy-standbys.ts";
+import type { StandbyPorts } from "./database/standby/ports.ts";
 import { lostPromotions, notedPromotions } from "./drivers/promotion-note.ts";
 import { LazyReplicator } from "./replication/lazy-replicator.ts";
 import type { ReplicatorOptions } from "./replication/replicator.ts";
@@ -10,11 +13,12 @@ import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { volumesFolder } from "./drivers/folder.ts";
 import { mountVolumes } from "./drivers/limited-folder.ts";
 
-type Ports = ReplicatorOptions & { readonly clock: AgentClock };
+type Ports = Omit<ReplicatorOptions, "standbys"> & StandbyPorts & { readonly clock: AgentClock };
 
 export class NodeVolumes {
   readonly replicator: LazyReplicator;
   readonly #ports: Ports;
+  readonly #standbys: LazyStandbys;
   readonly #faults: VolumeFaults;
   #lostPromotions = {};
   #promotions: ReturnType<typeof notedPromotions> = [];
@@ -25,27 +29,33 @@ export class NodeVolumes {
   constructor(ports: Ports) {
     this.#ports = ports;
     this.#faults = new VolumeFaults(ports.clock, ports.onChange);
-    this.replicator = new LazyReplicator({ ...ports, faults: this.#faults });
+    this.#standbys = new LazyStandbys(ports);
+    this.replicator = new LazyReplicator({ ...ports, faults: this.#faults, standbys: this.#standbys });
   }
 
-  /** For the parts that delete a volume's data. */
+  /** For the parts that delete a volume's data, or start a task on it. */
   get sources() {
-    return { copied: this.replicator.idle, faults: this.#faults };
+    const copied = async (id: string): Promise<void> =>
+      void (await Promise.all([this.replicator.idle(id), this.#standbys.idle(id)]));
+    return { copied, faults: this.#faults, prepareVolumes: (task: Task) => this.#standbys.prepareStart(task) };
   }
 
   /** Receipts by thing. */
   get states() {
-    return { ...this.#lostPromotions, ...this.replicator.states };
+    return { ...this.#lostPromotions, ...this.replicator.states, ...this.#standbys.states };
   }
 
   get report() {
     return { promotions: this.#promotions, volumeFaults: this.#faults.report };
   }
 
-  obey({ view, settled }: Orders): void {
+  obey(orders: Orders): void {
+    const { view, settled } = orders;
     const { dataDir } = this.#ports;
     this.#lostPromotions = settled ? {} : lostPromotions(dataDir, volumesOf(view));
     this.#promotions = view.epoch.generation > 1 ? notedPromotions(dataDir, volumesOf(view)) : [];
+    // The replicator waits for a standby that ends, so that must have heard of its end.
+    this.#standbys.obey(orders);
     this.replicator.obey(settled ? volumesOf(view) : new Map());
   }
 
@@ -66,5 +76,5 @@ export class NodeVolumes {
     }
   }
 
-  close = (): Promise<void> => this.replicator.close();
+  close = async (): Promise<void> => void (await Promise.all([this.#standbys.close(), this.replicator.close()]));
 }

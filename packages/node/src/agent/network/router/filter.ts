@@ -8,6 +8,7 @@
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { admissionsOf, reachableGroups, type Admission, type Group } from "@aether/core/internal/network/policy/groups";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
+import { standbyPorts } from "../../storage/database/standby/private-ports.ts";
 import type { NetworkPlan, PlannedInstance, PlannedPort, HostEnvironment } from "../ports.ts";
 import {
   digestOf,
@@ -94,6 +95,7 @@ function forwardRules({ own, settings, instances }: NetworkPlan): readonly strin
     ...ruleWith(callers, (map) => `${caller} vmap ${map}`),
     ...ruleWith(callees, (map) => `${callee} vmap ${map}`),
     `${callee} { ${own.agent}, ${own.direct} } ${caller} ${settings.range} ${calleePort} { udp . ${probePort} } accept`,
+    `${callee} ${own.agent} ${caller} ${settings.range} meta l4proto tcp ct original proto-dst ${standbyPorts} accept`,
     // The callee is on another node, whose router decides.
     `${caller} ${elementsOf(ownCallers)} ct direction original oifname "wg*" accept`,
     `${caller} ${elementsOf(ownCallers)} ct direction reply iifname "wg*" accept`,

@@ -286,8 +286,9 @@ export class JobRunner {
     for (const volume of writtenBy(this.#order)) {
       const { place, files } = await this.#locate(volume);
       await claimEpoch(place, swap, files);
-      // The new data may be from a time when the volume had another owner.
-      for (const key of ["owner", "user"] as const) await new DataNotes({ place, files }).set(key, null);
+      // The new data may be from a time when the volume had another owner, and no standby can follow it.
+      for (const key of ["owner", "user", "standby", "standby-data"] as const)
+        await new DataNotes({ place, files }).set(key, null);
     }
     for (const { volume, driver } of arrivingBy(this.#order))
       if (!isShared(driver)) await notePromotion(this.#ports.folder.path, volume, swap);

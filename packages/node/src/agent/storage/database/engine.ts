@@ -2,6 +2,7 @@
 import type { Readable } from "node:stream";
 import type { Database, ReplayTarget } from "@aether/core/internal/storage/database/kinds";
 import type { Execution } from "../../workloads/runtime/runtime.ts";
+import type { StandbyEngine } from "./standby-engine.ts";
 
 export interface Engine {
   /** Whether this is its data folder, and of which version. `folder` is a path on the node. */
@@ -34,6 +35,8 @@ export interface Engine {
     /** Starts the server on prepared data, and reads all tables. It rejects with what is damaged. */
     check(stage: Stage): Promise<void>;
   };
+  /** Absent: this kind of database has no standby. */
+  readonly standby?: StandbyEngine;
 }
 
 /** The files of the log, with holes where no piece has a range. An engine may change them. */

@@ -86,12 +86,12 @@ async function recognise(folder: string) {
   return null;
 }
 
-function inDataFolder<T>(top: string, path: string, work: (folder: OpenFolder) => Promise<T>): Promise<T> {
+export function inDataFolder<T>(top: string, path: string, work: (folder: OpenFolder) => Promise<T>): Promise<T> {
   return OpenFolder.use(`${top}/`, (volume) => volume.below(path === "" ? [] : path.split("/"), false, work));
 }
 
 /** Child processes can use it too. The final dot keeps `O_NOFOLLOW` from taking the descriptor for a link. */
-const pathOf = ({ handle }: OpenFolder): string => `/proc/${process.pid}/fd/${handle.fd}/.`;
+export const pathOf = ({ handle }: OpenFolder): string => `/proc/${process.pid}/fd/${handle.fd}/.`;
 
 /** Where the task's programs see this folder of the volume. Undefined if a container mounts only other parts of it. */
 export function findInside({ task, name }: Mount, path: string): string | undefined {

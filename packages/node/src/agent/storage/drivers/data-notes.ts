@@ -28,9 +28,13 @@ type Key =
   | "seed"
   | "trial"
   | "times"
+  | StandbyKey
   | MigrationKey;
 /** Of a volume's migration (docs/internals/storage/volume-migration.md#notes). */
 type MigrationKey = "closed" | "filling" | "copied" | "complete" | "sealed";
+
+/** Of a database with a standby (docs/internals/storage/standby.md#notes). */
+type StandbyKey = "standby" | "standby-round" | "standby-data";
 
 export type Located = { readonly place: string; readonly files: MarkFiles };
 

@@ -117,6 +117,7 @@ export class Site {
     if (!(await this.has("filling"))) {
       if (await this.#conversion.hasOwnData()) throw new Error(`the node has other data of the volume ${id}; delete that there`);
       await own.set("tenant", tenant ?? "");
+      await own.set("standby-data", null);
       if (this.#storage.location !== undefined && !isShared(this.#storage.driver)) await own.set("node", this.#sources.node);
       await this.#at.files.remove(migrationNotesFolder(this.#at.place, this.#storage));
       await this.notes.set("filling", this.#migration);

@@ -15,6 +15,8 @@ import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { AgentPorts, View } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
 import type { DrbdDriver } from "../drbd/driver.ts";
+import type { LazyStandbys } from "../database/standby/lazy-standbys.ts";
+import { arrangeFormerData } from "../database/standby/leftovers.ts";
 import { DataNotes, noteOwnersOfAside } from "../drivers/data-notes.ts";
 import { claimEpoch, readNewestMark, ownThreads } from "../drivers/epoch-mark.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
@@ -50,6 +52,7 @@ export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly view: () => View;
   readonly onChange: () => void;
   readonly faults?: VolumeFaults;
+  readonly standbys?: Pick<LazyStandbys, "promote" | "idle">;
 }
 
 /** This node's part for one volume. It is replaced when the index of the volume's order changes. */
@@ -94,9 +97,10 @@ export class Replicator {
       const { wanted, index, holders, ...storage } = order;
       if (wanted !== "kept" || holders === undefined || !needsReplicator(order, this.#options.node)) continue;
       const known = this.#parts.get(id);
+      const isChanged = !isDeepStrictEqual(known?.holders, holders);
       const part = Object.assign(known ?? { index, storage, over: new AbortController() }, { holders });
       this.#parts.set(id, part);
-      if (known === undefined || (withAside.has(id) && !this.#steps.has(id))) this.#settle(id, part);
+      if (isChanged || (withAside.has(id) && !this.#steps.has(id))) this.#settle(id, part);
     }
   }
 
@@ -212,33 +216,49 @@ export class Replicator {
     const isReplica = holders.replica === node;
     const { promoted } = holders;
     let unpacked = report?.unpacked;
+    let former: readonly string[] = [];
     const isBeingPromoted = isReplica && holders.promoting;
     // End any pause that an earlier copy has left on the tasks.
     if (report === undefined) this.#writers(id).forEach(thaw);
     if (holders.primary === node) {
       if (promoted !== null && (await mirror.hasData())) {
         await notePromotion(dataDir, id, promoted);
-        if (compareEpochs(await readNewestMark(mirror.place), promoted) < 0) await claimEpoch(mirror.place, promoted);
+        await raiseMark(mirror.place, promoted);
         await mirror.dropCopy();
       }
     } else if (this.#writers(id).length > 0) return undefined;
     else if (!isBeingPromoted && (await this.#otherWriter(mirror)) !== undefined) return { index, leftovers: [] };
     else if (isBeingPromoted)
-      unpacked ??= await mirror.promote(index, over.signal).then(
+      unpacked ??= await this.#promote(id, { index, holders, over }, mirror).then(
         () => true as const,
         (error: unknown) => ({ fault: reasonOf(error) }),
       );
     // The migration still verifies its kept copy, may turn back to it after a recovery, and deletes it in the end.
     else if (!this.#isKeptCopy(id)) {
       await forgetPromotion(dataDir, id);
-      await setAsideWithOwner(mirror);
+      await this.#options.standbys?.idle(id);
+      const { disks } = await this.#locate(id, storage);
+      const setAside = () => setAsideWithOwner(mirror);
+      if (await arrangeFormerData({ node, id, holders, notes: notesOf(mirror), disks, setAside })) former = [mirror.place];
       await notesOf(mirror).set("began", null);
-      if (!isReplica && holders.superseded) await mirror.dropCopy();
+      if ((!isReplica || holders.hasStandby === true) && holders.superseded) await mirror.dropCopy();
     }
     const { aside: ofDriver, copy } = await mirror.remains();
     // What a process has written beside its volume lies in the data folder, whatever the driver.
     const aside = new Set([...(await fileMirror(volumeFolder(dataDir, id)).remains()).aside, ...ofDriver]);
-    return { index, leftovers: [...aside, ...(isReplica ? [] : copy)].slice(-leftoversMax), ...(unpacked && { unpacked }) };
+    return {
+      index,
+      leftovers: [...aside, ...former, ...(isReplica ? [] : copy)].slice(-leftoversMax),
+      ...(unpacked && { unpacked }),
+    };
+  }
+
+  /** A standby's data is in the volume's place already. */
+  #promote(id: string, { index, holders, over }: Pick<Part, "index" | "holders" | "over">, mirror: Mirror): Promise<void> {
+    const { standbys } = this.#options;
+    return holders.hasStandby === true && standbys !== undefined
+      ? standbys.promote(id, over.signal)
+      : mirror.promote(index, over.signal);
   }
 
   /** Whether this node is the source of a migration of the volume, and has not yet deleted its copy. */
@@ -249,11 +269,15 @@ export class Replicator {
       .some(([, { volumes }]) => volumes.some((volume) => volume.id === id));
   }
 
-  async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
+  async #locate(id: string, storage: Storage) {
     // The volume may have grown since this part began.
     const { sizeBytes = 0, isLimited } = volumesInView.get(this.#options.view(), id) ?? {};
     const sources = { runtimes: this.#options, dataDir: this.#options.dataDir };
-    const { disks, place } = await locateVolume(sources, id, { ...storage, isLimited });
+    return { ...(await locateVolume(sources, id, { ...storage, isLimited })), sizeBytes };
+  }
+
+  async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
+    const { disks, place, sizeBytes } = await this.#locate(id, storage);
     if (disks instanceof ZfsDriver) return new ZfsMirror(place, id, disks);
     if (isMirrored(storage.driver)) return lvmLeftovers(place, id, disks as DrbdDriver);
     if (disks instanceof LvmDriver) return lvmMirror(place, id, disks);
@@ -292,6 +316,13 @@ export class Replicator {
 }
 
 const notesOf = ({ place }: Mirror): DataNotes => new DataNotes({ place, files: ownThreads });
+
+/** The instance may start meanwhile, and claim a later epoch. */
+function raiseMark(place: string, epoch: Epoch): Promise<void> {
+  return claimEpoch(place, epoch).catch(async (error: unknown) => {
+    if (compareEpochs(await readNewestMark(place), epoch) < 0) throw error;
+  });
+}
 
 async function setAsideWithOwner(mirror: Mirror): Promise<void> {
   if (!(await mirror.hasData())) return mirror.setAside();

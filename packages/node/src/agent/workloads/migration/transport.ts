@@ -91,10 +91,22 @@ export async function listenDirectly(
 }
 
 /** The connection ends when `signal` aborts. */
-export async function dialDirectly(pairing: Pairing, to: Endpoint, purpose: Purpose, signal: AbortSignal): Promise<Duplex> {
+export async function dialDirectly(
+  pairing: Pairing,
+  to: Endpoint & { readonly localAddress?: string | undefined },
+  purpose: Purpose,
+  signal: AbortSignal,
+): Promise<Duplex> {
   signal.throwIfAborted();
   const protocol = protocolOf(pairing, purpose);
-  const socket = connect({ ...tlsOptions(pairing), host: to.host, port: to.port, ALPNProtocols: [protocol] });
+  const { host, port, localAddress } = to;
+  const socket = connect({
+    ...tlsOptions(pairing),
+    host,
+    port,
+    ...(localAddress !== undefined && { localAddress }),
+    ALPNProtocols: [protocol],
+  });
   socket.on("error", () => undefined);
   signal.addEventListener("abort", () => socket.destroy());
   try {

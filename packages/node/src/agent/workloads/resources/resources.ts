@@ -44,6 +44,8 @@ interface Sources
   /** Where the processes of this node have seen their volumes. */
   readonly earlierPaths?: () => readonly VolumePaths[];
   readonly privatePorts?: Pick<PrivatePorts, "beforeStart" | "release">;
+  /** Gets the task before each start, when it has its volumes. */
+  readonly prepareVolumes?: (task: Task) => Promise<void>;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly address: () => Promise<string>;
   /** Why the node must not take it, although it could. */
@@ -151,6 +153,7 @@ export class Resources {
       ports: await this.ports.assign(task.id, onNode, task.ports, task),
     };
     const renewed = this.withPeers({ ...named, ...place, volumes: await attachVolumes(this.#sources, task) }, task.slot);
+    await this.#sources.prepareVolumes?.(renewed);
     await this.#sources.privatePorts?.beforeStart(renewed);
     return renewed;
   }

@@ -23,7 +23,7 @@ runs_entry_point() {
 case $(line 8) in ready* | standby*) ;; *) fail 75 "the server is not running, or it is starting or stopping" ;; esac
 address=$(line 6)
 # The entry point of the official image fills a new database by a server without a port, and then stops that.
-if [ -z "$address" ] && runs_entry_point; then fail 75 "the image is still setting the database up"; fi
+if [ -z "$address" ] && [ ! -e "$data/standby.signal" ] && runs_entry_point; then fail 75 "the image is still setting the database up"; fi
 case $address in '*' | 0.0.0.0 | ::) address=localhost ;; esac
 PGHOST=$(line 5)
 [ -n "$PGHOST" ] || PGHOST=$address

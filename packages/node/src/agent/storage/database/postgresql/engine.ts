@@ -7,6 +7,7 @@ import { readLog, releaseLog, stopKeepingLog } from "./log.ts";
 import { findObstacle } from "./obstacles.ts";
 import { setPassword } from "./password.ts";
 import { prepare } from "./prepare.ts";
+import { standby } from "./standby.ts";
 
 export const postgresql: Engine = {
   recognise,
@@ -18,4 +19,5 @@ export const postgresql: Engine = {
   setPassword,
   prepare,
   drill,
+  standby,
 };

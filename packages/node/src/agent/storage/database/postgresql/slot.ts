@@ -40,7 +40,7 @@ export async function dropSlot(session: Session): Promise<void> {
 }
 
 /** Null takes Aether's bound away. */
-async function setBound(session: Session, mebibytes: number | null): Promise<void> {
+export async function setBound(session: Session, mebibytes: number | null): Promise<void> {
   const { present, isOwn, isFree, hasOtherSlots } = await readRow(
     session,
     `select setting as present, setting = current_setting('${ownBound}', true) as "isOwn",
