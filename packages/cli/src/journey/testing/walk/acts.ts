@@ -3,6 +3,7 @@ import { volumeOf } from "./blueprint.ts";
 import { followMovedTag, serveComposeProject, importValues } from "./compose-procedures.ts";
 import { backUpApplication, dataActs, fillStage, newestBackup, restoreApplication } from "./data-acts.ts";
 import {
+  changePassword,
   deleteFileInVolume,
   fillStageAndUndo,
   fillStageElsewhere,
@@ -270,7 +271,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
       run: (scene) => operator.leaveGit(scene).then(() => operator.purge(scene, scene.before)),
     },
   },
-  "change-secret": { key: changeSecret },
+  "change-secret": { key: changeSecret, password: { when: isSettled, run: changePassword } },
   git: {
     "take-over": {
       when: (application) => isWebUp(application) && !application.followsGit,

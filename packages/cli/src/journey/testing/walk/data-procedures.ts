@@ -21,6 +21,16 @@ export async function removeSnapshot(
   if (await isListed()) throw new Fault("a removed snapshot is listed", `${name} of ${owner}`);
 }
 
+/** The checks after the step show that the web service still logs in. A node recognises a new database within seconds. */
+export async function changePassword({ site, nodes, aether, name, before }: Scene): Promise<void> {
+  await nodes.bringBack();
+  const read = async (line: string): Promise<string> => (await site.terminal.read(line)).stdout;
+  await eventually(45_000, 1_000, () => site.terminal.readJson(`database show ${volumeOf(before, "postgres")}`));
+  const earlier = await read(`secret get ${before.owner}/db`);
+  await aether(`database password ${name}/${before.settings.databaseName}`);
+  if ((await read(`secret get ${before.owner}/db`)) === earlier) throw new Fault("a database's password has not changed", name);
+}
+
 export async function deleteFileInVolume({ site, aether, name }: Scene): Promise<void> {
   const folder = `${name}/worker:${site.image === null ? "" : "/"}state`;
   const listNames = async (): Promise<string> => {

@@ -49,6 +49,7 @@ export const fixedWalks = {
     "back-up-app:all@0",
     "rename:application@0",
     "back-up-app:all@0",
+    "change-secret:password@0",
     "restore-app:older@0",
     "restore-volume:postgres@0",
     "back-up-cluster:now@0",
