@@ -71,6 +71,7 @@ export const tools: readonly Tool[] = [
   { for: "a database's replay under a user id without a name", bare: ["libnss-wrapper"] },
   { for: "the oldest PostgreSQL that Aether copies", conda: "postgresql=13", folder: "aether-postgresql-13" },
   { for: "the newest PostgreSQL, and its image", conda: "postgresql=18", folder: "aether-postgresql-18" },
+  { for: "passwords of MySQL", conda: "mysql", folder: "aether-mysql" },
   { for: "base backups of MariaDB", bare: ["mariadb-server-core", "mariadb-client", "mariadb-backup"] },
   {
     for: "a newer MariaDB",

@@ -23,7 +23,7 @@ export interface Engine {
   /** Nobody copies the log any more, so the server keeps none for that. */
   stopKeepingLog(server: Server): Promise<void>;
   /** Resolves with why the server has refused, or null. It rejects if that is not known. The password reaches no command line and no log. */
-  setPassword?(server: Server, users: readonly string[], password: string): Promise<string | null>;
+  setPassword(server: Server, users: readonly string[], password: string): Promise<string | null>;
   /**
    * Turns a downloaded base backup into data that the service can start on. With `log` it first replays that. `forkedAt` is the moment that
    * the data will have, if it comes from the log that goes on in this volume.

@@ -59,7 +59,6 @@ async function setInServer({ engine, server }: RunningDatabase, variables: reado
   );
   if (logins.length < variables.length)
     return "the instance runs with other variables than its service has; wait for its release";
-  if (engine.setPassword === undefined) return `this agent cannot change a password of ${server.database.engine}`;
   const users = await Promise.all(logins.map((login) => readUser(server, login)));
   const refusal = await engine.setPassword(server, users, password);
   if (refusal === null) return null;

@@ -8,6 +8,7 @@ import { readBytes, readText } from "../postgresql/data-folder.ts";
 import { awaitEnd } from "../postgresql/programs.ts";
 import { findLogObstacle, readLog, releaseLog, stopKeepingLog } from "./binary-log.ts";
 import { drill } from "./check.ts";
+import { setPassword } from "./password.ts";
 import { prepare, streamName } from "./prepare.ts";
 import { explainFailure, listServerOptions, Obstacle, readOutput, runSql, startClient } from "./programs.ts";
 
@@ -19,6 +20,7 @@ export const mariadb: Engine = {
   readLog,
   releaseLog,
   stopKeepingLog,
+  setPassword,
   prepare,
   drill,
 };

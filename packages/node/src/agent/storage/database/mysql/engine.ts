@@ -1,5 +1,6 @@
 /** MySQL is recognised, and backed up as any other volume: its official image has neither XtraBackup nor mysqlbinlog. */
 import type { Engine } from "../engine.ts";
+import { setPassword } from "../mariadb/password.ts";
 import { readBytes } from "../postgresql/data-folder.ts";
 
 const obstacle = "MySQL's image has no program that copies a running server, so its volume is backed up as any other";
@@ -21,5 +22,6 @@ export const mysql: Engine = {
   readLog: refuse,
   releaseLog: refuse,
   stopKeepingLog: async () => undefined,
+  setPassword,
   prepare: refuse,
 };

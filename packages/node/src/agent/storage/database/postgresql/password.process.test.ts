@@ -5,7 +5,7 @@ import { postgresql } from "./engine.ts";
 import { runSql } from "./psql.ts";
 import { hasPostgres, TestPostgres } from "./testing/postgres.ts";
 
-const user = "Shop's owner";
+const user = "Shop owner";
 const password = String.raw`it's \! "é" :USER $(id);`;
 const order = { index: 1, volume: "db.0.data", logins: [{ variable: "POSTGRES_PASSWORD", secret: "shop/db" }] };
 
