@@ -29,9 +29,12 @@ export function planAfterReplay(world: World, id: string, now: number): readonly
   const replay = findReplay(world, target.volume, now);
   if (replay === undefined || (replay.endedAt ?? 0) <= (world.get(passwordChanges, id)?.row.begun.at ?? 0)) return [];
   // A secret that has never changed may be outdated on purpose, by a password that somebody has set inside the database alone.
-  const mayDiffer = (path: string): boolean =>
-    (world.get(secrets, path)?.row.changes.length ?? 0) > 1 ||
-    replay.outcome.secrets?.some((each) => each.path === path) === true;
+  const mayDiffer = (path: string): boolean => {
+    const changes = world.get(secrets, path)?.row.changes ?? [];
+    // Whoever has set the secret since the restore has said what the password is.
+    if ((changes[0]?.at ?? 0) > (replay.endedAt ?? 0)) return false;
+    return changes.length > 1 || replay.outcome.secrets?.some((each) => each.path === path) === true;
+  };
   const logins = target.logins.flatMap(({ passwordVariable: variable, secret }) =>
     secret !== undefined && mayDiffer(secret) ? { variable, secret } : [],
   );

@@ -14,6 +14,8 @@ import { databases } from "@aether/core/internal/storage/database/state";
 import { databaseView } from "@aether/core/internal/storage/database/view";
 import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
 import { keptSnapshotName } from "@aether/core/internal/storage/job/limits";
+import { passwordChangeController } from "@aether/core/internal/storage/password-change/decide";
+import { passwordChanges } from "@aether/core/internal/storage/password-change/state";
 import { formatRecovery, planRecovery, warnOfOlderFiles } from "@aether/core/internal/storage/recovery/plan";
 import { VolumeDated } from "@aether/core/internal/storage/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
@@ -69,7 +71,7 @@ class DatabaseShop extends Shop {
   }
 
   protected override moreControllers() {
-    return [fromPure(databaseController)];
+    return [fromPure(databaseController), fromPure(passwordChangeController)];
   }
 
   get now(): number {
@@ -242,6 +244,22 @@ describe("a restore to a time", () => {
     await shop.finishBackups();
     await shop.restore({ at: early });
     expect(shop.password).toBe("first");
+  });
+
+  it("orders the login to get the secret's value afterwards, once, and only if that has ever changed", async () => {
+    const shop = await DatabaseShop.open();
+    const early = await shop.mark();
+    await shop.restore({ at: early });
+    await shop.finishBackups();
+    expect(shop.events("PasswordChangeBegun")).toEqual([]);
+    shop.must("SetSecret", "shop/db", { sealed: sealPassword("second") });
+    await shop.pass(30_000);
+    expect(shop.events("PasswordChangeBegun")).toEqual([]);
+    await shop.restore({ at: await shop.mark() });
+    const { begun } = shop.world.get(passwordChanges, "db")!.row;
+    shop.receipt(shop.nodeOf(data), "ReportPasswordChange", "db", { index: begun.index, fault: null });
+    await shop.pass(30_000);
+    expect(shop.events("PasswordChangeBegun")).toMatchObject([{ logins: [{ secret: "shop/db" }], staged: [] }]);
   });
 
   it("tells the node of the service whose programs replay the log, and lets it read that service's secrets", async () => {
