@@ -147,12 +147,14 @@ class BaseBackup implements BackupTarget {
     await using reader = await open(pipe, constants.O_RDONLY | constants.O_NONBLOCK);
     const writer = new Socket({ fd: openSync(pipe, constants.O_WRONLY | constants.O_NONBLOCK), readable: false });
     writer.once("finish", () => writer.destroy());
-    const written = pipeline(stream, writer).then(() => writer.bytesWritten);
-    written.catch(() => undefined);
+    let written: Promise<number> | undefined;
     const words = ["--stdin", "--stdin-filename", name];
     let first!: FirstPart;
     try {
       await job.inSlot(async () => {
+        // An engine may start its program only now, at the first read.
+        written = pipeline(stream, writer).then(() => writer.bytesWritten);
+        written.catch(() => undefined);
         first = await storeFirstPart(
           job,
           restic,

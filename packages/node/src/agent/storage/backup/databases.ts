@@ -1,5 +1,6 @@
 /** Decides what the databases of a volume's writers mean for its backup. Every backup loads this, so it loads no engine. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { canBeCopied } from "@aether/core/internal/storage/database/kinds";
 import { restoreWindowMsOf } from "@aether/core/internal/storage/database/window";
 import { isBelow } from "@aether/core/internal/storage/job/backup-path";
 import { faultCharsMax } from "@aether/core/internal/storage/job/limits";
@@ -36,7 +37,7 @@ export async function backUpDatabase(job: Job): Promise<boolean> {
   async function attempt(found: RunningDatabase | null, folder: string): Promise<boolean | "silent"> {
     if (found === null) return "silent";
     const { path } = found.server.database;
-    if (isExcluded(path)) return false;
+    if (isExcluded(path) || !canBeCopied(found.server.database)) return false;
     const obstacle = found.obstacle ?? (await findNodeObstacle(job, folder));
     if (obstacle !== null) return refuse(obstacle);
     const { makeBaseBackup } = await import("./base-backup.ts");

@@ -30,7 +30,8 @@ may_copy() {
 
 # Each failed attempt leaves a line in the server's log. So none is made that must fail, and the likeliest comes first.
 unknown=${MARIADB_RANDOM_ROOT_PASSWORD:-}${MYSQL_RANDOM_ROOT_PASSWORD:-}${MARIADB_ROOT_PASSWORD_HASH:-}${MARIADB_ROOT_PASSWORD_HASH_FILE:-}
-[ -z "$unknown" ] || [ -n "$password${MARIADB_HOME:-}${MARIADB_MYSQL_LOCALHOST_GRANTS:-}" ] || fail 77 "root's password is not known"
+[ -z "$unknown" ] || [ -n "$password${MARIADB_HOME:-}${MARIADB_MYSQL_LOCALHOST_GRANTS:-}" ] || [ -e "$data/aether-bin.index" ] ||
+  fail 77 "root's password is not known"
 own=$(id -un 2>/dev/null)
 { [ -n "$password" ] && may_copy root "$password"; } || may_copy "$own" "" || may_copy root "" || fail 77 "$refusal"
 

@@ -67,7 +67,9 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
   });
 
   it("replays accounts, roles, triggers, events and tables of all engines, across a restart and a crash", async () => {
-    const archive = await Archive.start({ major, settings: ["event-scheduler = ON"] });
+    // The server reads the user's file twice. Only the newer one has plugins here.
+    const plugins = major === "11" ? ["plugin-load-add = ha_blackhole", "blackhole = force_plus_permanent"] : [];
+    const archive = await Archive.start({ major, settings: ["event-scheduler = ON", ...plugins] });
     const { source } = archive;
     await source.sql(`${table} CREATE ROLE clerk;`);
     await archive.copyLog();
@@ -189,6 +191,26 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     await source.stop();
     await source.start();
     expect(await archive.copyLog()).toBe("begins");
+  });
+
+  it("holds no writer back for a repository that stalls at the end of a backup", async () => {
+    const { source } = await Archive.start({ major });
+    const grow = (megabytes: number): Promise<string> =>
+      source.sql(`USE shop; SET sql_log_bin = 0; INSERT INTO old SELECT REPEAT('x', 1000000) FROM seq_1_to_${megabytes}`);
+    const backUpUntilLocks = (): Promise<void> =>
+      mariadb.backUp(source.server, {
+        storeLiveFiles: () => Promise.reject(new Error("MariaDB has its own program")),
+        async storeStream(_name, stream, exited) {
+          stream.on("data", (chunk: Buffer) => chunk.includes("shop/old.") && stream.pause());
+          if ((await exited) !== 0) throw new Error("discarded");
+        },
+      });
+    await source.sql(`${table} CREATE TABLE shop.old (note LONGTEXT) ENGINE=MyISAM;`);
+    await grow(20);
+    await backUpUntilLocks();
+    await grow(70);
+    await expect(backUpUntilLocks()).rejects.toThrow("the repository took no data");
+    await source.sql(`SET lock_wait_timeout = 5; ${insert(1)} DROP TABLE shop.old;`);
   });
 
   it("says what hinders it, and makes base backups while the log is off", async () => {

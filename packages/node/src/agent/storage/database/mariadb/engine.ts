@@ -1,16 +1,12 @@
 /** MariaDB 10.6 and later (docs/internals/storage/databases.md#mariadb). */
-import { PassThrough } from "node:stream";
-import { pipeline } from "node:stream/promises";
-import { embed } from "@aether/core/internal/kernel/programs/embed";
-import type { Execution } from "../../../workloads/runtime/runtime.ts";
-import type { BackupTarget, Engine, Server } from "../engine.ts";
+import type { Engine, Server } from "../engine.ts";
 import { readBytes, readText } from "../postgresql/data-folder.ts";
-import { awaitEnd } from "../postgresql/programs.ts";
+import { backUp } from "./base-backup.ts";
 import { findLogObstacle, readLog, releaseLog, stopKeepingLog } from "./binary-log.ts";
 import { drill } from "./check.ts";
 import { setPassword } from "./password.ts";
-import { prepare, streamName } from "./prepare.ts";
-import { explainFailure, listServerOptions, Obstacle, readOutput, runSql, startClient } from "./programs.ts";
+import { prepare } from "./prepare.ts";
+import { listServerOptions, Obstacle, readOutput, runSql, startClient } from "./programs.ts";
 
 export const mariadb: Engine = {
   recognise,
@@ -24,8 +20,6 @@ export const mariadb: Engine = {
   prepare,
   drill,
 };
-
-const smallFilesScript = embed(import.meta.url, "./small-files.sh");
 
 const settingsSql = `
   SELECT VARIABLE_NAME, GLOBAL_VALUE, GLOBAL_VALUE_ORIGIN FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME IN
@@ -69,35 +63,4 @@ async function findObstacle(server: Server): Promise<string | null> {
   return moved === undefined
     ? null
     : `${moved} puts files outside the data folder, where a restore would not put them; remove it`;
-}
-
-async function backUp(server: Server, target: BackupTarget): Promise<void> {
-  const stream = new PassThrough();
-  const append = async (execution: Execution): Promise<void> => {
-    execution.stdin.end();
-    stream.once("close", () => execution.kill());
-    const [ended] = await Promise.all([awaitEnd(execution, server.signal), pipeline(execution.stdout, stream, { end: false })]);
-    if (ended.code !== 0) throw explainFailure(server, ended);
-  };
-  const write = async (): Promise<void> => {
-    await append(await server.exec(["sh", "-c", smallFilesScript, "sh", server.folder.inside]));
-    await append(await startClient(server, ["mariadb-backup", "--backup", "--stream=mbstream", "--target-dir=/tmp"]));
-  };
-  let failure: unknown;
-  const exited = write().then(
-    () => 0,
-    (error: unknown) => {
-      if (!stream.destroyed) failure = error;
-      return 1;
-    },
-  );
-  void exited.then(() => stream.end());
-  try {
-    await target.storeStream(streamName, stream, exited);
-  } catch (error) {
-    // The program's own words say more than its exit code.
-    throw failure ?? error;
-  } finally {
-    stream.destroy();
-  }
 }

@@ -9,6 +9,7 @@ import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds"
 import type { Engine, Stage } from "../engine.ts";
 import { readBytes, withFile } from "../postgresql/data-folder.ts";
 import { awaitEnd } from "../postgresql/programs.ts";
+import { streamName } from "./base-backup.ts";
 import { followWithoutGap, headOf, listSiblings, numberOf, parsePosition, type LogPosition } from "./log-files.ts";
 import { explainFailure, listFileOptions, listServerOptions, readOutput } from "./programs.ts";
 import { beginsRun, firstEventAt, scanFile } from "./transactions.ts";
@@ -20,8 +21,6 @@ interface Part {
   readonly end: number;
   readonly gtid: string;
 }
-
-export const streamName = "mariadb-backup.mbstream";
 
 const unpackScript = embed(import.meta.url, "./unpack.sh");
 const replayScript = embed(import.meta.url, "./replay.sh");

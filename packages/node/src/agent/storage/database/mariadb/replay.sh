@@ -23,7 +23,7 @@ done >"$work/relay.index"
 mariadbd --defaults-file="$work/my.cnf" --datadir="$data" --user="$(id -un 2>/dev/null || id -u)" \
   --skip-networking --socket="$work/socket" --pid-file="$work/pid" --tmpdir="$work" --secure-file-priv="$work" \
   --log-error="$work/error.log" --general-log=OFF --slow-query-log=OFF --skip-log-bin --event-scheduler=OFF --loose-wsrep-on=OFF \
-  --innodb-buffer-pool-size=256M --innodb-flush-log-at-trx-commit=0 --innodb-buffer-pool-dump-at-shutdown=OFF \
+  --innodb-buffer-pool-size=128M --innodb-flush-log-at-trx-commit=0 --innodb-buffer-pool-dump-at-shutdown=OFF \
   --server-id=4294967294 --skip-slave-start --slave-parallel-threads=0 --relay-log-recovery=OFF --relay-log-purge=OFF \
   --relay-log="$work/relay" --relay-log-index="$work/relay.index" \
   --master-info-file="$work/master.info" --relay-log-info-file="$work/relay.info" --init-file="$work/start.sql" >&2 &

@@ -15,7 +15,8 @@ const namesLog = /^[^#\n]*(?<!sql_)log[-_]bin(?![-\w])/m;
 
 /**
  * With a log the server commits by that log, so only `sync-binlog` keeps an acknowledged row through a power cut. It would also refuse
- * triggers and functions of ordinary accounts, for a reason that holds only for a log of statements.
+ * triggers and functions of ordinary accounts, for a reason that holds only for a log of statements. Only whole files are purged, so
+ * two of them must fit the smallest bound (log/bound.ts).
  */
 const logOptions = [
   "[mariadbd]",
@@ -23,7 +24,7 @@ const logOptions = [
   "binlog-format = ROW",
   "sync-binlog = 1",
   "log-bin-trust-function-creators = 1",
-  "max-binlog-size = 64M",
+  "max-binlog-size = 16M",
   "loose-slave-connections-needed-for-purge = 0",
 ];
 
