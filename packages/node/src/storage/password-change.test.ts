@@ -1,5 +1,6 @@
 /** The change of a database's password, and a release that cannot open it: the real rules, with nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { commitCommand, plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { DatabaseAssigned, DatabaseFound } from "@aether/core/internal/storage/database/events";
 import { planValues } from "@aether/core/internal/storage/password-change/client-values";
 import { passwordChangeController } from "@aether/core/internal/storage/password-change/decide";
@@ -144,6 +145,17 @@ describe("a new password", () => {
     await shop.order("SetSecret", "shop/DB_PASS", { sealed: seal(key, "shop/DB_PASS", Buffer.from("by hand")) });
     expect(shop.change?.end?.fault).toContain("was set meanwhile");
     expect([shop.read("shop/DB_PASS"), shop.read("shop/worker.DB_PASSWORD")]).toEqual(["by hand", "postgres"]);
+  });
+
+  it("in a commit alone is refused with the command, unless the database's own script may set it", async () => {
+    const commit = async (variable: string): Promise<string> => {
+      const shop = await Shop.open(database(`${variable} = ${secret("DB_PASS")}`));
+      shop.must("SetGitSource", "fleet", { spec: plainSpec });
+      const secrets = [{ path: "shop/DB_PASS", sealed: seal(key, "shop/DB_PASS", Buffer.from("second")) }];
+      return JSON.stringify(shop.try(...commitCommand(shop.world, "a password", {}, { secrets })));
+    };
+    expect(await commit("POSTGRES_PASSWORD")).toContain("aether database password db -");
+    expect(await commit("PGPASSWORD")).not.toContain("database password");
   });
 
   it.for([

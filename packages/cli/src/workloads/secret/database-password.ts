@@ -4,6 +4,5 @@ import { clusterSupports } from "../../base/context/require-feature-level.ts";
 /** If a running database has this secret as its password: its name, and the command that gives both a password from standard input. */
 export async function findDatabaseOf(api: Api, secret: string) {
   if (!(await clusterSupports(api, "databases"))) return undefined;
-  const [database] = (await clientOf(api).passwordChanges.ofSecret(secret)).databases;
-  return database && { ...database, command: `aether database password ${database.service} -${database.root ? " --root" : ""}` };
+  return (await clientOf(api).passwordChanges.ofSecret(secret)).databases[0];
 }

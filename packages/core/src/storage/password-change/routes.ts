@@ -8,7 +8,7 @@ import { typableName } from "../../workloads/names/resolve.ts";
 import { pathFor } from "../../workloads/secret/routes.ts";
 import { volumes } from "../volume/state.ts";
 import { passwordChanges } from "./state.ts";
-import { listTargets } from "./target.ts";
+import { listKeepers } from "./target.ts";
 
 const PasswordChangeShown = named(
   "PasswordChange",
@@ -54,16 +54,10 @@ export const passwordChangeRoutes = routeGroup("passwordChanges", "New passwords
     params: { name: Schema.String },
     roles: readers,
     tenants: "own",
-    summary: "The running databases whose password this secret is",
+    summary: "The running databases that would keep their password if only this secret changed",
     query: consistency,
-    success: Schema.Struct({ databases: Schema.Array(Schema.Struct({ service: Schema.String, root: Schema.Boolean })) }),
-    read: (world, { params, caller }) => {
-      const path = pathFor(caller, params.name);
-      const own = [...listTargets(world, path)].filter(([, { workload }]) => sees(caller, workload.row.spec.tenant));
-      return {
-        databases: own.map(([id, { logins }]) => ({ service: typableName(world, id, "app"), root: logins[0]?.secret !== path })),
-      };
-    },
+    success: Schema.Struct({ databases: Schema.Array(Schema.Struct({ service: Schema.String, command: Schema.String })) }),
+    read: (world, { params, caller }) => ({ databases: listKeepers(world, caller, pathFor(caller, params.name)) }),
   }),
   begin: route({
     ...one,

@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { typableName } from "../../workloads/names/resolve.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
+import { isFirstPasswordVariable } from "../../workloads/secret/places.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { referencesIn } from "../../workloads/spec/secrets.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -65,6 +66,19 @@ export function listTargets(world: World, path: string): ReadonlyMap<string, Pas
     if (!("rejected" in target) && target.logins.some(({ secret }) => secret === path)) targets.set(id, target);
   }
   return targets;
+}
+
+/**
+ * The databases that would lock their clients out if only this secret changed, by the names that people type. One that gets its password
+ * in PGPASSWORD has a start script of its own, which may well set it.
+ */
+export function listKeepers(world: World, caller: Pick<Identity, "name">, path: string) {
+  return [...listTargets(world, path)].flatMap(([id, { workload, logins }]) => {
+    const keepsIt = logins.some(({ secret, passwordVariable }) => secret === path && isFirstPasswordVariable(passwordVariable));
+    if (!keepsIt || !sees(caller, workload.row.spec.tenant)) return [];
+    const service = typableName(world, id, "app");
+    return { service, command: `aether database password ${service} -${logins[0]?.secret === path ? "" : " --root"}` };
+  });
 }
 
 function findSecret(world: World, { template, tenant }: WorkloadSpec, variable: string): string | undefined {
