@@ -62,6 +62,10 @@ async function fetchAll(
   const answers = await askMembers(() => fetchSecrets(wanted), signal);
   return (path, part) => {
     const at = wanted.indexOf(referenceText({ ...part, path }));
-    return at < 0 ? secretsIn(dataDir)(path) : requireValue(answers[at], `cannot read the secret ${path} of ${workload}`);
+    if (at < 0) return secretsIn(dataDir)(path);
+    const answer = answers[at];
+    // A restore brings a secret that the cluster lacks back only at its end, so its programs must do without.
+    if (answer !== undefined && "fault" in answer && !answer.isOutage) return Buffer.alloc(0);
+    return requireValue(answer, `cannot read the secret ${path} of ${workload}`);
   };
 }

@@ -13,7 +13,7 @@ function arrange() {
   const service = taskOf({
     command: ["server", "-D", "${volumes:data}/pg"],
     references: true,
-    environment: { PASSWORD: "${secrets:shop/password}" },
+    environment: { PASSWORD: "${secrets:shop/password}", REMOVED: "${secrets:shop/removed}" },
     volumes: [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" }],
   });
   const dataDir = dataDirOf(service);
@@ -23,7 +23,10 @@ function arrange() {
     dataDir,
     runtimes: new Runtimes(dataDir),
     fetchArtifact: () => Promise.reject(new Error("it has no artifact")),
-    fetchSecrets: async (paths) => paths.map(() => ({ value: btoa("it's secret") })),
+    fetchSecrets: async (paths) =>
+      paths.map((path) =>
+        path === "shop/removed" ? { fault: "there is none", isOutage: false } : { value: btoa("it's secret") },
+      ),
   });
   onTestFinished(() => removeAllBeside(dataDir, new Runtimes(dataDir)).then(() => disposeTask(service)));
   const request = { name: "stage", service, folders: { data: stage }, signal: new AbortController().signal };
@@ -37,6 +40,7 @@ it("a program has the service's variables, and the folder in place of the volume
   const beside = await open();
   await run(beside, 'echo "$PASSWORD" >data/written');
   expect(readFileSync(join(stage, "written"), "utf8")).toBe("it's secret\n");
+  expect(beside.environment["REMOVED"]).toBe("");
   expect(beside.command).toEqual(["server", "-D", `${beside.paths["data"]}/pg`]);
 });
 
