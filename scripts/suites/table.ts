@@ -59,7 +59,7 @@ export const suites: readonly Suite[] = [
   {
     name: "databases",
     about: "base backups, logs and restores of real databases",
-    process: ["packages/node/src/agent/storage/database", "packages/cli/src/storage/database/standby.process.test.ts"],
+    process: ["packages/node/src/agent/storage/database", "packages/cli/src/storage/database"],
     covers: domains("storage"),
   },
   {

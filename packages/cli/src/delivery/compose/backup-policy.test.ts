@@ -28,3 +28,8 @@ it("a project turns the schedule and the rules off by name", () => {
   const { schedule, keep } = policyOf("schedule: none, keep_all: true");
   expect([schedule, keep]).toEqual([undefined, {}]);
 });
+
+it("a project sets the restore window of its databases, or turns it off", () => {
+  const windows = ["restore_window: 2d", "restore_window: false"].map((keys) => policyOf(keys).restoreWindowMs);
+  expect(windows).toEqual([2 * 86_400_000, 0]);
+});

@@ -1,0 +1,197 @@
+/** One node's databases with a real PostgreSQL and a real repository, under the views that the test gives. */
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { DatabaseReport, LogTerms } from "@aether/core/internal/storage/database/events";
+import type { DatabaseOrder } from "@aether/core/internal/storage/database/view-key";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { runPath } from "../../workloads/runtime/launcher.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+import { makeQuickRepository } from "../backup/testing/quick-repository.ts";
+import { pathOf } from "../backup/testing/servers.ts";
+import { logPlaceOf } from "./log-folders.ts";
+import { NodeDatabases } from "./node-databases.ts";
+import type { DatabasePorts } from "./ports.ts";
+import { hasPostgres, TestPostgres } from "./postgresql/testing/postgres.ts";
+import { watchTimes } from "./watch.ts";
+
+const volume = "db.0.data";
+const never = new AbortController().signal;
+const soon = { timeout: 30_000, interval: 50 };
+
+class Node {
+  readonly folder = fs.mkdtempSync(join(tmpdir(), "aether-databases-"));
+  readonly repository = join(this.folder, "repository");
+  readonly terms: LogTerms = {
+    cluster: "c1",
+    tenant: null,
+    application: "",
+    repository: { location: this.repository, password: "${secrets:restic}" },
+    usesClusterSecrets: false,
+    windowMs: 3_600_000,
+  };
+  postgres = new TestPostgres();
+  databases = this.#open();
+  hasMembers = true;
+  #order: DatabaseOrder | undefined;
+  #taskNumber = 0;
+
+  /** Its database has a row, and no base backup. */
+  static async start(): Promise<Node> {
+    const node = new Node();
+    const beat = setInterval(() => void node.databases.check(), 50);
+    onTestFinished(async () => {
+      clearInterval(beat);
+      await node.databases.close();
+      await node.postgres.close();
+      for (const folder of [node.secretsFolder, node.folder]) fs.rmSync(folder, { recursive: true, force: true });
+    });
+    makeQuickRepository(node.repository, "password");
+    await node.postgres.start();
+    node.obey(undefined);
+    await expect.poll(() => node.databases.report.foundDatabases, soon).toMatchObject([{ volume, engine: "postgresql" }]);
+    node.obey({
+      database: node.postgres.server.database,
+      terms: node.terms,
+      bases: [],
+      progress: { spans: [], needsBase: false },
+    });
+    await expect.poll(() => node.receipt, soon).toMatchObject({ log: { kind: "copying" }, needsBase: { cause: "new" } });
+    return node;
+  }
+
+  get receipt(): DatabaseReport | undefined {
+    return this.databases.states[`database/${volume}`] as DatabaseReport | undefined;
+  }
+
+  get pieces(): readonly string[] {
+    const names = fs.readdirSync(this.repository, { recursive: true, encoding: "utf8" });
+    return names.filter((name) => /\d-\w+\..*age$/.test(name));
+  }
+
+  get secretsFolder(): string {
+    return runPath(logPlaceOf(this.folder, volume));
+  }
+
+  obey(order: DatabaseOrder | undefined): void {
+    this.#order = order;
+    const things = order === undefined ? {} : { [`database/${volume}`]: order };
+    const view = { epoch: { generation: 1, index: 1 }, things, refused: [], level: 9 };
+    this.databases.obey({ view, carries: true, settled: true, leaseUntil: 0 });
+  }
+
+  /** What a backup's job and the leader do for the log. */
+  async noteBaseBackup(): Promise<void> {
+    const logAfter = (await this.databases.flush(volume, "base-backup", never))!;
+    this.obey({ ...this.#order!, bases: [...this.#order!.bases, { logAfter, endedAt: Date.now() }] });
+    await expect.poll(() => this.receipt?.needsBase, soon).toBeNull();
+  }
+
+  async restartAgent(): Promise<void> {
+    await this.databases.close();
+    this.databases = this.#open();
+    this.obey(this.#order);
+  }
+
+  async beginEmpty(): Promise<void> {
+    const next = await TestPostgres.start();
+    await this.postgres.close();
+    this.postgres = next;
+    this.#taskNumber++;
+  }
+
+  async expectNewPiece(): Promise<void> {
+    const before = this.pieces.length;
+    await this.postgres.sql("create table if not exists rows (n int); insert into rows values (1)");
+    await expect.poll(() => this.pieces.length, soon).toBeGreaterThan(before);
+  }
+
+  #open(): NodeDatabases {
+    const volumes = [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" as const }];
+    const taskOf = (): Task => {
+      const disks = { data: { type: "folder", path: this.postgres.folder } };
+      const { template } = specOf({}, { volumes });
+      return {
+        id: `task-${this.#taskNumber}`,
+        workload: "db",
+        slot: "0",
+        template,
+        volumes: disks,
+        ports: {},
+      } as unknown as Task;
+    };
+    return new NodeDatabases({
+      node: "a1",
+      folder: { path: this.folder } as DatabasePorts["folder"],
+      key: "the agent's key",
+      log: { info: () => undefined, warn: () => undefined },
+      onChange: () => undefined,
+      tasks: () => [taskOf()],
+      launcher: { runs: () => true },
+      exec: (_task, { command }) => this.postgres.server.exec(command),
+      environmentOf: async () => ({}),
+      fetchSecrets: async (references) =>
+        references.map(() => (this.hasMembers ? { value: btoa("password") } : { fault: "no member", isOutage: true })),
+    });
+  }
+}
+
+describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a database", { timeout: 120_000 }, () => {
+  const times = { ...watchTimes };
+  beforeAll(() => void Object.assign(watchTimes, { roundMs: 400, lagMs: 5_000 }));
+  afterAll(() => void Object.assign(watchTimes, times));
+
+  it("begins with a base backup, gets no piece while nothing is written, and goes on without members after the agent's restart", async () => {
+    const node = await Node.start();
+    expect([await node.databases.flush(volume, "restore", never), node.pieces]).toEqual([null, []]);
+    await node.noteBaseBackup();
+    const receipt = node.receipt;
+    await node.expectNewPiece();
+    const before = node.pieces.length;
+    await sleep(10 * watchTimes.roundMs);
+    // The server notes its running transactions once after a write.
+    expect(node.pieces.length - before).toBeLessThanOrEqual(2);
+    expect(node.receipt).toBe(receipt);
+
+    node.hasMembers = false;
+    await node.restartAgent();
+    await node.expectNewPiece();
+    await expect.poll(() => node.receipt, soon).toMatchObject({ needsBase: null, spans: [{ from: receipt?.spans[0]?.from }] });
+    expect(fs.readFileSync(join(node.secretsFolder, "sealed"), "utf8")).not.toContain(btoa("password"));
+  });
+
+  it("is behind while the repository is away, and catches up without a gap", async () => {
+    const node = await Node.start();
+    await node.noteBaseBackup();
+    fs.renameSync(node.repository, `${node.repository}.away`);
+    await node.postgres.sql("create table rows as select generate_series(1, 50000) n");
+    await expect
+      .poll(() => node.receipt?.log, soon)
+      .toEqual({ kind: "behind", why: expect.stringContaining("is gone; mount it") });
+    await expect(node.databases.flush(volume, "restore", never)).rejects.toThrow("is gone");
+    const backAt = Date.now();
+    fs.renameSync(`${node.repository}.away`, node.repository);
+    await expect.poll(() => node.receipt, soon).toMatchObject({ log: { kind: "copying" }, needsBase: null, spans: [{}] });
+    expect(node.receipt?.spans[0]?.until).toBeGreaterThan(backAt);
+  });
+
+  it("gets nothing from a volume that has begun empty", async () => {
+    const node = await Node.start();
+    await node.noteBaseBackup();
+    await node.beginEmpty();
+    await expect.poll(() => node.receipt?.needsBase, soon).toMatchObject({ cause: "gap" });
+    const pieces = node.pieces;
+    await node.postgres.sql("create table rows (n int)");
+    await node.databases.flush(volume, "restore", never);
+    expect(node.pieces).toEqual(pieces);
+  });
+
+  it("leaves no secret on a node that no longer has the database", async () => {
+    const node = await Node.start();
+    expect(fs.existsSync(node.secretsFolder)).toBe(true);
+    node.obey(undefined);
+    await expect.poll(() => fs.existsSync(node.secretsFolder), soon).toBe(false);
+  });
+});
