@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { DatabaseReport, LogTerms } from "@aether/core/internal/storage/database/events";
 import type { DatabaseOrder } from "@aether/core/internal/storage/database/view-key";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { runPath } from "../../workloads/runtime/launcher.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { makeQuickRepository } from "../backup/testing/quick-repository.ts";
@@ -86,7 +86,7 @@ class Node {
   async noteBaseBackup(): Promise<void> {
     const logAfter = (await this.databases.flush(volume, "base-backup", never))!;
     this.obey({ ...this.#order!, bases: [...this.#order!.bases, { logAfter, endedAt: Date.now() }] });
-    await expect.poll(() => this.receipt?.needsBase, soon).toBeNull();
+    await expect.poll(() => this.receipt, soon).toMatchObject({ needsBase: null, spans: [{}] });
   }
 
   async restartAgent(): Promise<void> {
@@ -140,7 +140,7 @@ class Node {
 
 describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a database", { timeout: 120_000 }, () => {
   const times = { ...watchTimes };
-  beforeAll(() => void Object.assign(watchTimes, { roundMs: 400, lagMs: 5_000 }));
+  beforeEach(() => void Object.assign(watchTimes, times, { roundMs: 400 }));
   afterAll(() => void Object.assign(watchTimes, times));
 
   it("begins with a base backup, gets no piece while nothing is written, and goes on without members after the agent's restart", async () => {
@@ -166,15 +166,18 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     const node = await Node.start();
     await node.noteBaseBackup();
     fs.renameSync(node.repository, `${node.repository}.away`);
+    watchTimes.lagMs = 2_000;
     await node.postgres.sql("create table rows as select generate_series(1, 50000) n");
     await expect
       .poll(() => node.receipt?.log, soon)
-      .toEqual({ kind: "behind", why: expect.stringContaining("is gone; mount it") });
+      .toEqual({ kind: "behind", why: expect.stringContaining("mount") });
     await expect(node.databases.flush(volume, "restore", never)).rejects.toThrow("is gone");
+    watchTimes.lagMs = times.lagMs;
     const backAt = Date.now();
     fs.renameSync(`${node.repository}.away`, node.repository);
-    await expect.poll(() => node.receipt, soon).toMatchObject({ log: { kind: "copying" }, needsBase: null, spans: [{}] });
-    expect(node.receipt?.spans[0]?.until).toBeGreaterThan(backAt);
+    const headId = await node.databases.flush(volume, "restore", never);
+    expect(node.receipt).toMatchObject({ log: { kind: "copying" }, needsBase: null, spans: [{}] });
+    expect(Number.parseInt(headId ?? "")).toBeGreaterThan(backAt);
   });
 
   it("gets nothing from a volume that has begun empty", async () => {

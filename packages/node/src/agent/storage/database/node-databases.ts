@@ -38,13 +38,14 @@ export class NodeDatabases implements Databases {
   readonly #watches = new Map<string, DatabaseWatch>();
   #orders: Orders | undefined;
   #isSearchingShared = false;
-  #mayHaveUnusedFolders = true;
+  #mayHaveUnusedFolders = false;
 
   constructor(ports: DatabasePorts) {
     this.#ports = ports;
   }
 
   obey(orders: Orders): void {
+    this.#mayHaveUnusedFolders ||= orders.view !== this.#orders?.view;
     this.#orders = orders;
     for (const watch of this.#watches.values()) watch.obey(orders);
   }
@@ -56,8 +57,9 @@ export class NodeDatabases implements Databases {
     const mounts = listMounts(this.#ports.tasks());
     for (const [volume] of databasesInView.entries(view)) await this.#watch(volume);
     for (const [volume, watch] of this.#watches) {
-      if (databasesInView.has(view, volume) || (mounts.has(volume) && !watch.isEmpty)) watch.check();
-      else this.#close(volume, watch);
+      const isWanted = databasesInView.has(view, volume) || (mounts.has(volume) && !watch.isEmpty);
+      if (isWanted) watch.check();
+      else if (this.#watches.delete(volume)) void watch.close();
     }
     await this.#removeUnusedFolders(view);
     for (const volume of this.#searches.keys()) if (!mounts.has(volume)) this.#searches.delete(volume);
@@ -117,11 +119,6 @@ export class NodeDatabases implements Databases {
   async close(): Promise<void> {
     this.#orders = undefined;
     await Promise.all(Array.from(this.#watches.values(), (watch) => watch.close()));
-  }
-
-  #close(volume: string, watch: DatabaseWatch): void {
-    this.#watches.delete(volume);
-    void watch.close().then(() => (this.#mayHaveUnusedFolders = true));
   }
 
   /** They hold the key of a repository, which the node keeps no longer than it has the database. */

@@ -1,4 +1,4 @@
-/** A database's receipt. Each change of it is an event, so it stays as it is while only the end of the last span moves, or a fault's words. */
+/** A database's receipt. Each change of it is an event, so it stays as it is while only the end of the last span moves. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { DatabaseReport } from "@aether/core/internal/storage/database/events";
 import type { BaseBackup } from "@aether/core/internal/storage/database/history";
@@ -10,19 +10,22 @@ export interface Observation extends Pick<DatabaseReport, "database" | "workload
   readonly bases: readonly BaseBackup[];
   /** The log has not been copied all the time because nobody asked for that, so nothing of it was lost. */
   readonly wasOff: boolean;
+  /** Other words for a fault count as a change. They may differ with each attempt, so that is rare. */
+  readonly mayReword: boolean;
 }
 
 /** Why a log is behind if nothing has failed. */
 export const slowCopy = "it is written faster than it is copied, or the store is slow";
 
 export function nextReceipt(last: DatabaseReport | undefined, seen: Observation, now: number): DatabaseReport {
-  const { progress, bases, wasOff, ...state } = seen;
+  const { progress, bases, wasOff, mayReword, ...state } = seen;
   // The leader takes a base backup that has ended after `since` for the answer. So one that has not helped must lie before it.
   const since = Math.max(last?.needsBase?.since ?? now, ...bases.map(({ endedAt }) => endedAt + 1));
   const cause = progress.spans.length === 0 || wasOff ? "new" : "gap";
   const needsBase = progress.needsBase ? ({ cause, since } as const) : null;
   const next = { ...state, needsBase, spans: progress.spans.slice(-spansMax) };
-  return last !== undefined && isSameJson(essenceOf(last), essenceOf(next)) ? last : next;
+  if (last === undefined || (mayReword && !isSameJson(last.log, next.log))) return next;
+  return isSameJson(essenceOf(last), essenceOf(next)) ? last : next;
 }
 
 function essenceOf({ log, spans, ...rest }: DatabaseReport): unknown {

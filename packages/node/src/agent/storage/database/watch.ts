@@ -14,7 +14,6 @@ import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { roomIn } from "../backup/disk-space-guard.ts";
 import type { Server } from "./engine.ts";
-import { removeLogFolders } from "./log-folders.ts";
 import { chooseRetainedBytesMax } from "./log/bound.ts";
 import { LogCopy } from "./log/copy.ts";
 import { openLogStore } from "./log/repository.ts";
@@ -52,6 +51,7 @@ export class DatabaseWatch {
   /** `off`: the server has been told to keep no log. `resumed`: it had been, and no base backup has been made since. */
   #keeping: "on" | "off" | "resumed" = "on";
   #receipt: DatabaseReport | undefined;
+  #reportedAt = 0;
 
   constructor(ports: DatabasePorts, volume: string, orders: Orders) {
     this.#ports = ports;
@@ -131,7 +131,7 @@ export class DatabaseWatch {
     this.#roundDueAt = beganAt + watchTimes.roundMs * 0.9;
     try {
       await this.#visitServer(purpose);
-      this.#currentAt = beganAt;
+      this.#currentAt = Math.max(this.#currentAt, beganAt);
       this.#fault = undefined;
     } catch (error) {
       this.#fault = reasonOf(error);
@@ -167,7 +167,6 @@ export class DatabaseWatch {
   async #turnOff(found: Found, signal: AbortSignal): Promise<void> {
     // Only a row says that nobody wants the log. One that a recovery has lost is about to come back.
     if (this.#order?.terms !== null || !this.#orders.settled || this.#keeping === "off") return;
-    await removeLogFolders(this.#ports.folder.path, this.#volume);
     await useServer(this.#ports, found, signal, (server) => found.engine.stopKeepingLog(server));
     this.#keeping = "off";
   }
@@ -211,8 +210,10 @@ export class DatabaseWatch {
         wasOff: this.#keeping !== "on",
       };
       const last = this.#receipt;
-      this.#receipt = nextReceipt(last, seen, Date.now());
+      const mayReword = performance.now() - this.#reportedAt > watchTimes.recheckMs;
+      this.#receipt = nextReceipt(last, { ...seen, mayReword }, Date.now());
       if (this.#receipt === last && !this.isEmpty) return;
+      this.#reportedAt = performance.now();
     }
     this.#ports.onChange();
   }

@@ -18,7 +18,7 @@ import { LogStore } from "./store.ts";
 export async function openLogStore(ports: DatabasePorts, volume: string, terms: LogTerms, signal: AbortSignal) {
   const { cluster, tenant, application, repository, own, usesClusterSecrets } = terms;
   const place = logPlaceOf(ports.folder.path, volume);
-  const fetchSecrets = ports.fetchSecrets && withLastValues(ports.fetchSecrets, copyInMemory(place, ports.key));
+  const fetchSecrets = ports.fetchSecrets && withLastValues(ports.fetchSecrets, copyInMemory(place, ports.key), signal);
   const source = { dataDir: ports.folder.path, fetchSecrets, tenant: usesClusterSecrets ? null : tenant, signal };
   const repositories = new Repositories(
     { policy: { repository }, ...(own && { storage: { repositories: [own] } }) },
@@ -42,9 +42,11 @@ export async function openLogStore(ports: DatabasePorts, volume: string, terms: 
 }
 
 /** In an outage it answers with the value that a member has given last. */
-function withLastValues(fetchSecrets: FetchSecrets, copy: ReturnType<typeof copyInMemory>): FetchSecrets {
+function withLastValues(fetchSecrets: FetchSecrets, copy: ReturnType<typeof copyInMemory>, signal: AbortSignal): FetchSecrets {
   return async (references) => {
     const answers = await fetchSecrets(references);
+    // The node may have lost the database meanwhile, and must keep no secret then.
+    signal.throwIfAborted();
     const values = new Map(await copy.load().catch(() => []));
     for (const [position, answer] of answers.entries()) {
       const reference = references[position] ?? "";
