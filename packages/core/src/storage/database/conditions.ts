@@ -62,7 +62,7 @@ const baseMissing: Condition<DatabaseRow> = {
 const blocked: Condition<DatabaseRow> = {
   ...warning,
   name: "database-blocked",
-  about: "a database's own programs cannot copy it, so it is backed up as any folder",
+  about: "a database's own programs cannot copy its log",
   forMs: 60_000,
   check({ terms, obstacle }, id) {
     if (terms === null || obstacle === null) return null;

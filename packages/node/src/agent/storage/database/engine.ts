@@ -5,6 +5,8 @@ import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { StandbyEngine } from "./standby-engine.ts";
 
 export interface Engine {
+  /** A folder directly below the data folder. While no file in it is written, the log gains nothing, and `readLog` is seldom called. */
+  readonly logFolder?: string;
   /** Whether this is its data folder, and of which version. `folder` is a path on the node. */
   recognise(folder: string): Promise<Omit<Database, "path"> | null>;
   /** Why its own programs cannot copy this server, with the remedy, or null. It rejects while the server does not answer. */

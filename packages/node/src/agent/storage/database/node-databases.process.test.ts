@@ -37,6 +37,7 @@ class Node {
   hasMembers = true;
   #order: DatabaseOrder | undefined;
   #taskNumber = 0;
+  #programs = 0;
 
   /** Its database has a row, and no base backup. */
   static async start(): Promise<Node> {
@@ -108,6 +109,12 @@ class Node {
     await expect.poll(() => this.pieces.length, soon).toBeGreaterThan(before);
   }
 
+  async isIdleFor(ms: number): Promise<boolean> {
+    const before = this.pieces.length + this.#programs;
+    await sleep(ms);
+    return this.pieces.length + this.#programs === before;
+  }
+
   #open(): NodeDatabases {
     const volumes = [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" as const }];
     const taskOf = (): Task => {
@@ -130,7 +137,11 @@ class Node {
       onChange: () => undefined,
       tasks: () => [taskOf()],
       launcher: { runs: () => true },
-      exec: (_task, { command }) => this.postgres.server.exec(command),
+      exec: (_task, { command }) => {
+        this.#programs++;
+        return this.postgres.server.exec(command);
+      },
+      openBeside: () => Promise.reject(new Error("this test has no release")),
       environmentOf: async () => ({}),
       fetchSecrets: async (references) =>
         references.map(() => (this.hasMembers ? { value: btoa("password") } : { fault: "no member", isOutage: true })),
@@ -143,16 +154,14 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
   beforeEach(() => void Object.assign(watchTimes, times, { roundMs: 400 }));
   afterAll(() => void Object.assign(watchTimes, times));
 
-  it("begins with a base backup, gets no piece while nothing is written, and goes on without members after the agent's restart", async () => {
+  it("begins with a base backup, costs no piece and no program while nothing is written, and goes on without members after the agent's restart", async () => {
     const node = await Node.start();
     expect([await node.databases.flush(volume, "restore", never), node.pieces]).toEqual([null, []]);
     await node.noteBaseBackup();
     const receipt = node.receipt;
     await node.expectNewPiece();
-    const before = node.pieces.length;
-    await sleep(10 * watchTimes.roundMs);
-    // The server notes its running transactions once after a write.
-    expect(node.pieces.length - before).toBeLessThanOrEqual(2);
+    await expect.poll(() => node.isIdleFor(6 * watchTimes.roundMs), soon).toBe(true);
+    await node.expectNewPiece();
     expect(node.receipt).toBe(receipt);
 
     node.hasMembers = false;
@@ -168,9 +177,7 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     fs.renameSync(node.repository, `${node.repository}.away`);
     watchTimes.lagMs = 2_000;
     await node.postgres.sql("create table rows as select generate_series(1, 50000) n");
-    await expect
-      .poll(() => node.receipt?.log, soon)
-      .toEqual({ kind: "behind", why: expect.stringContaining("mount") });
+    await expect.poll(() => node.receipt?.log, soon).toEqual({ kind: "behind", why: expect.stringContaining("mount") });
     await expect(node.databases.flush(volume, "restore", never)).rejects.toThrow("is gone");
     watchTimes.lagMs = times.lagMs;
     const backAt = Date.now();

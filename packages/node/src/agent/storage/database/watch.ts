@@ -15,7 +15,7 @@ import { reasonOf } from "../../workloads/tasks/record.ts";
 import { roomIn } from "../backup/disk-space-guard.ts";
 import type { Server } from "./engine.ts";
 import { chooseRetainedBytesMax } from "./log/bound.ts";
-import { LogCopy } from "./log/copy.ts";
+import { inTime, LogCopy } from "./log/copy.ts";
 import { openLogStore } from "./log/repository.ts";
 import { listMounts } from "./mounts.ts";
 import type { DatabasePorts, FlushPurpose, Mount } from "./ports.ts";
@@ -24,9 +24,9 @@ import { findServer, listPlaces, useServer, type Found } from "./servers.ts";
 
 /**
  * A write waits for the next round, and then for its upload: together less than `lagMs`. `recheckMs`: how long a server counts as free of
- * obstacles. `programMs`: for the programs of one round, so that one which hangs does not end the copy. Tests shorten them.
+ * obstacles. Tests shorten them.
  */
-export const watchTimes = { roundMs: 20_000, lagMs: logLagMsMax, recheckMs: 300_000, programMs: 3_600_000 };
+export const watchTimes = { roundMs: 20_000, lagMs: logLagMsMax, recheckMs: 300_000 };
 
 export class DatabaseWatch {
   /** The volume is in use, and has no data folder. */
@@ -41,6 +41,7 @@ export class DatabaseWatch {
   /** The times are by `performance.now`. */
   #roundDueAt = 0;
   #searchDueAt = 0;
+  #wasStopped = false;
   readonly #beganAt = performance.now();
   /** The last server that has answered. */
   #found: Found | undefined;
@@ -88,7 +89,8 @@ export class DatabaseWatch {
 
   /** Call it every few seconds. */
   check(): void {
-    if (this.#turnsOpen === 0 && performance.now() >= this.#roundDueAt) this.#inTurn(null).catch(() => undefined);
+    const isDue = performance.now() >= this.#roundDueAt || this.#isStopped !== this.#wasStopped;
+    if (this.#turnsOpen === 0 && isDue) this.#inTurn(null).catch(() => undefined);
     if (this.#lagMs > watchTimes.lagMs) this.#report();
   }
 
@@ -136,7 +138,9 @@ export class DatabaseWatch {
     } catch (error) {
       this.#fault = reasonOf(error);
       this.#searchDueAt = 0;
-      // A server that starts is found soon. A folder that only holds a copy of a database's files is asked ever more rarely.
+      // A server that starts, or a store that fails once, need not make the log late.
+      if (this.#lagMs < watchTimes.lagMs) this.#roundDueAt = 0;
+      // A folder that only holds a copy of a database's files is asked ever more rarely.
       if (this.#found === undefined && order === undefined)
         this.#roundDueAt = beganAt + Math.min(watchTimes.recheckMs, (beganAt - this.#beganAt) / 4);
       throw error;
@@ -148,8 +152,9 @@ export class DatabaseWatch {
 
   async #visitServer(purpose: FlushPurpose | null): Promise<void> {
     const copy = this.#copy;
-    if (this.#isStopped) return copy?.open();
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(watchTimes.programMs)]);
+    this.#wasStopped = this.#isStopped;
+    if (this.#wasStopped) return copy?.open();
+    const { signal } = this.#closing;
     const found = await this.#findServer(signal);
     const { engine, obstacle, mount } = found;
     if (copy === undefined) return this.#turnOff(found, signal);
@@ -157,17 +162,17 @@ export class DatabaseWatch {
     // An obstacle may pass, so the server goes on keeping its log, within its bound.
     if (obstacle !== null) return copy.open();
     const sizeBytes = volumesInView.get(this.#orders.view, this.#volume)?.sizeBytes ?? 0;
-    const retainedBytesMax = chooseRetainedBytesMax((await roomIn(mount.top)).freeBytes, sizeBytes);
+    const chooseBound = async () => chooseRetainedBytesMax((await roomIn(mount.top)).freeBytes, sizeBytes);
     const isAwaited = (copy.head?.at ?? Infinity) < (this.#order?.flushUntil ?? 0);
     const reason = purpose ?? (isAwaited ? "restore" : null);
-    await useServer(this.#ports, found, signal, (server) => copy.run(engine, server, retainedBytesMax, reason));
+    await useServer(this.#ports, found, signal, (server) => copy.run(engine, server, chooseBound, reason));
     if (copy.progress?.needsBase === false) this.#keeping = "on";
   }
 
   async #turnOff(found: Found, signal: AbortSignal): Promise<void> {
     // Only a row says that nobody wants the log. One that a recovery has lost is about to come back.
     if (this.#order?.terms !== null || !this.#orders.settled || this.#keeping === "off") return;
-    await useServer(this.#ports, found, signal, (server) => found.engine.stopKeepingLog(server));
+    await useServer(this.#ports, found, signal, (server) => found.engine.stopKeepingLog(inTime(server)));
     this.#keeping = "off";
   }
 
@@ -179,7 +184,7 @@ export class DatabaseWatch {
     this.isEmpty = places.length === 0;
     const answering = await findServer(this.#ports, places, signal);
     if (answering === null) throw new Error("the database's server does not answer");
-    const findLogObstacle = async (server: Server) => (await answering.engine.findLogObstacle?.(server)) ?? null;
+    const findLogObstacle = async (server: Server) => (await answering.engine.findLogObstacle?.(inTime(server))) ?? null;
     const found = {
       ...answering,
       obstacle: answering.obstacle ?? (await useServer(this.#ports, answering, signal, findLogObstacle)),

@@ -12,6 +12,7 @@ import { formatStoreFault } from "@aether/core/internal/storage/job/waits";
 import { lacksRepository } from "../../backup/restic.ts";
 import type { Engine, LogChanges, Server } from "../engine.ts";
 import type { FlushPurpose } from "../ports.ts";
+import { Idleness } from "./idleness.ts";
 import type { LogStore } from "./store.ts";
 import { LogWriter } from "./writer.ts";
 
@@ -27,9 +28,11 @@ export interface CopyTarget {
 const heartbeatMs = 15 * 60_000;
 /** restic would try a dead store for a quarter of an hour. */
 const openMsMax = 45_000;
+const programMsMax = 120_000;
 
 export class LogCopy {
   readonly #closing = new AbortController();
+  readonly #idleness = new Idleness();
   #target: CopyTarget;
   /** Undefined until the repository has been opened, and while there is none. */
   #writer: LogWriter | undefined;
@@ -71,9 +74,21 @@ export class LogCopy {
   }
 
   /** Resolves when the repository has all that was acknowledged before the call, unless only a base backup can help. */
-  async run(engine: Engine, server: Server, retainedBytesMax: number, purpose: FlushPurpose | null): Promise<void> {
+  async run(engine: Engine, server: Server, chooseBound: () => Promise<number>, purpose: FlushPurpose | null): Promise<void> {
+    const copy = async (): Promise<void> => this.#copy(engine, server, await chooseBound(), purpose);
+    const isHeartbeatDue = Date.now() - (this.head?.at ?? 0) >= heartbeatMs;
+    const maySkip = purpose === null && this.#isFresh && !isHeartbeatDue && this.#writer?.awaitsPiece === false;
+    if (!maySkip || engine.logFolder === undefined) return copy();
+    await this.#idleness.copyIfWritten(`${server.folder.onNode}/${engine.logFolder}`, copy);
+  }
+
+  close(): void {
+    this.#closing.abort(new Error("the log is no longer copied there"));
+  }
+
+  async #copy(engine: Engine, server: Server, retainedBytesMax: number, purpose: FlushPurpose | null): Promise<void> {
     const read = async (cursor: string | null): Promise<LogChanges> => {
-      const changes = await engine.readLog(server, cursor, retainedBytesMax);
+      const changes = await engine.readLog(inTime(server), cursor, retainedBytesMax);
       this.#isBroken = changes.link.kind === "begins";
       return changes;
     };
@@ -87,18 +102,14 @@ export class LogCopy {
     if (writer === undefined || (writer.cursor === null && !mayBegin)) return;
 
     const changes = await read(writer.cursor);
-    if (this.#isBroken && !mayBegin) return engine.releaseLog(server, changes.cursor);
+    if (this.#isBroken && !mayBegin) return engine.releaseLog(inTime(server), changes.cursor);
     if (purpose === null && !isWorthAPiece(writer, changes)) return;
     await writer.append(changes).catch((error: unknown) => {
       this.#isFresh = false;
       throw error;
     });
     this.#isBroken = false;
-    await engine.releaseLog(server, changes.cursor);
-  }
-
-  close(): void {
-    this.#closing.abort(new Error("the log is no longer copied there"));
+    await engine.releaseLog(inTime(server), changes.cursor);
   }
 
   async #openWriter({ location, bases, openStore }: CopyTarget): Promise<LogWriter | undefined> {
@@ -117,6 +128,12 @@ export class LogCopy {
     }
   }
 }
+
+/** A program that hangs must not end the copy. */
+export const inTime = (server: Server): Server => ({
+  ...server,
+  signal: AbortSignal.any([server.signal, AbortSignal.timeout(programMsMax)]),
+});
 
 function isWorthAPiece({ head, awaitsPiece }: LogWriter, { link, ranges, at }: LogChanges): boolean {
   return ranges.length > 0 || link.kind !== "continues" || awaitsPiece || at - (head?.at ?? 0) >= heartbeatMs;

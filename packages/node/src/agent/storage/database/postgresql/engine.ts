@@ -8,8 +8,10 @@ import { findObstacle } from "./obstacles.ts";
 import { setPassword } from "./password.ts";
 import { prepare } from "./prepare.ts";
 import { standby } from "./standby.ts";
+import { walFolder } from "./wal.ts";
 
 export const postgresql: Engine = {
+  logFolder: walFolder,
   recognise,
   findObstacle,
   backUp,
