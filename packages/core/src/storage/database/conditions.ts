@@ -6,6 +6,7 @@ import { storeOrigin } from "../backup/blocked.ts";
 import { isCommitted } from "../backup/timeline.ts";
 import { isOpen, replacesData, volumeJobs } from "../job/state.ts";
 import { parseSilentStore } from "../job/waits.ts";
+import { specOfVolume } from "../volume/replicas.ts";
 import type { DatabaseRow } from "./state.ts";
 
 const warning = { severity: "warning", effect: "redundancy" } as const;
@@ -64,8 +65,10 @@ const blocked: Condition<DatabaseRow> = {
   name: "database-blocked",
   about: "a database's own programs cannot copy its log",
   forMs: 60_000,
-  check({ terms, obstacle }, id) {
+  check({ database, terms, obstacle }, id, world) {
     if (terms === null || obstacle === null) return null;
+    // These are as they should be: MySQL's image lacks the programs, and a group such as Patroni's archives its own log.
+    if (database.engine === "mysql" || specOfVolume(world, id)?.template.peers !== undefined) return null;
     return {
       summary: `the log of the database in ${id} cannot be copied: ${obstacle}`,
       next: { when: "remove the cause, or write restore_window = false; to check", command: `aether database show ${id}` },

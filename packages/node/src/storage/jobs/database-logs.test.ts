@@ -149,6 +149,12 @@ describe("a database", () => {
     expect(needsLog()).toBe(false);
   });
 
+  it("whose engine can never copy a log is no finding", async () => {
+    const cluster = await Cluster.open();
+    await cluster.reportLog({ database: { ...database, engine: "mysql" }, obstacle: "it has no program", log: { kind: "off" } });
+    expect([cluster.shown.obstacle, cluster.findings]).toEqual(["it has no program", []]);
+  });
+
   it("is in no view of an older agent", async () => {
     const { row, world } = await Cluster.open();
     expect([8, 9].map((level) => databaseView.render(row!, level, world, id)?.database)).toEqual([undefined, database]);

@@ -1,5 +1,7 @@
 /** One node's databases with a real PostgreSQL and a real repository, under the views that the test gives. */
+import { once } from "node:events";
 import * as fs from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,6 +17,7 @@ import { logPlaceOf } from "./log-folders.ts";
 import { NodeDatabases } from "./node-databases.ts";
 import type { DatabasePorts } from "./ports.ts";
 import { hasPostgres, TestPostgres } from "./postgresql/testing/postgres.ts";
+import { slowCopy } from "./receipt.ts";
 import { watchTimes } from "./watch.ts";
 
 const volume = "db.0.data";
@@ -35,7 +38,7 @@ class Node {
   postgres = new TestPostgres();
   databases = this.#open();
   hasMembers = true;
-  #order: DatabaseOrder | undefined;
+  order: DatabaseOrder | undefined;
   #taskNumber = 0;
   #programs = 0;
 
@@ -72,12 +75,18 @@ class Node {
     return names.filter((name) => /\d-\w+\..*age$/.test(name));
   }
 
+  get task(): Task {
+    const { template } = specOf({}, { volumes: [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" }] });
+    const volumes = { data: { type: "folder", path: this.postgres.folder } };
+    return { id: `task-${this.#taskNumber}`, workload: "db", slot: "0", template, volumes, ports: {} } as unknown as Task;
+  }
+
   get secretsFolder(): string {
     return runPath(logPlaceOf(this.folder, volume));
   }
 
   obey(order: DatabaseOrder | undefined): void {
-    this.#order = order;
+    this.order = order;
     const things = order === undefined ? {} : { [`database/${volume}`]: order };
     const view = { epoch: { generation: 1, index: 1 }, things, refused: [], level: 9 };
     this.databases.obey({ view, carries: true, settled: true, leaseUntil: 0 });
@@ -86,14 +95,14 @@ class Node {
   /** What a backup's job and the leader do for the log. */
   async noteBaseBackup(): Promise<void> {
     const logAfter = (await this.databases.flush(volume, "base-backup", never))!;
-    this.obey({ ...this.#order!, bases: [...this.#order!.bases, { logAfter, endedAt: Date.now() }] });
+    this.obey({ ...this.order!, bases: [...this.order!.bases, { logAfter, endedAt: Date.now() }] });
     await expect.poll(() => this.receipt, soon).toMatchObject({ needsBase: null, spans: [{}] });
   }
 
   async restartAgent(): Promise<void> {
     await this.databases.close();
     this.databases = this.#open();
-    this.obey(this.#order);
+    this.obey(this.order);
   }
 
   async beginEmpty(): Promise<void> {
@@ -116,26 +125,13 @@ class Node {
   }
 
   #open(): NodeDatabases {
-    const volumes = [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" as const }];
-    const taskOf = (): Task => {
-      const disks = { data: { type: "folder", path: this.postgres.folder } };
-      const { template } = specOf({}, { volumes });
-      return {
-        id: `task-${this.#taskNumber}`,
-        workload: "db",
-        slot: "0",
-        template,
-        volumes: disks,
-        ports: {},
-      } as unknown as Task;
-    };
     return new NodeDatabases({
       node: "a1",
       folder: { path: this.folder } as DatabasePorts["folder"],
       key: "the agent's key",
       log: { info: () => undefined, warn: () => undefined },
       onChange: () => undefined,
-      tasks: () => [taskOf()],
+      tasks: () => [this.task],
       launcher: { runs: () => true },
       exec: (_task, { command }) => {
         this.#programs++;
@@ -154,7 +150,7 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
   beforeEach(() => void Object.assign(watchTimes, times, { roundMs: 400 }));
   afterAll(() => void Object.assign(watchTimes, times));
 
-  it("begins with a base backup, costs no piece and no program while nothing is written, and goes on without members after the agent's restart", async () => {
+  it("costs no piece and no program while nothing is written, and goes on without members after the agent's restart", async () => {
     const node = await Node.start();
     expect([await node.databases.flush(volume, "restore", never), node.pieces]).toEqual([null, []]);
     await node.noteBaseBackup();
@@ -185,6 +181,22 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     const headId = await node.databases.flush(volume, "restore", never);
     expect(node.receipt).toMatchObject({ log: { kind: "copying" }, needsBase: null, spans: [{}] });
     expect(Number.parseInt(headId ?? "")).toBeGreaterThan(backAt);
+  });
+
+  it("is behind while the store hangs, which holds up neither a stop nor the agent's end", async () => {
+    const node = await Node.start();
+    const silent = createServer((socket) => socket.on("error", () => undefined).resume()).listen(0, "127.0.0.1");
+    onTestFinished(() => void silent.close());
+    await once(silent, "listening");
+    const location = `s3:http://127.0.0.1:${(silent.address() as AddressInfo).port}/bucket`;
+    const keys = { accessKey: "${secrets:id}", secretKey: "${secrets:key}", region: "us-east-1" };
+    watchTimes.lagMs = 2_000;
+    node.obey({ ...node.order!, terms: { ...node.terms, repository: { ...node.terms.repository, location, ...keys } } });
+    await expect.poll(() => node.receipt?.log, soon).toEqual({ kind: "behind", why: slowCopy });
+    const beganAt = performance.now();
+    await node.databases.flushBeforeStop(node.task);
+    await node.databases.close();
+    expect(performance.now() - beganAt).toBeLessThan(15_000);
   });
 
   it("gets nothing from a volume that has begun empty", async () => {
