@@ -16,7 +16,7 @@ const at = (name: string): string => join(operator.folder, name);
 const aether = async (...words: readonly string[]): Promise<string> => (await operator.succeed(...words)).stdout;
 
 const sql = async (statement: string): Promise<string> =>
-  (await aether("exec", "db", "--", "sh", "-c", 'exec psql -XAtq -h "$PWD" -d postgres -c "$0"', statement)).trim();
+  (await aether("exec", "db", "--", "sh", "-c", 'exec psql -XAtq -h "$PWD" -U postgres -c "$0"', statement)).trim();
 
 /** Undefined until the node has found it. */
 const show = async () => (await operator.json<{ databases: DatabaseShown[] }>("database", "list")).databases[0];
@@ -31,7 +31,7 @@ const listPieces = (): readonly string[] =>
 
 /** Its log has segments of 1 MiB, and the volume's size gives a bound of 64 MiB. */
 async function declare(backup = "", ...flags: readonly string[]): Promise<string> {
-  const start = `[ -d data/pg ] || initdb --no-sync --wal-segsize=1 data/pg
+  const start = `[ -d data/pg ] || initdb -U postgres --no-sync --wal-segsize=1 data/pg
 exec postgres -D data/pg -k "$PWD" -c listen_addresses= -c max_wal_size=8MB -c min_wal_size=2MB -c shared_buffers=8MB`;
   const head = `name = "db"\nuser = "nobody"\ncommand = '''${start}'''\ncpu = 0.1\nmemory = "256MiB"`;
   const rest = `[environment]\nPATH = "${programsOf()}:/usr/bin:/bin"\n[stop]\nsignal = "SIGINT"`;
@@ -53,6 +53,7 @@ describe.skipIf(!canRun)("a PostgreSQL under the cluster's policy", { timeout: 3
     mkdirSync(at("store"));
     writeFileSync(at("password"), "planted-pa55word");
     await aether("cluster", "bootstrap", "--config", operator.file);
+    await aether("cluster", "scale", "--agents", "1");
     await aether("secret", "set", "backup/password", `@${at("password")}`);
   }, 120_000);
   afterAll(() => operator.dispose());
@@ -65,7 +66,7 @@ describe.skipIf(!canRun)("a PostgreSQL under the cluster's policy", { timeout: 3
     await sql("create table rows (at timestamptz)");
     await expectNewPiece();
     expect([reports > 0, await countReports()]).toEqual([true, reports]);
-    expect(await health()).not.toMatch(/database|backup/);
+    expect(await health()).not.toMatch(/database|volume/);
   });
 
   it("has no gap after a restart of its agent, and has its last row in the repository when it stops", async () => {
@@ -104,7 +105,7 @@ describe.skipIf(!canRun)("a PostgreSQL under the cluster's policy", { timeout: 3
     await declare("[backup]\nrestore_window = false\n", "--confirm-volume", id);
     await expect.poll(() => sql(facts), patiently).toBe("0|-1");
     expect(await sql("select pg_postmaster_start_time()")).toBe(startedAt);
-    expect(await aether("database", "list")).toMatch(/db.0.data +PostgreSQL \d+ +n1 +off/);
+    expect(await aether("database", "list")).toMatch(/db.0.data +PostgreSQL \d+ +a1 +off/);
     expect(await aether("workload", "export", "db")).toContain("restore_window = false");
     expect(await aether("volume", "backup", "create", id)).toContain("frozen");
   });
