@@ -61,7 +61,7 @@ describe.skipIf(!canRun)("a PostgreSQL under the cluster's policy", { timeout: 3
   it("gets a base backup by itself, and then each row reaches the repository without an event", async () => {
     expect(await declare()).not.toContain("warning");
     await expect.poll(show, patiently).toMatchObject({ id, path: "pg", log: { kind: "copying" }, needsBase: null, spans: [{}] });
-    expect(await aether("volume", "show", id)).toMatch(/database +PostgreSQL \d+\nlog +copied within a minute, and kept for 7/);
+    expect(await aether("volume", "show", id)).toMatch(/database +PostgreSQL \d+\nlog +copied within a minute, and kept for 7d/);
     const reports = await countReports();
     await sql("create table rows (at timestamptz)");
     await expectNewPiece();
@@ -106,7 +106,7 @@ describe.skipIf(!canRun)("a PostgreSQL under the cluster's policy", { timeout: 3
     await expect.poll(() => sql(facts), patiently).toBe("0|-1");
     expect(await sql("select pg_postmaster_start_time()")).toBe(startedAt);
     expect(await aether("database", "list")).toMatch(/db.0.data +PostgreSQL \d+ +a1 +off/);
-    expect(await aether("workload", "export", "db")).toContain("restore_window = false");
+    expect(await aether("export", "workload/db")).toContain("restore_window = false");
     expect(await aether("volume", "backup", "create", id)).toContain("frozen");
   });
 });

@@ -1,5 +1,5 @@
 /** A database in words. */
-import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import { durationText } from "@aether/core/internal/config/backup-settings";
 import { canBeCopied, type EngineName } from "@aether/core/internal/storage/database/kinds";
 import type { DatabaseShown } from "@aether/core/internal/storage/database/shapes";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -26,7 +26,7 @@ function logText(database: DatabaseShown): string {
   if (log.kind === "stopped") return "the server does not run";
   if (needsBase?.cause === "gap") return `a gap was found ${momentText(needsBase.since)}; it waits for a new base backup`;
   if (needsBase !== null || log.kind === "off") return "it waits for its first base backup";
-  return `copied within a minute, and kept for ${spanText(windowMs)}`;
+  return `copied within a minute, and kept for ${durationText(windowMs)}`;
 }
 
 export function databaseFacts(database: DatabaseShown): Record<string, string> {
