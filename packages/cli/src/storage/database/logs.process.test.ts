@@ -16,7 +16,7 @@ const at = (name: string): string => join(operator.folder, name);
 const aether = async (...words: readonly string[]): Promise<string> => (await operator.succeed(...words)).stdout;
 
 const sql = async (statement: string): Promise<string> =>
-  (await aether("exec", "db", "--", "sh", "-c", 'exec psql -XAtq -h "$PWD" -U postgres -c "$0"', statement)).trim();
+  (await aether("exec", "db", "--", "sh", "-c", 'exec psql -XAtq -h /tmp -p "$PORT" -U postgres -c "$0"', statement)).trim();
 
 /** Undefined until the node has found it. */
 const show = async () => (await operator.json<{ databases: DatabaseShown[] }>("database", "list")).databases[0];
@@ -32,9 +32,9 @@ const listPieces = (): readonly string[] =>
 /** Its log has segments of 1 MiB, and the volume's size gives a bound of 64 MiB. */
 async function declare(backup = "", ...flags: readonly string[]): Promise<string> {
   const start = `[ -d data/pg ] || initdb -U postgres --no-sync --wal-segsize=1 data/pg
-exec postgres -D data/pg -k "$PWD" -c listen_addresses= -c max_wal_size=8MB -c min_wal_size=2MB -c shared_buffers=8MB`;
+exec postgres -D data/pg -k /tmp -p "$PORT" -c max_wal_size=8MB -c min_wal_size=2MB -c shared_buffers=8MB`;
   const head = `name = "db"\nuser = "nobody"\ncommand = '''${start}'''\ncpu = 0.1\nmemory = "256MiB"`;
-  const rest = `[environment]\nPATH = "${programsOf()}:/usr/bin:/bin"\n[stop]\nsignal = "SIGINT"`;
+  const rest = `[environment]\nPATH = "${programsOf()}:/usr/bin:/bin"\n[stop]\nsignal = "SIGINT"\n[[ports]]\nname = "sql"`;
   writeFileSync(at("db.toml"), `${head}\n${rest}\n[[volumes]]\nname = "data"\npath = "data"\nsize = "256MiB"\n${backup}`);
   const { stdout, stderr } = await operator.succeed("run", at("db.toml"), ...flags);
   return stdout + stderr;

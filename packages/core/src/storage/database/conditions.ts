@@ -65,10 +65,10 @@ const blocked: Condition<DatabaseRow> = {
   name: "database-blocked",
   about: "a database's own programs cannot copy its log",
   forMs: 60_000,
-  check({ database, terms, obstacle }, id, world) {
+  check({ terms, obstacle }, id, world) {
     if (terms === null || obstacle === null) return null;
-    // These are as they should be: MySQL's image lacks the programs, and a group such as Patroni's archives its own log.
-    if (database.engine === "mysql" || specOfVolume(world, id)?.template.peers !== undefined) return null;
+    // A group such as Patroni's archives its own log, as it should.
+    if (specOfVolume(world, id)?.template.peers !== undefined) return null;
     return {
       summary: `the log of the database in ${id} cannot be copied: ${obstacle}`,
       next: { when: "remove the cause, or write restore_window = false; to check", command: `aether database show ${id}` },

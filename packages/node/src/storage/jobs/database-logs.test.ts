@@ -149,10 +149,10 @@ describe("a database", () => {
     expect(needsLog()).toBe(false);
   });
 
-  it("whose engine can never copy a log is no finding", async () => {
-    const cluster = await Cluster.open();
-    await cluster.reportLog({ database: { ...database, engine: "mysql" }, obstacle: "it has no program", log: { kind: "off" } });
-    expect([cluster.shown.obstacle, cluster.findings]).toEqual(["it has no program", []]);
+  it("of a group with its own archive is no finding", async () => {
+    const cluster = await Cluster.open(`${applicationOf("shop")}ports = [{ name = "sql" }]\n[services.peers]\n`);
+    await cluster.reportLog({ obstacle: "Patroni manages its slots", log: { kind: "off" } });
+    expect([cluster.row?.terms === null, cluster.findings]).toEqual([false, []]);
   });
 
   it("is in no view of an older agent", async () => {
