@@ -14,6 +14,7 @@ import { WrongClocks } from "./profiles/cluster/clocks/wrong-clocks.ts";
 import { Workloads } from "./profiles/workloads/workloads.ts";
 import { Replication } from "./profiles/replication/replication.ts";
 import { Replicas } from "./profiles/failover/replicas.ts";
+import { StandbyModel } from "./profiles/failover/standby-model.ts";
 
 export type Domains = ReturnType<typeof makeDomains>;
 
@@ -30,7 +31,9 @@ export function makeDomains(cluster: Cluster) {
   const migrations = workloads && plan.migrations && new Migrations(workloads, plan.migrations);
   const flips = workloads && plan.flips && new Flips(workloads, plan.flips);
   const replication = workloads && plan.replication && new Replication(workloads, plan.replication);
-  const replicas = workloads && plan.profile === "failovers" ? new Replicas(workloads) : undefined;
+  // Every second seed has a database with a standby.
+  const Copies = plan.seed % 2 === 0 ? StandbyModel : Replicas;
+  const replicas = workloads && plan.profile === "failovers" ? new Copies(workloads) : undefined;
   const innerWorkOf = (replicas ?? replication ?? flips ?? migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
   const privateNetwork =
     workloads && innerWorkOf && plan.privateNetwork && new PrivateNetwork(workloads, plan.privateNetwork, innerWorkOf);

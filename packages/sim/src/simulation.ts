@@ -32,6 +32,8 @@ import { every } from "./world/every.ts";
 import { drawPlan, type RunOptions, type Plan } from "./plan/plan.ts";
 import type { RunReport } from "./run-report.ts";
 import { Failover } from "./profiles/failover/failover.ts";
+import { StandbyFailover } from "./profiles/failover/standby-failover.ts";
+import { StandbyModel } from "./profiles/failover/standby-model.ts";
 
 /** Virtual time that the parts of a run may take, in milliseconds. */
 const limits = {
@@ -165,6 +167,7 @@ class Simulation {
     agents?.start();
     replicas?.start();
     if (workloads === undefined) return;
+    if (replicas instanceof StandbyModel) return new StandbyFailover(workloads, replicas, pass).run();
     await (replicas === undefined ? new RehearsedLoss(workloads, pass).run() : new Failover(workloads, replicas).run(pass));
   }
 

@@ -5,5 +5,8 @@ it("work fails over from a host that is dead, cut off or frozen, and no write va
   const wanted = ["powerLoss", "unplugged", "pausedMachine", "hungAgent", "stuckDeadman", "ofLeader", "returnedInTime"].map(
     (name) => `workloads.failover.${name}`,
   );
-  expect(await unmetSituations({ failovers: true }, 20, wanted)).toEqual([]);
+  const withStandby = ["primaryFails", "standbyFails", "linkFails", "primaryFailsAlone", "switchover", "brokenSwitchover"].map(
+    (name) => `workloads.standby.${name}`,
+  );
+  expect(await unmetSituations({ failovers: true }, 20, [...wanted, ...withStandby])).toEqual([]);
 });

@@ -11,15 +11,13 @@ import { DeclareWorkload } from "@aether/core/internal/workloads/workload/comman
 import { hold } from "../../checks/violation.ts";
 import { insist } from "../../cluster/newcomers.ts";
 import type { Scene } from "../cluster/agents/scene.ts";
-import { silences } from "../fencing/faults.ts";
 import { predictLoss, type Pass } from "../rehearsal/predict.ts";
 import type { Machine } from "../workloads/machine.ts";
 import type { Workloads } from "../workloads/workloads.ts";
 import { volumeId, writeMs, type Replicas } from "./replicas.ts";
+import { pickFate, silence, type Fate } from "./silence.ts";
 
 const timesMs = { join: 8_000, serveAgain: 60_000, acceptedLoss: 120_000, settle: 45_000 };
-const fates = ["powerLoss", "unplugged", "pausedMachine", "hungAgent", "stuckDeadman"] as const;
-type Fate = (typeof fates)[number];
 
 const spec = toSpec(
   {
@@ -62,9 +60,8 @@ export class Failover {
     const [predicted] = (await predictLoss(this.#scene, [victim.simHost.name], pass)).outcomes;
     hold(predicted?.availability === "returns", "a rehearsal predicts a failover", () => JSON.stringify(predicted));
 
-    // Only a watchdog ends the work of a host whose deadman is stuck.
-    const fate = draw.pick(fates.filter((each) => each !== "stuckDeadman" || victim.watchdog !== undefined));
-    const bringBack = this.#silence(victim, fate);
+    const fate = pickFate(draw, victim);
+    const bringBack = silence(this.#scene, victim, fate);
     if (draw.chance(0.3)) await pass(draw.between(20_000, 45_000));
     else {
       await pass(Math.min(timesMs.serveAgain, predicted.afterMs ?? 0));
@@ -76,25 +73,6 @@ export class Failover {
     hold(this.#replicas.writers.length <= 1, "an instance that wakes up ends", () => fate);
     await pass(timesMs.settle - leaseWaitMs);
     this.#checkData(victim, fate);
-  }
-
-  /** A member on that host is out of reach meanwhile. Returns what ends the silence. */
-  #silence(machine: Machine, fate: Fate): () => void {
-    const { cluster } = this.#scene;
-    const { simHost } = machine;
-    const member = cluster.nodes.find(({ name }) => name === simHost.name);
-    simHost.record(`falls silent: ${fate}`);
-    if (member !== undefined) {
-      if (cluster.leader()?.node === member) this.#scene.count("failover.ofLeader");
-      cluster.cutOff(member);
-    }
-    simHost.isUnplugged = true;
-    const end = fate === "unplugged" ? undefined : silences[fate](machine, this.#scene);
-    return () => {
-      simHost.isUnplugged = false;
-      cluster.network.heal();
-      end?.();
-    };
   }
 
   #checkData(victim: Machine, fate: Fate): void {

@@ -26,6 +26,8 @@ const uncomparedNouns = new Set([
   "node-facts",
   "migration",
   "volume-migration",
+  "database",
+  "standby",
   "cluster",
   "network-node",
   "network-address",
