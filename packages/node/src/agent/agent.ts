@@ -56,6 +56,7 @@ export class Agent {
   #saveFault = "";
   /** When an attempt to store last failed for lack of room. */
   #lackedRoomAt = -Infinity;
+  #awaitsRelease = false;
   #hasReportedFullDisk = false;
   /** The epoch (generation and log index) of this session's first view. A new session brings a new object, which `#answer` compares. */
   #sessionEpoch: Epoch = emptyView.epoch;
@@ -221,10 +222,14 @@ export class Agent {
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [agentsInView.key(identity.name)]: own });
     this.#hasReportedFullDisk = own.warnings?.some(({ name }) => name === diskFull) === true;
-    if (frame === null) return;
-    this.#uplink.send(frame);
-    // The lost host may have had this session's member too, and the next regular heartbeat would show that too late.
-    if (awaitsRelease(ofView)) this.#uplink.beatNow();
+    if (frame !== null) this.#uplink.send(frame);
+    this.#checkSessionIfAwaited(awaitsRelease(ofView));
+  }
+
+  /** A lost standby's host may have had this session's member too, and the next regular heartbeat would show that too late. */
+  #checkSessionIfAwaited(isAwaited: boolean): void {
+    if (isAwaited && !this.#awaitsRelease) this.#uplink.beatNow();
+    this.#awaitsRelease = isAwaited;
   }
 
   #pauseReports(ms: number): void {
