@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { execFileSync, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync, statfsSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -270,6 +270,15 @@ it("the old primary sets its data aside, and keeps it when it becomes the replic
   const { a, b } = await order({ primary: "b", replica: "a", promoted: { generation: 1, index: 3 } });
   await copy({ from: "b", to: "a" });
   expect([readFileSync(`${a?.leftovers[0]}/late`, "utf8"), b?.leftovers]).toEqual(["precious\n", []]);
+});
+
+it("the old primary of an empty volume has nothing to set aside", async () => {
+  const { order, copy, placeOn } = await setUp();
+  await copy();
+  await order({ promoting: true });
+  expect(existsSync(placeOn("a"))).toBe(true);
+  const { a } = await order({ primary: "b", replica: null, promoted: { generation: 1, index: 3 } });
+  expect([a?.leftovers, existsSync(placeOn("a"))]).toEqual([[], false]);
 });
 
 it("the source of a migration leaves its kept copy in place, and goes on reporting what it has set aside earlier", async () => {

@@ -5,6 +5,7 @@
  * the volume that names the newest epoch which has written to it, so that an older writer is refused.
  */
 import { hash } from "node:crypto";
+import { rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
@@ -41,7 +42,7 @@ import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/v
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import type { VolumeFaults } from "../volumes/faults.ts";
 import { FolderDriver, volumeFolder } from "../drivers/folder.ts";
-import { isImage, isMirrored, isInNodeFolder } from "@aether/core/internal/workloads/spec/drivers";
+import { isImage, isMirrored, isInNodeFolder, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
@@ -238,6 +239,9 @@ export class Replicator {
       await forgetPromotion(dataDir, id);
       await this.#options.standbys?.idle(id);
       const { disks } = await this.#locate(id, storage);
+      // An image's unused VOLUME must not ask for an operator after each failover. The call fails for a folder with anything in it.
+      if (promoted !== null && !holders.hasStandby && isPlainFolder(storage.driver))
+        await rmdir(mirror.place).catch(() => undefined);
       const setAside = () => setAsideWithOwner(mirror);
       if (await arrangeFormerData({ node, id, holders, notes: notesOf(mirror), disks, setAside })) former = [mirror.place];
       await notesOf(mirror).set("began", null);
