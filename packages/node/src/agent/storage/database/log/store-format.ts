@@ -8,7 +8,7 @@ import { open } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { Readable } from "node:stream";
 import { json } from "node:stream/consumers";
-import { pipeline } from "node:stream/promises";
+import { finished, pipeline } from "node:stream/promises";
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
 import { isRecord } from "@aether/core/internal/kernel/json";
 import { bech32 } from "@scure/base";
@@ -76,6 +76,8 @@ export async function readPiece(file: string, identity: string, path: string, on
     for await (const { name, size, body } of readTar(plain)) {
       if (cursor === undefined) cursor = parseCursor(await json(Readable.from(body)), path);
       else await onRange({ ...parseRange(name, size), content: body });
+      // `readTar` skips only a small rest by itself.
+      await finished(Readable.from(body).resume());
     }
     if (cursor === undefined) throw new Error(`it has no ${headerName}`);
     return cursor;

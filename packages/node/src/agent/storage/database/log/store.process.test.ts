@@ -22,7 +22,7 @@ class Bench {
   readonly top = join(this.folder, "bucket/db");
   readonly logs = join(this.top, logFolderOf(owner));
   readonly source = join(this.folder, "0001");
-  readonly content = Buffer.concat([randomBytes(200_000), Buffer.from("a planted row")]);
+  readonly content = Buffer.concat([randomBytes(200_000), Buffer.alloc(2_000_000), Buffer.from("a planted row")]);
   repository: Repository = { location: this.top };
   #secret = password;
   #head: Piece | undefined;
@@ -144,7 +144,7 @@ describe("a piece", () => {
   it("is not made of a link, a pipe, or a file that ends early", async () => {
     const bench = new Bench();
     const store = await bench.open();
-    await expect(bench.put(store, 0, 300_000)).rejects.toThrow("ends at 200013");
+    await expect(bench.put(store, 0, 3_000_000)).rejects.toThrow("ends at 2200013");
     fs.renameSync(bench.source, `${bench.source}.real`);
     fs.symlinkSync(`${bench.source}.real`, bench.source);
     await expect(bench.put(store, 0, 10)).rejects.toThrow("ELOOP");
