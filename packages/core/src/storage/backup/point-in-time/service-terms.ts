@@ -4,7 +4,9 @@ import { supports } from "../../../cluster/cluster/state.ts";
 import type { World } from "../../../kernel/world.ts";
 import { chooseProcessUser } from "../../../workloads/placement/process-user.ts";
 import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
+import { entryFor } from "../../../workloads/spec/storage.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
+import { databases } from "../../database/state.ts";
 import type { Terms } from "../../job/events.ts";
 import { drillPool } from "../../job/limits.ts";
 import type { VolumeJobRow } from "../../job/state.ts";
@@ -14,8 +16,12 @@ import { declarationOf } from "../target.ts";
 export function serviceTerms(world: World, job: VolumeJobRow, node: string): Pick<Terms, "service"> {
   const { volume } = job;
   const isNeeded = mayRestoreDatabase(world, job) && supports(world, "databases") && agentSupports(world, node, "databases");
-  const workload = isNeeded ? world.get(workloads, workloadOfVolume(world, volume)) : undefined;
-  const volumeName = declarationOf(world, volume)?.name;
+  if (!isNeeded) return {};
+  // Several services may mount the volume, such as one that makes dumps.
+  const server = world.get(workloads, world.get(databases, volume)?.row.workload ?? "");
+  const entry = server && entryFor(server.id, server.row.spec.template.volumes, volume);
+  const workload = entry === undefined ? world.get(workloads, workloadOfVolume(world, volume)) : server;
+  const volumeName = (entry ?? declarationOf(world, volume))?.name;
   if (workload === undefined || volumeName === undefined) return {};
   const userId = chooseProcessUser(world, workload)?.id;
   const { template, constraints } = workload.row.spec;
