@@ -32,7 +32,8 @@ export function ownerTags({ owner, vm }: JobOrder): readonly string[] {
   return [`application=${owner.application}`, ...name];
 }
 
-export const applicationOf = ({ tags }: Stored): string | undefined => tags.get("application") ?? tags.get("set-application");
+export const applicationOf = ({ tags }: Pick<Stored, "tags">): string | undefined =>
+  tags.get("application") ?? tags.get("set-application");
 
 /** All backups that a person may name for `from`, oldest first. */
 export function claimBackups(order: Asker, all: readonly Stored[], from: string): readonly Claimed[] {

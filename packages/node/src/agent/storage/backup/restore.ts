@@ -36,9 +36,7 @@ export async function restore(job: Job, from: string, backup: string, target?: R
       const downloadBase = (signal: AbortSignal) => downloadVolume({ ...job, signal }, source, from, stage);
       if (database === undefined) return downloadBase(withRoom);
       const { stageDatabase } = await import("../database/restore.ts");
-      const isOwn = from === volume && !("ownership" in source && source.ownership === "foreign");
-      const forkedAt = isOwn ? (replay?.reaches ?? database.endedAt) : undefined;
-      await stageDatabase({ ...job, signal: withRoom }, { database, replay, forkedAt, stage: stage.path, downloadBase });
+      await stageDatabase({ ...job, signal: withRoom }, { source, database, replay, stage: stage.path, downloadBase });
     });
     await unpackSecrets(job, source);
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.

@@ -2,25 +2,25 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { Database } from "@aether/core/internal/storage/database/kinds";
+import type { BackupDatabase } from "@aether/core/internal/storage/job/shapes";
 import { removeTree } from "../../workloads/runtime/remove-tree.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { roomIn, whileRoomLasts } from "../backup/disk-space-guard.ts";
 import type { Job } from "../backup/job.ts";
 import { sumBytes } from "../backup/repositories/files.ts";
 import { drillStage } from "./drill.ts";
+import type { Source } from "../backup/stored-files.ts";
 import { engineOf } from "./engines.ts";
 import { downloadLog } from "./log/log-files.ts";
 import { failReplay, flushLog, type Replay } from "./log/replay-plan.ts";
 import { DamagedPiece } from "./log/store.ts";
-import { openLog } from "./log/volume-logs.ts";
 import { withStage, type OpenStage } from "./stage.ts";
+import { isPresentLog, logOwnerOf, openLog } from "./log/volume-logs.ts";
 
 export interface DatabaseRestore {
-  readonly database: Database;
+  readonly source: Source;
+  readonly database: BackupDatabase;
   readonly replay: Replay | undefined;
-  /** The moment that the data will have. Undefined if it is another volume's, whose log does not go on here. */
-  readonly forkedAt: number | undefined;
   /** The folder that takes the volume's place. */
   readonly stage: string;
   /** Puts the files of the base backup there. */
@@ -84,11 +84,13 @@ async function downloadWithLog(job: Job, { downloadBase }: DatabaseRestore, repl
 
 async function prepare(
   job: Job,
-  { database, stage, forkedAt }: DatabaseRestore,
+  { source, database, stage }: DatabaseRestore,
   service: NonNullable<Job["order"]["service"]>,
   replay: Replay | undefined,
 ): Promise<void> {
   const onNode = logFolderOf(job);
+  // Data from any other log has no place in the volume's, so that begins anew.
+  const forkedAt = isPresentLog(job, logOwnerOf(job, source)) ? (replay?.reaches ?? database.endedAt) : undefined;
   const request = {
     name: `restore ${job.order.volume}`,
     service: { ...service, tenant: job.order.tenant },

@@ -2,8 +2,8 @@
 import { restoreWindowMsOf } from "@aether/core/internal/storage/database/window";
 import type { Job } from "../../backup/job.ts";
 import { isRemovable, type Claimed } from "../../backup/ownership.ts";
-import { DamagedPiece, logFolderOf } from "./store.ts";
-import { openLog, type VolumeLog } from "./volume-logs.ts";
+import { DamagedPiece } from "./store.ts";
+import { isPresentLog, openLog, type VolumeLog } from "./volume-logs.ts";
 
 /** Reads back this share of the pieces, chosen at random. */
 export async function verifyLogs(job: Job, logs: readonly VolumeLog[], percent: number): Promise<void> {
@@ -26,15 +26,14 @@ export async function verifyLogs(job: Job, logs: readonly VolumeLog[], percent: 
  * by its base backups. As with backups, a cluster removes only what it has written itself.
  */
 export async function expireLogs(job: Job, logs: readonly VolumeLog[]): Promise<readonly Claimed[]> {
-  const { policy, at, cluster, tenant, volume, owner } = job.order;
+  const { policy, at, cluster } = job.order;
   const windowMs = restoreWindowMsOf(policy);
   const windowFrom = at - (windowMs ?? 0);
-  const presentFolder = logFolderOf({ cluster, tenant, application: owner?.application ?? "", volume });
   const needed: Claimed[] = [];
   for (const log of logs.filter((each) => each.owner.cluster === cluster)) {
     const plan = log.history.planRetention(windowFrom);
     // The log that is being written keeps its end however old that is, because a database that has stopped goes on from there.
-    const isPresent = windowMs !== null && log === logs.at(-1) && logFolderOf(log.owner) === presentFolder;
+    const isPresent = windowMs !== null && log === logs.at(-1) && isPresentLog(job, log.owner);
     const isOver = !isPresent && log.pieces.every((piece) => piece.at < windowFrom);
     const spent = isOver ? log.pieces.toSorted((a, b) => a.at - b.at) : plan.spentPieces;
     const backups = plan.neededBases.map(({ backup }) => backup);

@@ -28,23 +28,15 @@ export interface VolumeLog {
 
 /** `backups` are the volume's own, oldest first. The log of the newest base backup comes last. It needs no key of a repository. */
 export async function listLogs(job: Job, backups: readonly Claimed[]): Promise<readonly VolumeLog[]> {
-  const { tenant, cluster, replacedClusters = [] } = job.order;
+  const { cluster, replacedClusters = [] } = job.order;
   const bases = backups.flatMap((backup) => {
     const database = databaseOf(backup);
     return database === undefined ? [] : { ...database, backup };
   });
-  const ownerOf = ({ backup }: Base): LogOwner => ({
-    cluster: backup.tags.get("cluster") ?? "",
-    tenant,
-    application: applicationOf(backup) ?? "",
-    volume: backup.host.split("@", 1).join(),
-  });
+  const placeOf = ({ backup }: Base): string => `${repositoryOf(backup)} ${logFolderOf(logOwnerOf(job, backup))}`;
   const logs: VolumeLog[] = [];
-  for (const group of Map.groupBy(
-    bases.toReversed(),
-    (base) => `${repositoryOf(base.backup)} ${logFolderOf(ownerOf(base))}`,
-  ).values()) {
-    const owner = ownerOf(group[0]!);
+  for (const group of Map.groupBy(bases.toReversed(), placeOf).values()) {
+    const owner = logOwnerOf(job, group[0]!.backup);
     const repository = repositoryOf(group[0]!.backup);
     const all = await listPieces(await (await job.repositories.open(job.signal, repository)).openFiles(), owner);
     // A cluster that a rebuild has replaced may only have been cut off, and write on.
@@ -53,6 +45,20 @@ export async function listLogs(job: Job, backups: readonly Claimed[]): Promise<r
     logs.unshift({ repository, owner, bases: group.toReversed(), pieces, history: new History(pieces, group) });
   }
   return logs;
+}
+
+export const logOwnerOf = ({ order }: Job, backup: Pick<Claimed, "host" | "tags">): LogOwner => ({
+  cluster: backup.tags.get("cluster") ?? "",
+  tenant: order.tenant,
+  application: applicationOf(backup) ?? "",
+  volume: backup.host.split("@", 1).join(),
+});
+
+/** Whether the database of the job's volume writes to that log. */
+export function isPresentLog({ order }: Job, owner: LogOwner): boolean {
+  return (
+    owner.cluster === order.cluster && owner.volume === order.volume && owner.application === (order.owner?.application ?? "")
+  );
 }
 
 export const listSpans = (logs: readonly VolumeLog[]): readonly Span[] =>
