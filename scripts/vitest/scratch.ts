@@ -16,7 +16,7 @@ const onDisk = [
   // In memory a pass compares every file, and so hides what a pass by file times leaves to the checksums.
   /\/migration\/volumes\.process\.test\.ts$/,
   // In memory a folder is copied whole in the pause, and not in passes.
-  /\/(delivery\/backup\/backup|storage\/backup\/set-snapshot|database\/base-backup)\.process\.test\.ts$/,
+  /\/(delivery\/backup\/backup|storage\/backup\/set-snapshot|database\/(base-backup|restore))\.process\.test\.ts$/,
 ];
 
 export const needsDisk = (testFile: string): boolean => onDisk.some((pattern) => pattern.test(testFile));
