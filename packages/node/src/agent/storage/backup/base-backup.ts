@@ -22,6 +22,7 @@ import type { BackupTarget } from "../database/engine.ts";
 import type { RunningDatabase } from "../database/ports.ts";
 import { slow } from "../drivers/content.ts";
 import { storeFirstPart, storeLiveFolder, storeSecondPart, withTwoParts, type FirstPart } from "./backup-in-passes.ts";
+import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
 import { graft } from "./graft.ts";
 import type { Job } from "./job.ts";
 import { captureMoment } from "./moment.ts";
@@ -40,18 +41,30 @@ interface Setting {
 }
 
 const keepUpMs = 2_000;
+const smallOverlayBytes = 64 * 2 ** 20;
 
 /** `top` is the volume's folder, as the instance has it. */
 export async function makeBaseBackup(job: Job, found: RunningDatabase, top: string): Promise<void> {
   const exclude = [...(job.order.exclude ?? []), found.server.database.path];
   await withTwoParts(job, (scratch, rereadsAll) =>
-    job.withRoom((signal) =>
+    whileOverlayFits(job, scratch, (signal) =>
       withCapture({ ...job, signal, place: async () => top }, scratch, exclude, async (guarded, beginCapture) => {
         const backup = new BaseBackup({ job: guarded, found, scratch, rereadsAll, beginCapture });
         await backup.make();
       }),
     ),
   );
+}
+
+/** A small overlay is made even on a disk that is nearly full, which needs its backup most. */
+async function whileOverlayFits(job: Job, scratch: string, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+  const before = await roomIn(scratch);
+  async function measure() {
+    const room = await roomIn(scratch);
+    return before.freeBytes - room.freeBytes > smallOverlayBytes ? room : null;
+  }
+  const advice = "the disk that holds the database's log during its backup; make room there, or back up at a quieter time";
+  await whileRoomLasts(measure, (full) => work(AbortSignal.any([job.signal, full])), advice);
 }
 
 class BaseBackup implements BackupTarget {
