@@ -105,6 +105,7 @@ export const tools: readonly Tool[] = [
   { for: "limits of volumes, and volumes on btrfs", bare: ["xfsprogs", "btrfs-progs"] },
   { for: "backups by SFTP", bare: ["libwrap0"], unpack: ["openssh-server"], folder: "aether-sshd", path: ["usr/sbin"] },
   { for: "the cluster's bundles in a bucket, read without Aether", bare: ["age"] },
+  { for: "a database's log, read without Aether", apt: ["zstd"] },
   { for: "backups to S3", conda: "rclone", folder: "aether-rclone", path: ["bin"] },
   { for: "image tags and containers", unpack: ["docker-registry"], folder: "aether-registry", path: ["usr/bin"] },
   {

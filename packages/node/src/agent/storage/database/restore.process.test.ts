@@ -102,6 +102,18 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("a restore of 
     expect([outcome.fault, await readFolder(node.dataOf(copy))]).toEqual([undefined, "a b"]);
   });
 
+  it("to the end does not redo what a restore has left behind, although no piece says so", async () => {
+    const { node, write, base } = await startNode();
+    await write("mistake");
+    const last = await node.backUp();
+    const timeline = [{ volume, last, newest: base }];
+    await node.stop();
+    // Only the note of this restore concerns the volume.
+    expect(await node.run({ kind: "restore", from: volume, backup: base }, { volume: copy, timeline })).toEqual({});
+    expect((await node.restore({ kind: "end" }, { volume: copy, cluster: "c2" })).fault).toBeUndefined();
+    expect(await readFolder(node.dataOf(copy))).toBe("a");
+  });
+
   it("fails at a damaged piece, and leaves the database running", async () => {
     const { node, write } = await startNode();
     await write("b");

@@ -12,6 +12,7 @@ import { filesLimits } from "../../backup/repositories/files.ts";
 import { Restic } from "../../backup/restic.ts";
 import { makeQuickRepository } from "../../backup/testing/quick-repository.ts";
 import { canRunS3, canRunSshd, makeSshKey, startS3, startSshd } from "../../backup/testing/servers.ts";
+import { downloadLog } from "./log-files.ts";
 import { DamagedPiece, logFolderOf, LogStore, type StoredPiece } from "./store.ts";
 
 const password = "password";
@@ -165,6 +166,25 @@ describe("a piece", () => {
     for (const name of ["draft-1000-a", `draft-${Date.now()}-b`]) fs.writeFileSync(join(bench.logs, name), "half");
     await store.remove(await store.list(), Date.now());
     expect(fs.readdirSync(bench.logs)).toEqual([expect.stringMatching(/-b$/), "key.age"]);
+  });
+});
+
+describe("the files of a log", () => {
+  async function download(...ranges: readonly (readonly [number, number])[]) {
+    const bench = new Bench();
+    const store = await bench.open();
+    for (const [from, to] of ranges) await bench.put(store, from, to);
+    await downloadLog(store, await listInOrder(store), join(bench.folder, "log"), () => undefined);
+    return { source: bench.content, file: fs.readFileSync(join(bench.folder, "log/0001")) };
+  }
+
+  it("have each range at its place, and nothing after one that was stored again", async () => {
+    const { source, file } = await download([100, 200], [200, 900], [200, 300]);
+    expect(file).toEqual(Buffer.concat([Buffer.alloc(100), source.subarray(100, 300)]));
+  });
+
+  it("are refused with a hole", async () => {
+    await expect(download([0, 100], [101, 200])).rejects.toThrow("lacks the bytes 100 to 101 of 0001");
   });
 });
 
