@@ -12,7 +12,7 @@ import { hasRegistry } from "@aether/node/internal/testing/image-registry";
 import { Ledger, writerScript } from "./testing/ledger.ts";
 import { forgetNetworkScript } from "./testing/rented/compose-cluster.ts";
 import { buildImages, serveImages } from "./testing/rented/registry.ts";
-import { readFirewallScript, RentedServers, servers, type Server } from "./testing/rented/servers.ts";
+import { keptSecondsMax, readFirewallScript, RentedServers, servers, type Server } from "./testing/rented/servers.ts";
 
 const patiently = { timeout: 180_000, interval: 2_000 };
 const volume = "db.0.db-data";
@@ -95,6 +95,7 @@ async function printState(): Promise<void> {
     process.stderr.write(stdout + stderr);
   }
   for (const host of hosts.slice(1)) process.stderr.write(await readLog(host, 30).catch(String));
+  if (process.env["AETHER_KEEP_LAB"] === "yes") await rented.keepForInspection();
 }
 
 describe.skipIf(labObstacle() !== null || !hasRegistry())("PostgreSQL with a standby", { timeout: 500_000 }, () => {
@@ -108,13 +109,12 @@ describe.skipIf(labObstacle() !== null || !hasRegistry())("PostgreSQL with a sta
     const { folder } = rented.operator;
     await rented.aether(`cluster init ${hosts.map(({ address }) => `--host admin@${address}`).join(" ")}`, 0, folder);
     await rented.aether("cluster bootstrap", 0, folder);
-    await rented.aether(`deploy ${rented.writeFile("compose.yaml", composeFile)}`);
   }, 900_000);
-  beforeEach(() => onTestFailed(printState, 60_000));
+  beforeEach(() => onTestFailed(printState, (keptSecondsMax + 60) * 1_000));
   afterAll(() => rented.close());
 
   it("switches over for a drain, and the former primary follows without a new copy", async () => {
-    await untilWritten();
+    await rented.aether(`deploy ${rented.writeFile("compose.yaml", composeFile)}`);
     const { primary, standby } = await untilInSync();
     await untilWritten();
     const since = Date.now();

@@ -177,6 +177,7 @@ export class NodeWork implements Work {
     this.databases = new NodeDatabases(ofTasks);
     this.#jobs = new LazyJobs({
       ...ofTasks,
+      ...this.#volumes.sources,
       databases: this.databases,
       fillCommand: (task, command) => this.fillCommand(task, command),
       logFile: (id) => this.logFile(id),

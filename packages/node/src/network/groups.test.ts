@@ -1,10 +1,12 @@
 import { services } from "@aether/core/internal/delivery/application/state";
 import { explainAccess } from "@aether/core/internal/network/address/explain";
+import { listPeers } from "@aether/core/internal/network/node/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { serviceText, Site } from "../delivery/deployments/testing/site.ts";
+import { StandbyMarket, volumeOf } from "../storage/replication/testing/standby-market.ts";
 import { Market } from "../workloads/scheduler/testing/market.ts";
 import { NetworkBench } from "./testing/network-bench.ts";
 
@@ -199,4 +201,13 @@ it("a range of ports keeps another workload's fixed port from its node, but not 
   expect(held().toSorted()).toEqual(["10000-20000/udp", "20001/udp"]);
   await run("turn", 10_000, { through: 19_000 });
   expect(market.events("SuccessorChosen")).toMatchObject([{ node: "a", ports: ["10000-19000/udp"] }]);
+});
+
+it("the nodes of a database and its standby are peers while the standby lasts", async () => {
+  const { market } = await new NetworkBench(await StandbyMarket.inSync()).start({ mode: "counting" });
+  expect(listPeers(market.world, "a1")).toEqual(["a2"]);
+  await market.declareDatabase({ failoverMs: 300_000, volumes: [volumeOf("data", 300_000)] });
+  await market.pass(5_000);
+  expect(market.standby()).toBeUndefined();
+  expect(listPeers(market.world, "a1")).toEqual([]);
 });

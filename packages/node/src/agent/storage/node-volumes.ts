@@ -37,7 +37,12 @@ export class NodeVolumes {
   get sources() {
     const copied = async (id: string): Promise<void> =>
       void (await Promise.all([this.replicator.idle(id), this.#standbys.idle(id)]));
-    return { copied, faults: this.#faults, prepareVolumes: (task: Task) => this.#standbys.prepareStart(task) };
+    return {
+      copied,
+      standbyEnded: this.#standbys.idle,
+      faults: this.#faults,
+      prepareVolumes: (task: Task) => this.#standbys.prepareStart(task),
+    };
   }
 
   /** Receipts by thing. */

@@ -54,6 +54,8 @@ export interface JobPorts extends Instances, Pick<AgentPorts, "log">, Pick<Job, 
   readonly driver: (storage: Storage) => Promise<DiskDriver>;
   readonly tasks: () => readonly Task[];
   readonly fetchSecrets?: FetchSecrets;
+  /** Resolves when no standby's server uses the volume's place any more. */
+  readonly standbyEnded?: (volume: string) => Promise<void>;
   readonly onChange: () => void;
 }
 
@@ -285,6 +287,7 @@ export class JobRunner {
     const { swap } = this.#order;
     for (const volume of writtenBy(this.#order)) {
       const { place, files } = await this.#locate(volume);
+      await this.#ports.standbyEnded?.(volume.volume);
       await claimEpoch(place, swap, files);
       // The new data may be from a time when the volume had another owner, and no standby can follow it.
       for (const key of ["owner", "user", "standby", "standby-data"] as const)

@@ -30,7 +30,7 @@ export interface StandbyEngine<Description = unknown> {
   seed(site: StandbySite, primary: Description, onPercent: (percent: number) => void): Promise<void>;
   /** Makes a standby's data of a copy, or of data that `canFollow`. */
   adopt(folder: string, primary: Description): Promise<void>;
-  /** Data that is still a standby's starts as a primary's. */
+  /** Data that `adopt` has made a standby's starts as a primary's. Other data stays as it is. */
   disown(folder: string): Promise<void>;
   /** The name of the socket at which a standby looks for its primary. */
   readonly socketName: string;

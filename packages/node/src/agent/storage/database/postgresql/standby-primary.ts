@@ -153,4 +153,12 @@ export function confirm(server: Server, standbyId: string): Promise<boolean> {
   });
 }
 
-export const flush = async (server: Server): Promise<void> => void (await runSql(server, "checkpoint"));
+/** A standby first replays its backlog. */
+export function flush(server: Server): Promise<void> {
+  const hasBacklog = `select pg_is_in_recovery() and pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() > ${caughtUpBytes}`;
+  return withSession(server, async (session) => {
+    while ((await session.run(hasBacklog)) === "t" && (await session.run("select pg_is_wal_replay_paused()")) === "f")
+      await sleep(200);
+    await session.run("checkpoint");
+  });
+}

@@ -44,6 +44,8 @@ export const standby: StandbyEngine<Primary> = {
     await writeOwnedFile(folder, signalFile, "");
   },
   async disown(folder) {
+    // Without this file a standby is the user's own.
+    if ((await readText(folder, commandFile)) === undefined) return;
     for (const name of [signalFile, commandFile]) await removeFile(folder, name);
   },
   start,
@@ -69,7 +71,8 @@ async function seed(site: StandbySite, primary: Primary, onPercent: (percent: nu
     "--progress",
     "--no-password",
   ];
-  const target = [`--pgdata=${site.folder.inside}`, `--dbname=${connectionText(site, primary)}`];
+  // Under the standby's name, the copy's stream of the log would pass for a standby that has caught up.
+  const target = [`--pgdata=${site.folder.inside}`, `--dbname=${connectionText(site, primary, `${site.standbyId}_copy`)}`];
   const execution = await startBeside(site, primary.commandLine, ["pg_basebackup", ...options, ...target]);
   execution.stderr.on("data", (chunk: Buffer) => {
     const percent = [...chunk.toString().matchAll(/\((\d+)%\)/g)].at(-1)?.[1];
@@ -92,7 +95,7 @@ async function startBeside(site: StandbySite, commandLine: string, command: read
 const splitCommandLine = (line: string): readonly string[] =>
   Buffer.from(line, "latin1").toString().replace(/"?\n$/, "").split(/"? "/);
 
-function connectionText({ link, standbyId }: StandbySite, { login }: Primary): string {
+function connectionText({ link }: StandbySite, { login }: Primary, applicationName: string): string {
   const fields = {
     host: link.inside,
     port: String(primaryPort),
@@ -100,7 +103,7 @@ function connectionText({ link, standbyId }: StandbySite, { login }: Primary): s
     passfile: `${link.inside}/pgpass`,
     // An empty password overrules the service's own PGPASSWORD, and leads to the file.
     password: "",
-    application_name: standbyId,
+    application_name: applicationName,
   };
   return Object.entries(fields)
     .map(([name, value]) => `${name}='${value.replaceAll(/['\\]/g, "\\$&")}'`)
@@ -167,7 +170,9 @@ const listOwnSettings = (site: StandbySite, primary: Primary | undefined) => ({
   hot_standby: "on",
   hot_standby_feedback: "off",
   fsync: "on",
-  primary_conninfo: primary === undefined ? "" : connectionText(site, primary),
+  // The agent kills the server, which would leave its segments in the node's /dev/shm.
+  dynamic_shared_memory_type: "mmap",
+  primary_conninfo: primary === undefined ? "" : connectionText(site, primary, site.standbyId),
   primary_slot_name: standbySlot,
   // The primary's agent takes these messages as the sign of life.
   wal_receiver_status_interval: "1s",

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { logSlot } from "../postgresql/slot.ts";
 import { hasPostgres } from "../postgresql/testing/postgres.ts";
-import { Pair, soon, type TestNode } from "./testing/pair.ts";
+import { Pair, soon, volume, type TestNode } from "./testing/pair.ts";
 
 const insert = "insert into rows values (1)";
 const count = "select count(*) from rows";
@@ -83,7 +83,7 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     }
   });
 
-  it("asks for a new copy when its log is gone or its promotion was abandoned, and keeps its data until then", async () => {
+  it("asks for a new copy when its log is gone or its promotion was abandoned, and makes way for a restore", async () => {
     const pair = await Pair.start();
     const { primary, standby } = pair;
     await primary.sql("alter system reset all");
@@ -101,6 +101,10 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     standby.startAgent();
     pair.begin();
     await pair.synchronize();
+
+    const { view } = standby;
+    standby.obey({ ...view, things: { ...view.things, "volume-job/1": { volume, task: { kind: "restore" } } } });
+    await expect.poll(() => standby.sqlOnStandby("select 1").catch(() => "ended"), soon).toBe("ended");
 
     pair.orderPromotion();
     await pair.untilUnpacked();

@@ -1,4 +1,5 @@
 /** Keeps a `Primary` or a `Follower` for each database of the node's view that has a standby (docs/internals/storage/standby.md). */
+import { jobsInView } from "@aether/core/internal/storage/job/view-key";
 import type { StandbyOrder, StandbyReport } from "@aether/core/internal/storage/standby/order";
 import { standbysInView } from "@aether/core/internal/storage/standby/view-key";
 import type { Orders } from "../../../ports.ts";
@@ -31,6 +32,8 @@ export class Standbys {
     const settled = isSettled && view.refused.length === 0;
     const orders = new Map(standbysInView.entries(view));
     const volumes = volumesOf(view);
+    // A restore onto the standby's node replaces the data in the standby's place.
+    const restored = jobsInView.entries(view).flatMap(([, { task, volume }]) => (task.kind === "restore" ? volume : []));
     for (const volume of new Set([...orders.keys(), ...formerly, ...this.#primaries.keys(), ...this.#followers.keys()])) {
       const { wanted, holders } = volumes.get(volume) ?? {};
       const order = orders.get(volume);
@@ -40,7 +43,8 @@ export class Standbys {
       if (primary !== undefined) primary.obey({ order, settled });
       else if (isPrimary && (order !== undefined || formerly.includes(volume)))
         this.#primaries.set(volume, new Primary(this.#ports, volume, { order, settled }));
-      this.#follow(volume, { order: wanted === "kept" && order?.standby.node === node ? order : undefined, settled });
+      const isStandby = wanted === "kept" && order?.standby.node === node && !restored.includes(volume);
+      this.#follow(volume, { order: isStandby ? order : undefined, settled });
     }
   }
 

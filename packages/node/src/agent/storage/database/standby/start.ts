@@ -30,10 +30,9 @@ export async function prepareStart(
   if (held.includes(partialData))
     throw new Error(`this node has only a part of a standby's copy of ${volume}; restore the volume`);
   const places = await listPlaces([mount]);
-  if (held.length > 0) {
-    for (const place of places) await inPlace(place, async (folder) => place.engine.standby?.disown(folder));
-    await notes.set("standby-data", null);
-  }
+  // The undoing of a restore can bring a standby's data back without its note.
+  for (const place of places) await inPlace(place, async (folder) => place.engine.standby?.disown(folder));
+  await notes.set("standby-data", null);
   const findAwaited = (): StandbyOrder | undefined => {
     const order = standbysInView.get(ports.view(), volume);
     return order?.primary.node === ports.node && mustWait(order) ? order : undefined;
