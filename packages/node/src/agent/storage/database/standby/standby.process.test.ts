@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
+import { readLog, releaseLog } from "../postgresql/log.ts";
 import { logSlot } from "../postgresql/slot.ts";
 import { hasPostgres } from "../postgresql/testing/postgres.ts";
 import { Pair, soon, volume, type TestNode } from "./testing/pair.ts";
@@ -37,17 +38,19 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     await Promise.all(commits);
   });
 
-  it("is promoted without its primary, also by a later agent, with all rows and the slot of the repository's log", async () => {
+  it("is promoted without its primary, also by a later agent, with all rows, and leaves no gap in the repository's log", async () => {
     const pair = await Pair.start();
     const { primary, standby } = pair;
     const readSlot = `select restart_lsn from pg_replication_slots where slot_name = '${logSlot}'`;
-    await primary.sql(`select pg_create_physical_replication_slot('${logSlot}', true)`, insert);
-    await primary.sql(`select pg_replication_slot_advance('${logSlot}', pg_current_wal_flush_lsn())`);
+    await readLog(primary.server, null, 2 ** 30);
+    await primary.sql("select pg_switch_wal()", insert);
+    const { cursor } = await readLog(primary.server, null, 2 ** 30);
+    await releaseLog(primary.server, cursor);
     await primary.sql("alter system set max_connections = 120");
     await primary.stopServer();
     await primary.startServer();
     const keptFrom = await primary.sql(readSlot);
-    await primary.sql(insert);
+    await primary.sql("select pg_switch_wal()", insert, "select pg_switch_wal()", "checkpoint");
     const readStandby = () => standby.sqlOnStandby(`select current_setting('max_connections'), (${readSlot})`);
     await expect.poll(readStandby, { ...soon, interval: 1_000 }).toBe(`120|${keptFrom}`);
 
@@ -62,6 +65,8 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     standby.startAgent();
     await pair.completePromotion();
     expect(await standby.sql(insert, count, "show max_connections", `select (${readSlot}) <= '${keptFrom}'`)).toBe("3\n120\nt");
+    await standby.sql("checkpoint");
+    expect((await readLog(standby.server, cursor, 2 ** 30)).link.kind).toBe("forks");
 
     // The former primary has a row that nobody was told of.
     pair.begin();
@@ -69,14 +74,15 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     expect(hasBegunFrom(primary, "a new copy")).toBe(true);
   });
 
-  it("is followed by its former primary after a clean stop, and back again", async () => {
+  it("takes the newest settings along in a switchover, and is followed by its former primary", async () => {
     const pair = await Pair.start();
     for (const rows of ["1", "2"]) {
-      await pair.primary.sql(insert);
+      await pair.primary.sql(insert, `alter system set work_mem = '${rows}MB'`);
+      await pair.prepareSwitchover();
       await pair.primary.stopServer();
       pair.orderPromotion();
       await pair.completePromotion();
-      expect(await pair.primary.sql(count)).toBe(rows);
+      expect(await pair.primary.sql(count, "show work_mem")).toBe(`${rows}\n${rows}MB`);
       pair.begin();
       await pair.synchronize();
       expect(hasBegunFrom(pair.standby, "its former data")).toBe(true);

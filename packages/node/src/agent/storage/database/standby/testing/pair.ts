@@ -21,12 +21,14 @@ import type { Task } from "../../../../workloads/runtime/runtime.ts";
 import { dataDirOf, disposeTask, noInputs, taskOf } from "../../../../workloads/runtime/testing/task.ts";
 import { NodeVolumes } from "../../../node-volumes.ts";
 import { attachVolumes } from "../../../volumes/volumes.ts";
+import type { Server } from "../../engine.ts";
 import { programsOf } from "../../postgresql/testing/postgres.ts";
 
 export const volume = "db.0.data";
 export const soon = { timeout: 60_000, interval: 50 };
 
 const programs = programsOf();
+const database = { engine: "postgresql", version: programs.split("/").at(-2) ?? "", path: "pg" } as const;
 const server = `[ -f data/pg/PG_VERSION ] || ${programs}/initdb --no-sync --auth peer data/pg >/dev/null
 exec ${programs}/postgres -D data/pg -k "$PWD" -h 127.77.$(($$ / 250 % 250)).$(($$ % 250 + 1)) -p 25432 -c shared_buffers=8MB`;
 
@@ -64,6 +66,12 @@ export class TestNode {
 
   get folder(): string {
     return join(this.#dataDir, "volumes", volume, "pg");
+  }
+
+  get server(): Server {
+    const exec: Server["exec"] = async (command) => (await this.#runtimes.of(this.#task)).exec(this.#task, noInputs, { command });
+    const folder = { onNode: this.folder, inside: "data/pg" };
+    return { database, folder, environment: {}, command: template.command, exec, signal: new AbortController().signal };
   }
 
   get report(): StandbyReport | undefined {
@@ -166,7 +174,7 @@ export class Pair {
   primary!: TestNode;
   standby!: TestNode;
   #index = 1;
-  #order: Pick<StandbyOrder, "standbyId" | "state" | "round"> | undefined;
+  #order: Pick<StandbyOrder, "standbyId" | "state" | "round" | "switchover"> | undefined;
   #holders: Pick<Holders, "promoting" | "promoted" | "obsoleteOn"> = { promoting: false, promoted: null };
   #volumeIndex = 1;
   #endpoint: StandbyOrder["primary"]["endpoint"] = null;
@@ -195,7 +203,7 @@ export class Pair {
   /** A new `standbyId`. */
   begin(): void {
     this.#volumeIndex = ++this.#index;
-    this.#order = { standbyId: `aether_1_${this.#index}`, state: "following", round: this.#epoch };
+    this.#order = { standbyId: `aether_1_${this.#index}`, state: "following", round: this.#epoch, switchover: null };
     this.#publish();
   }
 
@@ -214,6 +222,14 @@ export class Pair {
     this.setState("awaited");
     await this.untilLink("confirmed");
     this.setState("promotable");
+  }
+
+  async prepareSwitchover(): Promise<void> {
+    const switchover = ++this.#index;
+    this.#order = this.#order && { ...this.#order, switchover };
+    this.#publish();
+    for (const node of [this.primary, this.standby])
+      await expect.poll(() => node.report, soon).toMatchObject({ preparedFor: switchover });
   }
 
   orderPromotion(promoting = true): void {
@@ -258,9 +274,8 @@ export class Pair {
       ...this.#order,
       primary: { ...peerOf(primary), endpoint: this.#endpoint },
       standby: peerOf(standby),
-      database: { engine: "postgresql", version: programs.split("/").at(-2) ?? "", path: "pg" },
+      database,
       instance: primary.instance,
-      switchover: null,
     };
     const replica = order === undefined ? { replica: null } : { replica: standby.name, hasStandby: true };
     const holders = { ...this.#holders, ...replica, primary: primary.name, superseded: false };
