@@ -67,6 +67,26 @@ it("after a failover the instance gets the standby's room, and the old node come
   expect(m.standby()).toMatchObject({ primary: { node: "a2" }, standby: { node: "a1" } });
 });
 
+it("the database's other volume fails over with it, and keeps its last writes on the old node", async () => {
+  const m = await StandbyMarket.inSync({ volumes: [volumeOf("data"), volumeOf("extra")] });
+  await m.lose("a1");
+  await m.unpack("a2");
+  expect(m.where("db")).toContain("a2 running");
+  expect([m.holders()?.obsoleteOn, m.holders("db.0.extra")?.obsoleteOn]).toEqual([["a1"], undefined]);
+  await m.contact("a1", "reachable");
+  await m.pass(3_000);
+  expect([m.standby()?.standby.node, m.holders("db.0.extra")?.replica]).toEqual(["a1", "a1"]);
+});
+
+it("the loss that a person accepts for the other volume does not cover a standby that lacks more", async () => {
+  const m = await StandbyMarket.inSync({ volumes: [volumeOf("data"), volumeOf("extra")] });
+  await m.report("a1", "lost");
+  await m.pass(200_000);
+  await m.lose("a1");
+  expect(m.events("VolumePromotionOrdered")).toEqual([]);
+  expect(() => m.must("PromoteVolume", "db.0.extra", { maxLossMs: 70_000 })).toThrow("db.0.data moves with it");
+});
+
 it("another node gets the standby if the old one stays away", async () => {
   const m = await StandbyMarket.inSync();
   m.join("a3");
