@@ -41,11 +41,12 @@ class Node {
   order: DatabaseOrder | undefined;
   #taskNumber = 0;
   #programs = 0;
+  #isHeld = false;
 
   /** Its database has a row, and no base backup. */
   static async start(): Promise<Node> {
     const node = new Node();
-    const beat = setInterval(() => void node.databases.check(), 50);
+    const beat = setInterval(() => void (node.#isHeld || node.databases.check()), 50);
     onTestFinished(async () => {
       clearInterval(beat);
       await node.databases.close();
@@ -116,6 +117,14 @@ class Node {
     const before = this.pieces.length;
     await this.postgres.sql("create table if not exists rows (n int); insert into rows values (1)");
     await expect.poll(() => this.pieces.length, soon).toBeGreaterThan(before);
+  }
+
+  /** The flush waits for a round that is under way. */
+  async whileNoRoundRuns(work: () => Promise<void>): Promise<void> {
+    this.#isHeld = true;
+    await this.databases.flush(volume, "restore", never);
+    await work();
+    this.#isHeld = false;
   }
 
   async isIdleFor(ms: number): Promise<boolean> {
@@ -208,6 +217,19 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     await node.postgres.sql("create table rows (n int)");
     await node.databases.flush(volume, "restore", never);
     expect(node.pieces).toEqual(pieces);
+  });
+
+  it("that has a gap still tells when its repository is away", async () => {
+    const node = await Node.start();
+    await node.noteBaseBackup();
+    await node.whileNoRoundRuns(async () => {
+      const switches = "for i in 1..3 loop perform pg_logical_emit_message(false, 'x', 'x'); perform pg_switch_wal(); end loop";
+      await node.postgres.sql(`select pg_drop_replication_slot('aether_log'); do $$ begin ${switches}; end $$; checkpoint`);
+      fs.renameSync(node.repository, `${node.repository}.away`);
+    });
+    watchTimes.lagMs = 2_000;
+    const behind = { kind: "behind", why: expect.stringContaining("mount") };
+    await expect.poll(() => node.receipt, soon).toMatchObject({ log: behind, needsBase: { cause: "gap" } });
   });
 
   it("leaves no secret on a node that no longer has the database", async () => {

@@ -28,6 +28,7 @@ export interface CopyTarget {
 const heartbeatMs = 15 * 60_000;
 /** restic would try a dead store for a quarter of an hour. */
 const openMsMax = 45_000;
+const probeMs = 60_000;
 const programMsMax = 120_000;
 
 export class LogCopy {
@@ -41,6 +42,7 @@ export class LogCopy {
   #hasListed = false;
   /** The server's log no longer joins the repository's. */
   #isBroken = false;
+  #probeDueAt = 0;
 
   constructor(target: CopyTarget) {
     this.#target = target;
@@ -77,7 +79,8 @@ export class LogCopy {
   async run(engine: Engine, server: Server, chooseBound: () => Promise<number>, purpose: FlushPurpose | null): Promise<void> {
     const copy = async (): Promise<void> => this.#copy(engine, server, await chooseBound(), purpose);
     const isHeartbeatDue = Date.now() - (this.head?.at ?? 0) >= heartbeatMs;
-    const maySkip = purpose === null && this.#isFresh && !isHeartbeatDue && this.#writer?.awaitsPiece === false;
+    const maySkip =
+      purpose === null && this.#isFresh && !this.#isBroken && !isHeartbeatDue && this.#writer?.awaitsPiece === false;
     if (!maySkip || engine.logFolder === undefined) return copy();
     await this.#idleness.copyIfWritten(`${server.folder.onNode}/${engine.logFolder}`, copy);
   }
@@ -102,15 +105,27 @@ export class LogCopy {
     if (writer === undefined || (writer.cursor === null && !mayBegin)) return;
 
     const changes = await read(writer.cursor);
-    if (this.#isBroken && !mayBegin) return engine.releaseLog(inTime(server), changes.cursor);
+    if (this.#isBroken && !mayBegin) {
+      await engine.releaseLog(inTime(server), changes.cursor);
+      return this.#probeStore(writer);
+    }
     if (purpose === null && !isWorthAPiece(writer, changes)) return;
-    await writer.append(changes).catch((error: unknown) => {
-      this.#isFresh = false;
-      throw error;
-    });
+    await writer.append(changes).catch(this.#noteStoreFault);
     this.#isBroken = false;
     await engine.releaseLog(inTime(server), changes.cursor);
   }
+
+  /** A gap stores nothing, but the leader must learn when the store is away and back, to request the base backup then. */
+  async #probeStore(writer: LogWriter): Promise<void> {
+    if (performance.now() < this.#probeDueAt) return;
+    await writer.probe().catch(this.#noteStoreFault);
+    this.#probeDueAt = performance.now() + probeMs;
+  }
+
+  readonly #noteStoreFault = (error: unknown): never => {
+    this.#isFresh = false;
+    throw error;
+  };
 
   async #openWriter({ location, bases, openStore }: CopyTarget): Promise<LogWriter | undefined> {
     const late = new AbortController();

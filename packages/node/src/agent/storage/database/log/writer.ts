@@ -10,7 +10,7 @@ import { DamagedPiece, type LogStore } from "./store.ts";
 export const pieceBytesMax = 64 * 2 ** 20;
 
 export class LogWriter {
-  readonly #store: Pick<LogStore, "put">;
+  readonly #store: Pick<LogStore, "list" | "put">;
   readonly #pieces: Piece[];
   readonly #bases: readonly BaseBackup[];
   #head: Piece | undefined;
@@ -30,7 +30,7 @@ export class LogWriter {
   }
 
   private constructor(
-    store: Pick<LogStore, "put">,
+    store: Pick<LogStore, "list" | "put">,
     pieces: readonly Piece[],
     bases: readonly BaseBackup[],
     cursor: string | null,
@@ -83,6 +83,11 @@ export class LogWriter {
       this.#cursor = cursor === "" ? null : cursor;
       this.#remember(piece);
     }
+  }
+
+  /** Rejects if the store does not answer. */
+  async probe(): Promise<void> {
+    await this.#store.list();
   }
 
   get #reachesHead(): boolean {
