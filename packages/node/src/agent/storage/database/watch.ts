@@ -97,6 +97,8 @@ export class DatabaseWatch {
   /** The caller stops waiting when `signal` aborts, and the copy goes on. */
   async flush(purpose: FlushPurpose, signal: AbortSignal): Promise<string | null> {
     if (this.#copy === undefined) return null;
+    // A restart may just have removed the obstacle.
+    if (this.#found?.obstacle != null) this.#searchDueAt = 0;
     const aborted = Promise.withResolvers<never>();
     const listener = addAbortListener(signal, () => aborted.reject(signal.reason));
     await Promise.race([this.#inTurn(purpose), aborted.promise]).finally(() => listener[Symbol.dispose]());

@@ -14,6 +14,8 @@ import { explainFailure, startClient } from "./programs.ts";
 export const streamName = "mariadb-backup.mbstream";
 
 const smallFilesScript = embed(import.meta.url, "./small-files.sh");
+/** At its end the program holds commits back until it next reads the redo log, which by default it does once a second. */
+const backupCommand = ["mariadb-backup", "--backup", "--stream=mbstream", "--target-dir=/tmp", "--log-copy-interval=20"];
 const unreadBytesMax = { free: 4 * 2 ** 20, locked: 64 * 2 ** 20 };
 const lockedStallMsMax = 5_000;
 
@@ -26,11 +28,7 @@ export async function backUp(server: Server, target: BackupTarget): Promise<void
     await firstRead.promise;
     try {
       await append(server, await server.exec(["sh", "-c", smallFilesScript, "sh", server.folder.inside]), stream);
-      await append(
-        server,
-        await startClient(server, ["mariadb-backup", "--backup", "--stream=mbstream", "--target-dir=/tmp"]),
-        stream,
-      );
+      await append(server, await startClient(server, backupCommand), stream);
       return 0;
     } catch (error) {
       if (!stream.destroyed) failure = error;

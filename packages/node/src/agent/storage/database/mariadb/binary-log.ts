@@ -114,9 +114,11 @@ async function keepWithinBound(server: Server, status: LogStatus, bytesMax: numb
 
   const kept = [...files];
   while (kept.length > 1 && kept.reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax) kept.shift();
-  const statements = kept.length < files.length ? [`PURGE BINARY LOGS TO '${kept[0]?.name}';`] : [];
+  const statements: string[] = [];
+  // By default such a server purges nothing until a replica has read it.
   if (status.boundBytes !== null && status.boundBytes !== bytesMax)
-    statements.push(`SET GLOBAL max_binlog_total_size = ${bytesMax};`);
+    statements.push(`SET GLOBAL slave_connections_needed_for_purge = 0, GLOBAL max_binlog_total_size = ${bytesMax};`);
+  if (kept.length < files.length) statements.push(`PURGE BINARY LOGS TO '${kept[0]?.name}';`);
   if (status.expirySeconds !== expirySecondsWithoutBound)
     statements.push(`SET GLOBAL binlog_expire_logs_seconds = ${expirySecondsWithoutBound};`);
   if (statements.length > 0) await runSql(server, statements.join("\n"));

@@ -132,7 +132,10 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     await fill(3);
     expect(await archive.copyLog({ bound: 2 ** 20, isStored: false })).toBe("begins");
     expect(listLogFiles(source)).not.toContain("aether-bin.000001");
-    const limit = major === "10" ? "@@binlog_expire_logs_seconds = 86400" : "@@max_binlog_total_size = 1048576";
+    const limit =
+      major === "10"
+        ? "@@binlog_expire_logs_seconds = 86400"
+        : "@@max_binlog_total_size = 1048576 AND @@slave_connections_needed_for_purge = 0";
     expect(await source.sql(`SELECT ${limit}`)).toBe("1");
     await archive.copyLog();
     expect(listLogFiles(source)).toEqual(["aether-bin.000004"]);

@@ -25,7 +25,6 @@ const logOptions = [
   "sync-binlog = 1",
   "log-bin-trust-function-creators = 1",
   "max-binlog-size = 16M",
-  "loose-slave-connections-needed-for-purge = 0",
 ];
 
 /**
