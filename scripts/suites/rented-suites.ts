@@ -38,6 +38,14 @@ export const rentedSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "rented-mariadb",
+    about: "the MariaDB of WordPress's Compose file returns to a second",
+    cost: "alone",
+    image: "rented",
+    process: ["packages/cli/src/journey/rented-mariadb.process.test.ts"],
+    covers: ["packages/node/src/agent/storage/database", "fixtures/applications/images/mariadb"],
+  },
+  {
     name: "failover",
     about: "a database leaves a rented server that is cut off, frozen or dead, by itself",
     // Beside other clusters a healthy node may lose its lease.

@@ -1,6 +1,7 @@
 /** docs/start/run-wordpress.md is typed in, while an author uploads files and writes posts through the route. */
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
 import { afterAll, describe, expect, it } from "vitest";
 import { Bindings, readPage } from "../../testing/page.ts";
@@ -8,7 +9,7 @@ import { PageShell } from "../../testing/page-shell.ts";
 import { BlogWriter } from "./testing/blog-writer.ts";
 
 const page = readFileSync(join(import.meta.dirname, "../../../../../docs/start/run-wordpress.md"), "utf8");
-const programs = ["mariadbd", "php-fpm8.2", "nginx", "restic"];
+const programs = ["mariadbd", "mariadb-backup", "php-fpm8.2", "nginx", "restic"];
 const canRun = programs.every((program) => pathOf(program) !== undefined) && existsSync("/usr/share/wordpress");
 const patiently = { timeout: 90_000, interval: 500 };
 
@@ -112,6 +113,14 @@ describe.skipIf(!canRun)("the template wordpress", { timeout: 400_000 }, () => {
     await writer.stop();
     const present = await expectKept([...beforeBackup, ...writer.acknowledged.slice(restoreEnd)]);
     expect(afterBackup.filter((title) => present.includes(title))).toEqual([]);
+  });
+
+  it("returns to the second before a DELETE, with all posts since the backup", async () => {
+    const before = await writer.readTitles();
+    await sleep(1_000);
+    await typeThrough("--at");
+    await typeThrough("wp_comments");
+    await expect.poll(() => writer.readTitles(), patiently).toEqual(before);
     await typeThrough("rm -r");
   });
 });
