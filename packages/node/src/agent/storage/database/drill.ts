@@ -5,7 +5,7 @@ import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Job } from "../backup/job.ts";
 import type { Stage } from "./engine.ts";
 import { engineOf } from "./engines.ts";
-import { awaitEnd } from "./postgresql/programs.ts";
+import { awaitEnd } from "./await-end.ts";
 import { withStage, type OpenStage, type StageRequest } from "./stage.ts";
 
 /** Prepares the data and checks it. Once the programs are known to run here, each fault is the backup's. */

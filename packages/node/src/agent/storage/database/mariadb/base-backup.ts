@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Execution } from "../../../workloads/runtime/runtime.ts";
 import type { BackupTarget, Server } from "../engine.ts";
-import { awaitEnd } from "../postgresql/programs.ts";
+import { awaitEnd } from "../await-end.ts";
 import { explainFailure, startClient } from "./programs.ts";
 
 export const streamName = "mariadb-backup.mbstream";

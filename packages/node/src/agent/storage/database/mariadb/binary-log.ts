@@ -5,7 +5,7 @@
 import { hash, randomUUID } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import type { LogChanges, LogRange, Server } from "../engine.ts";
-import { readBytes, withFile } from "../postgresql/data-folder.ts";
+import { readBytes, withFile } from "../folder-files.ts";
 import { baseOf, followWithoutGap, headOf, listSiblings, numberOf, parsePosition, type LogPosition } from "./log-files.ts";
 import { readOutput, restartCommand, runSql } from "./programs.ts";
 import { ownLogName } from "./start-options.ts";

@@ -1,6 +1,6 @@
 /** MariaDB 10.6 and later (docs/internals/storage/databases.md#mariadb). */
 import type { Engine, Server } from "../engine.ts";
-import { readBytes, readText } from "../postgresql/data-folder.ts";
+import { readBytes, readText } from "../folder-files.ts";
 import { backUp } from "./base-backup.ts";
 import { findLogObstacle, readLog, releaseLog, stopKeepingLog } from "./binary-log.ts";
 import { drill } from "./check.ts";

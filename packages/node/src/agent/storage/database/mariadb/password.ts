@@ -5,7 +5,7 @@ import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { listLogins, type Login } from "@aether/core/internal/storage/database/logins";
 import type { Server } from "../engine.ts";
 import { readUser, readVariable } from "../logins.ts";
-import { awaitEnd } from "../postgresql/programs.ts";
+import { awaitEnd } from "../await-end.ts";
 import { findOption, listFileOptions, listServerOptions } from "./programs.ts";
 
 type Run = (sql: string) => Promise<string>;

@@ -3,7 +3,7 @@ import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { plainLines } from "@aether/system/internal/start-program";
 import type { Execution } from "../../../workloads/runtime/runtime.ts";
 import type { Server, Workplace } from "../engine.ts";
-import { awaitEnd, type Ended } from "../postgresql/programs.ts";
+import { awaitEnd, type Ended } from "../await-end.ts";
 
 /** The server runs, but its programs cannot work with it until somebody acts. The message has the remedy. */
 export class Obstacle extends Error {}

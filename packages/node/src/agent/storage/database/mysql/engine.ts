@@ -1,7 +1,7 @@
 /** MySQL is recognised, and backed up as any other volume: its official image has neither XtraBackup nor mysqlbinlog. */
 import type { Engine } from "../engine.ts";
 import { setPassword } from "../mariadb/password.ts";
-import { readBytes } from "../postgresql/data-folder.ts";
+import { readBytes } from "../folder-files.ts";
 
 const obstacle = "MySQL's image has no program that copies a running server, so its volume is backed up as any other";
 const refuse = () => Promise.reject(new Error(obstacle));

@@ -6,7 +6,7 @@ import { copyFile, constants, mkdir, stat, writeFile } from "node:fs/promises";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { BackupTarget, Server } from "../engine.ts";
-import { pathOf, readBytes, readText, withFile } from "./data-folder.ts";
+import { pathOf, readBytes, readText, withFile } from "../folder-files.ts";
 import { majorOf } from "./programs.ts";
 import { readRow, withSession, type Session } from "./psql.ts";
 import * as wal from "./wal.ts";

@@ -3,7 +3,8 @@ import { text } from "node:stream/consumers";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Engine, Stage } from "../engine.ts";
 import { listStageSettings } from "./prepare.ts";
-import { awaitEnd, explainEnd, startProgram } from "./programs.ts";
+import { awaitEnd } from "../await-end.ts";
+import { explainEnd, startProgram } from "./programs.ts";
 
 const script = embed(import.meta.url, "./query.sh");
 

@@ -2,7 +2,7 @@
 import type { Engine } from "../engine.ts";
 import { backUp } from "./base-backup.ts";
 import { drill } from "./check.ts";
-import { recognise } from "./data-folder.ts";
+import { recognise } from "./recognise.ts";
 import { readLog, releaseLog, stopKeepingLog } from "./log.ts";
 import { findObstacle } from "./obstacles.ts";
 import { setPassword } from "./password.ts";

@@ -13,7 +13,7 @@ import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import type { LogChanges, LogRange, Server } from "../engine.ts";
-import { readBytes, withFile } from "./data-folder.ts";
+import { readBytes, withFile } from "../folder-files.ts";
 import { readRow, withSession, type Session } from "./psql.ts";
 import { advanceSlot, dropSlot, keepLog } from "./slot.ts";
 import * as wal from "./wal.ts";

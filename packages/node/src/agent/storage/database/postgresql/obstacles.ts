@@ -1,7 +1,7 @@
 /** The servers that Aether leaves alone. Their volumes are backed up as any other. */
 import { ifErrno } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { Server } from "../engine.ts";
-import { withFile, withFolder } from "./data-folder.ts";
+import { withFile, withFolder } from "../folder-files.ts";
 import { majorOf } from "./programs.ts";
 import { NoLogin, readRow, withSession } from "./psql.ts";
 import { walFolder } from "./wal.ts";

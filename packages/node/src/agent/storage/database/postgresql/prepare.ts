@@ -13,8 +13,9 @@ import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds"
 import { ifErrno, setAccess, type OpenFolder } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { Engine, FetchedLog, Stage } from "../engine.ts";
 import { backupEndFile } from "./base-backup.ts";
-import { pathOf, readText, withFile, withFolder } from "./data-folder.ts";
-import { awaitEnd, explainEnd } from "./programs.ts";
+import { pathOf, readText, withFile, withFolder } from "../folder-files.ts";
+import { awaitEnd } from "../await-end.ts";
+import { explainEnd } from "./programs.ts";
 import { createSlotSql } from "./slot.ts";
 import { damaged, findLastCommit } from "./stop-point.ts";
 import * as wal from "./wal.ts";

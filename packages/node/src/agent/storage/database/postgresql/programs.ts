@@ -1,16 +1,9 @@
 /** Runs PostgreSQL's own programs, from the image or the host that has written the data. */
-import { addAbortListener } from "node:events";
-import { finished } from "node:stream/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { plainLines } from "@aether/system/internal/start-program";
 import type { Execution } from "../../../workloads/runtime/runtime.ts";
+import type { Ended } from "../await-end.ts";
 import type { Server, Workplace } from "../engine.ts";
-
-export interface Ended {
-  readonly code: number;
-  /** The end of its standard error. The database has chosen this text. */
-  readonly complaints: string;
-}
 
 const programScript = embed(import.meta.url, "./program.sh");
 const clientScript = embed(import.meta.url, "./client.sh");
@@ -18,7 +11,6 @@ const clientScript = embed(import.meta.url, "./client.sh");
 /** The exit code of a client if the server runs, but lets none of the known superusers in. */
 export const noLoginCode = 77;
 
-const complaintCharsMax = 8_192;
 const loginVariable = /^(?:POSTGRES(?:QL)?_(?:USER|PASSWORD|POSTGRES_PASSWORD)(?:_FILE)?|PGUSER|PGPASSWORD)$/;
 
 export const majorOf = ({ database }: Pick<Workplace, "database">): number => Number(database.version);
@@ -60,20 +52,6 @@ function sessionOptions(server: Server): string {
     "client_min_messages=error",
   ];
   return settings.map((setting) => `-c ${setting}`).join(" ");
-}
-
-/** It reads the standard error, and kills the program when the signal aborts. The caller reads the standard output. */
-export async function awaitEnd(execution: Execution, signal: AbortSignal): Promise<Ended> {
-  let complaints = "";
-  execution.stderr.on("data", (chunk: Buffer) => (complaints = (complaints + chunk.toString()).slice(-complaintCharsMax)));
-  const listener = addAbortListener(signal, () => execution.kill());
-  try {
-    const [code] = await Promise.all([execution.exited, finished(execution.stderr).catch(() => undefined)]);
-    signal.throwIfAborted();
-    return { code, complaints };
-  } finally {
-    listener[Symbol.dispose]();
-  }
 }
 
 /** Why it has failed, in one line. */

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { recognise } from "./data-folder.ts";
+import { recognise } from "./recognise.ts";
 import { NoLogin, runSql, sqlText } from "./psql.ts";
 import { hasPostgres, TestPostgres, type PostgresOptions } from "./testing/postgres.ts";
 

@@ -2,7 +2,8 @@
 import { randomUUID } from "node:crypto";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import type { Server } from "../engine.ts";
-import { awaitEnd, explainEnd, noLoginCode, startClient } from "./programs.ts";
+import { awaitEnd } from "../await-end.ts";
+import { explainEnd, noLoginCode, startClient } from "./programs.ts";
 
 export interface Session {
   /** Each statement ends with a semicolon. It resolves with the rows as lines, with "|" between the columns. An error ends the session. */

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { open, rename, rm } from "node:fs/promises";
 import { setAccess } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { ServerRun } from "../standby-engine.ts";
-import { readBytes, readText, withFolder } from "./data-folder.ts";
+import { readBytes, readText, withFolder } from "../folder-files.ts";
 
 export const autoConf = "postgresql.auto.conf";
 /** A `standbyId` begins with this, which tells our setting from a user's. */

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Server } from "../engine.ts";
 import type { Inspection } from "../standby-engine.ts";
-import { readText } from "./data-folder.ts";
+import { readText } from "../folder-files.ts";
 import { readRow, runSql, sqlText, withSession, type Session } from "./psql.ts";
 import { logSlot, setBound } from "./slot.ts";
 import { autoConf, namePrefix, readControl } from "./standby-files.ts";

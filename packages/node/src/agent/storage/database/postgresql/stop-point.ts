@@ -6,7 +6,8 @@
  */
 import { createInterface } from "node:readline";
 import type { Stage } from "../engine.ts";
-import { awaitEnd, explainEnd, startProgram } from "./programs.ts";
+import { awaitEnd } from "../await-end.ts";
+import { explainEnd, startProgram } from "./programs.ts";
 import { formatLsn, parseLsn, segmentStart, walFolder, type Stretch } from "./wal.ts";
 
 /** `last`: where the last commit up to the time begins, if the scan has met one. */

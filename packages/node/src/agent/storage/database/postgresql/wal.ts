@@ -2,7 +2,7 @@
  * Names and positions in the write-ahead log. A position (LSN) counts the log's bytes. The log is cut into segments of one size, and each
  * restore or promotion begins a timeline, whose history file tells where it has left the earlier ones.
  */
-import { readText } from "./data-folder.ts";
+import { readText } from "../folder-files.ts";
 
 export const walFolder = "pg_wal";
 export const segmentPattern = /^[0-9A-F]{24}$/;

@@ -1,17 +1,8 @@
 /** Reads files of a data folder. The database's container controls that folder, so no link below it is followed. */
 import { constants, open, type FileHandle } from "node:fs/promises";
-import type { Database } from "@aether/core/internal/storage/database/kinds";
-import { ifErrno, OpenFolder } from "../../../workloads/runtime/container/filling/open-folder.ts";
+import { ifErrno, OpenFolder } from "../../workloads/runtime/container/filling/open-folder.ts";
 
 const ifAbsent = ifErrno("ENOENT", "ENOTDIR", "ELOOP", "ENXIO");
-
-export async function recognise(folder: string): Promise<Omit<Database, "path"> | null> {
-  const version = /^(\d{1,3}(?:\.\d)?)\n?$/.exec((await readText(folder, "PG_VERSION")) ?? "")?.[1];
-  if (version === undefined) return null;
-  // The folder of each single database has a PG_VERSION too.
-  const hasControlFile = await withFile(folder, "global/pg_control", async () => true);
-  return hasControlFile === true ? { engine: "postgresql", version } : null;
-}
 
 /** It resolves with undefined if `path` leads to no plain file. */
 export function withFile<T>(folder: string, path: string, work: (file: FileHandle) => Promise<T>): Promise<T | undefined> {
