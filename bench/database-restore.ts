@@ -55,18 +55,21 @@ try {
 
 async function measureCopy(pieces: number, rows: number): Promise<void> {
   const readPosition = async () => Number(await node.postgres.sql("select pg_current_wal_lsn() - '0/0'"));
-  const delays = monitorEventLoopDelay({ resolution: 1 });
   const start = await readPosition();
   const accounts = Number(values.scale) * 100_000;
   let copyMs = 0;
+  let stalledMs = 0;
   for (let piece = 0; piece < pieces; piece++) {
     const first = (piece * rows) % accounts;
     await node.postgres.sql(
       `update pgbench_accounts set abalance = random() * 1e6 where aid between ${first} and ${first + rows}`,
     );
+    // A histogram that is enabled again would count the pause.
+    const delays = monitorEventLoopDelay({ resolution: 1 });
     delays.enable();
     copyMs += await time(() => node.ship());
     delays.disable();
+    stalledMs = Math.max(stalledMs, delays.max / 1e6);
   }
   const mib = ((await readPosition()) - start) / 2 ** 20;
   const storedMib =
@@ -74,7 +77,7 @@ async function measureCopy(pieces: number, rows: number): Promise<void> {
   console.log(
     `copy: ${mib.toFixed(0)} MiB of log at ${(mib / (copyMs / 1_000)).toFixed(0)} MiB/s, stored in ${storedMib.toFixed(0)} MiB`,
   );
-  console.log(`  the event loop stood still for at most ${(delays.max / 1e6).toFixed(0)} ms`);
+  console.log(`  the event loop stood still for at most ${stalledMs.toFixed(0)} ms`);
 }
 
 /** Each side ends when a server on its data takes writes. */
