@@ -8,6 +8,7 @@ import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/names";
 import { reject } from "@aether/core/internal/kernel/command";
+import { isRestoredOn } from "@aether/core/internal/storage/backup/point-in-time/service-terms";
 import { isBackedUpOn } from "@aether/core/internal/storage/backup/sets/machine/disks";
 import { mayReadSystem } from "@aether/core/internal/maintenance/rollout/state";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -82,7 +83,7 @@ export function artifactsForAgents(service: ArtifactService, clusterId: string):
     )
       return sendProblem(res, reject("unauthenticated", `the certificate of node ${agent.name} is outdated or revoked`));
     if (
-      ![isPlacedOn, isBackedUpOn, mayReadSystem, mayReadBundle, mayReadRoleBlob].some((mayRead) =>
+      ![isPlacedOn, isBackedUpOn, isRestoredOn, mayReadSystem, mayReadBundle, mayReadRoleBlob].some((mayRead) =>
         mayRead(store.world, agent.name, digest),
       )
     )

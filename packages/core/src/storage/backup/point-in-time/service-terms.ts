@@ -5,11 +5,12 @@ import type { World } from "../../../kernel/world.ts";
 import { chooseProcessUser } from "../../../workloads/placement/process-user.ts";
 import { workloadOfVolume } from "../../../workloads/placement/volume-users.ts";
 import { entryFor } from "../../../workloads/spec/storage.ts";
+import { artifactsOf } from "../../../workloads/spec/artifacts.ts";
 import { workloads } from "../../../workloads/workload/state.ts";
 import { databases } from "../../database/state.ts";
 import type { Terms } from "../../job/events.ts";
 import { drillPool } from "../../job/limits.ts";
-import type { VolumeJobRow } from "../../job/state.ts";
+import { volumeJobs, type VolumeJobRow } from "../../job/state.ts";
 import { catalogOf } from "../state.ts";
 import { declarationOf } from "../target.ts";
 
@@ -35,3 +36,10 @@ function mayRestoreDatabase(world: World, { task, vm }: VolumeJobRow): boolean {
   const known = catalogOf(world, task.from).backups.find(({ id }) => task.backup.startsWith(id));
   return task.replay !== undefined || known === undefined || known.database !== undefined;
 }
+
+/** Whether the node restores a database whose service needs the artifact. A node that gets a lost volume has no placement that would grant it. */
+export const isRestoredOn = (world: World, node: string, digest: string): boolean =>
+  world
+    .by(volumeJobs, "view", node)
+    .flatMap(({ row }) => (row.order?.service === undefined ? [] : artifactsOf(row.order.service.template)))
+    .some((file) => file.digest === digest);
