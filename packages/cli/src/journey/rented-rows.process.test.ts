@@ -4,6 +4,8 @@
  */
 import { appendFileSync, copyFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { logLagMsMax } from "@aether/core/internal/storage/database/limits";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import { followChecklist, recoveryFileOf } from "./testing/checklist.ts";
@@ -25,7 +27,7 @@ const ruin = -1;
 let rented: RentedServers;
 let visitor: NotesVisitor;
 let goodBackup: string;
-/** The rows that were acknowledged before {@link goodBackup} began. */
+/** The rows that must be there: at first those that were acknowledged before {@link goodBackup} began. */
 let goodRows: readonly number[];
 
 const deploy = (): Promise<string> => rented.aether(`deploy ${rented.composeFile} --wait`);
@@ -58,6 +60,16 @@ async function whileVisited(entrance: string, act?: () => Promise<unknown>): Pro
   } finally {
     await visitor.leave();
   }
+}
+
+/** The rows from before that minute are in no backup, and must survive a loss that follows at once. */
+async function writeForAMinute(entrance: string): Promise<void> {
+  const first = visitor.acknowledged.length;
+  await whileVisited(entrance, async () => {
+    await visitor.untilVisited(5);
+    goodRows = [...goodRows, ...visitor.acknowledged.slice(first)];
+    await sleep(logLagMsMax);
+  });
 }
 
 /** A write succeeds only if the database and its client agree on the password. */
@@ -139,8 +151,29 @@ describe.skipIf(rentedObstacle() !== null)("a database on rented servers", { tim
     await expectGoodRows("192.0.2.12");
   });
 
-  it("keeps the restored rows when its server dies after another change of the password", async () => {
+  it("goes on serving after a deployment whose .env has the password that was taken back", async () => {
+    await rented.operator.run("deploy", rented.composeFile, "--wait");
+    await expectGoodRows("192.0.2.12");
+  });
+
+  it("returns to the second before a DELETE, with all rows until then", async () => {
+    let earlier: readonly number[] = [];
+    let deletedAt = "";
+    await whileVisited("192.0.2.12", async () => {
+      const first = visitor.acknowledged.length;
+      await visitor.untilVisited(10);
+      earlier = visitor.acknowledged.slice(first);
+      deletedAt = new Date().toISOString();
+      await runSql(`delete from notes; insert into notes values (${ruin})`);
+    });
+    expect(await rented.aether(`app restore notes --at ${deletedAt} --yes`)).toContain("by its log since backup");
+    goodRows = [...goodRows, ...earlier];
+    await expectGoodRows("192.0.2.12");
+  });
+
+  it("loses at most a minute of rows when its server dies after another change of the password", async () => {
     await changePassword("third-password");
+    await writeForAMinute("192.0.2.12");
     const node = await findDatabaseNode();
     await rented.lab.powerOff(await findDatabaseHost());
     await expect.poll(async () => (await rented.operator.run("health")).stdout, patiently).toContain(`node recover ${node}`);
@@ -148,19 +181,15 @@ describe.skipIf(rentedObstacle() !== null)("a database on rented servers", { tim
     await expectGoodRows("192.0.2.14");
   });
 
-  it("keeps them when all servers are lost", async () => {
+  it("loses at most a minute of rows when all servers are lost", async () => {
     await rented.aether("backup create");
     await rented.aether("backup push");
+    await writeForAMinute("192.0.2.14");
     await Promise.all(hosts.slice(0, 4).map((name) => rented.lab.powerOff(name)));
     const newHosts = "--host admin@192.0.2.15 --host admin@192.0.2.16 --host admin@192.0.2.17";
     expect(await rented.aether(`cluster rebuild ${recoveryFileOf(rented.operator)} ${newHosts} --yes`)).toContain(
       "and all serves",
     );
-    await expectGoodRows("192.0.2.15");
-  });
-
-  it("goes on serving after a deployment whose .env has the password that was taken back", async () => {
-    await rented.operator.run("deploy", rented.composeFile, "--wait");
     await expectGoodRows("192.0.2.15");
   });
 });

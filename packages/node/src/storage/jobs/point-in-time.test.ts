@@ -22,6 +22,7 @@ import { volumes } from "@aether/core/internal/storage/volume/state";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { describe, expect, it } from "vitest";
 import { fromPure } from "../../cluster/runner/controller.ts";
+import { rehearseOn } from "../../monitoring/rehearsal/testing/rehearse-on.ts";
 import { deriveSealingKey, seal, unseal } from "../../workloads/secrets/seal.ts";
 import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
 import { ask, refusal, report } from "./testing/job-market.ts";
@@ -318,6 +319,16 @@ describe("the recovery of a database", () => {
     const tasks = await shop.restore({ backup: shop.sets().backups[0]?.id, toEndOfLog: true });
     expect(tasks[data]).toMatchObject({ replay: { kind: "end" } });
     expect(shop.password).toBe("second");
+  });
+
+  it("is rehearsed as the loss of a minute, beside the older uploads", async () => {
+    const shop = await DatabaseShop.open();
+    await shop.pass(90_000);
+    const rehearseWithout = async (...nodes: string[]) => (await rehearseOn(shop, nodes)).losses[0]?.outcomes[0];
+    expect(await rehearseWithout(shop.nodeOf(data))).toMatchObject({ dataSince: shop.now - 60_000 });
+    expect(JSON.stringify(await rehearseWithout("a1", "a2"))).toMatch(
+      /its database loses only the last \w+, so its last rows may name/,
+    );
   });
 
   it("claims only the copied part of a log that is behind", async () => {
