@@ -180,5 +180,6 @@ async function listServiceSettings({ command, folder }: Stage): Promise<readonly
   );
   const words = isDirect ? command.slice(at + 1) : noted;
   const settings = words.map((word, place) => (words[place - 1] === "-c" ? word : (/^-[-c](.*)/s.exec(word)?.[1] ?? "")));
-  return settings.filter((setting) => /^[\w.-]+=/.test(setting));
+  // A reference that is still there names what only an instance has, such as its port.
+  return settings.filter((setting) => /^[\w.-]+=/.test(setting) && !setting.includes("${"));
 }

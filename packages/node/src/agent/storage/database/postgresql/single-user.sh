@@ -2,6 +2,8 @@
 # In that mode the server has no socket and no other process, so neither a subscription, a background worker nor an archiver acts.
 
 . ./programs.sh
+# The server reads this variable, which may name a port that only an instance has.
+unset PGPORT
 
 # That mode needs a name for its user. Images that run under any user id bring nss_wrapper for this.
 if ! id -un >/dev/null 2>&1; then
