@@ -2,7 +2,7 @@
 import type { Remedy } from "../../kernel/remedy.ts";
 import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
-import { answerOf, hasPromotableStandby, standbyOf } from "../standby/state.ts";
+import { answerOf, faultOf, hasPromotableStandby, standbyOf } from "../standby/state.ts";
 import type { Volume } from "../volume/state.ts";
 import { isResponding } from "./volume-failover.ts";
 import { findAwaitedNode, isSetInSync, wantsStandby } from "./with-standby.ts";
@@ -32,8 +32,8 @@ export function explainMissingStandby(world: World, volume: Volume): { readonly 
       next: { when: "when it is ready", command: `aether node undrain ${node}` },
     };
   if (standby === undefined || hasPromotableStandby(world, volume)) return null;
-  const fault = answerOf(standby, "standby")?.fault ?? answerOf(standby, "primary")?.fault;
-  if (fault != null) return { why: `its standby on ${node} fails: ${fault}`, next: { ...watch, when: "once that is fixed" } };
+  const fault = faultOf(standby);
+  if (fault !== null) return { why: `its standby on ${node} fails: ${fault}`, next: { ...watch, when: "once that is fixed" } };
   return { why: `its standby on ${node} ${row.replica?.copy == null ? "gets its first copy" : "is behind"}`, next: watch };
 }
 

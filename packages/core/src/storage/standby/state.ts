@@ -61,6 +61,10 @@ export function answerOf({ reports, round }: StandbyRow, role: Role): StandbyRep
   return state?.round.index === round.index && state.round.generation === round.generation ? state : undefined;
 }
 
+/** The primary's comes first, because a standby fails for whatever hinders its primary. */
+export const faultOf = (standby: StandbyRow): string | null =>
+  answerOf(standby, "primary")?.fault ?? answerOf(standby, "standby")?.fault ?? null;
+
 export function evolveStandby(
   row: StandbyRow | undefined,
   event: StandbyEvent,

@@ -23,7 +23,7 @@ import { specOfVolume } from "../volume/replicas.ts";
 import type { Volume } from "../volume/state.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
 import { StandbySwitchoverBegun, StandbySwitchoverEnded, StandbySwitchoverOrdered } from "./events.ts";
-import { answerOf, standbyOf, type StandbyRow } from "./state.ts";
+import { answerOf, faultOf, standbyOf, type StandbyRow } from "./state.ts";
 
 /** `isPassing`: it ends by itself, so a drain waits for that. */
 export interface Obstacle {
@@ -90,8 +90,8 @@ export function findObstacle(world: World, volume: Volume): Obstacle | null {
   if (unfit !== null) return lasting(unfit);
   if (!isSettled(world) || findRival(world, volume) !== undefined) return lasting("the recovery of the cluster is not over");
   if (!isSetInSync(world, volume)) {
-    const fault = answerOf(standby, "standby")?.fault ?? answerOf(standby, "primary")?.fault;
-    const why = `its standby on ${node} is not in sync yet${fault == null ? "" : `: ${fault}`}`;
+    const fault = faultOf(standby);
+    const why = `its standby on ${node} is not in sync yet${fault === null ? "" : `: ${fault}`}`;
     return findServer(world, id) === undefined ? lasting(why) : passing(why);
   }
   // The instance could not start there yet.

@@ -43,6 +43,13 @@ it("the standby's node reserves the instance's room, and may read its secrets", 
   expect(standbyGrant.pathsFor(m.world, "a1")).toEqual([]);
 });
 
+it("the alert names what hinders the primary, and not how the standby fails by that", async () => {
+  const m = await StandbyMarket.running();
+  await m.report("a1", "behind", { fault: "its server has no local socket" });
+  await m.report("a2", "behind", { fault: "a1 does not answer" });
+  expect(finding(m)).toContain("no local socket");
+});
+
 it("a node without room for the server gets no standby, and the alert says so", async () => {
   const m = await StandbyMarket.running({ a2: { memoryBytes: { total: 4 * GiB, outside: 0 } } });
   expect(m.standby()).toBeUndefined();
