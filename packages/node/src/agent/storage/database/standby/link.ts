@@ -99,6 +99,8 @@ export async function greet(ports: StandbyPorts, order: StandbyOrder, signal: Ab
     if (greeting === null) throw new PrimaryAway();
     return greeting as Greeting;
   } finally {
+    // Reading to the end leaves the connection half open, and the primary takes only so many.
+    over.abort();
     clearTimeout(timer);
     listener[Symbol.dispose]();
   }
