@@ -1,6 +1,6 @@
 /** The rows of the table of acts that back data up and restore it. */
 import { volumeOf } from "./blueprint.ts";
-import { removeSnapshot } from "./data-procedures.ts";
+import { noteTime, removeSnapshot } from "./data-procedures.ts";
 import * as expected from "./model.ts";
 import { isDeployed, isSettled, type Application, type Backup, type Store } from "./model.ts";
 import type { Move } from "./move.ts";
@@ -60,6 +60,13 @@ export const dataActs: Readonly<Record<string, Readonly<Record<string, Move>>>> 
   "back-up-volume": {
     postgres: backUpVolume("postgres"),
     sqlite: backUpVolume("sqlite"),
+    "note-time": {
+      when: (application, model) =>
+        expected.shouldServe(application, "web") && "postgres" in application.newestBackups && model.away === "none",
+      expect: (application, { period }) =>
+        (application.notedTime = { period, content: expected.cutDuring(application.data.postgres, period) }),
+      run: noteTime,
+    },
     snapshot: {
       when: isDeployed,
       worksWhile: ["drained"],
@@ -103,6 +110,12 @@ export const dataActs: Readonly<Record<string, Readonly<Record<string, Move>>>> 
     newest: restoreApplication(newestBackup),
     older: restoreApplication(({ backups }) => backups.at(-2)),
     unproven: restoreApplication(unprovenBackup),
+    time: {
+      when: (application) => isSettled(application) && application.notedTime !== null,
+      expect: (application, model) => expected.restore(application, { postgres: application.notedTime!.content }, model),
+      run: ({ aether, name, before }) =>
+        aether(`app restore ${name}/${before.settings.databaseName} --at $time${before.notedTime?.period} --yes`),
+    },
     snapshot: {
       when: (application) =>
         isSettled(application) &&

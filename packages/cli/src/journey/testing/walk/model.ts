@@ -62,6 +62,8 @@ export interface Application {
   snapshot: { readonly period: number; readonly content: Content } | null;
   /** Of the whole application. */
   wholeSnapshot: Omit<Backup, "successors" | "isProven"> | null;
+  /** A time that the operator has noted, and what the database held then. */
+  notedTime: { readonly period: number; readonly content: Content } | null;
   /** What the last restore has replaced. */
   replaced: Partial<Data>;
 }
@@ -122,6 +124,7 @@ export const newApplication = (owner: string): Application => ({
   newestWhole: null,
   snapshot: null,
   wholeSnapshot: null,
+  notedTime: null,
   replaced: {},
 });
 
@@ -187,6 +190,7 @@ export function purge(application: Application): void {
   application.data = mapStores(() => noRows);
   application.snapshot = null;
   application.wholeSnapshot = null;
+  application.notedTime = null;
   application.replaced = {};
 }
 
@@ -243,13 +247,23 @@ export function restoreAfterLoss(model: Model, choose: (application: Application
     restore(application, choose(application), model);
     application.snapshot = null;
     application.wholeSnapshot = null;
+    application.notedTime = null;
   }
   forgetReplaced(model);
 }
 
+/** A database replays its log, which may lack the last minute. The model has no clock, so only the rows of its backup are certain. */
+const replayed = (backup: Content, { whole, partial }: Content): Content => ({
+  whole: whole.filter((period) => backup.whole.includes(period)),
+  partial: [...partial, ...whole.filter((period) => !backup.whole.includes(period))],
+});
+
 /** The new cluster has no history, and an odd size. */
 export function rebuildCluster(model: Model): void {
-  restoreAfterLoss(model, ({ newestWhole, newestBackups }) => newestWhole ?? newestBackups);
+  restoreAfterLoss(model, ({ newestWhole, newestBackups, data }) => ({
+    ...(newestWhole ?? newestBackups),
+    postgres: replayed(newestBackups.postgres ?? noRows, data.postgres),
+  }));
   model.clusterBackups = [];
   model.lostHosts = 0;
   if (model.members % 2 === 0) model.members -= 1;
