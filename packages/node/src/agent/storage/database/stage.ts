@@ -13,7 +13,7 @@ export interface StageRequest extends Pick<BesideRequest, "name" | "service" | "
   readonly folders?: BesideRequest["folders"];
 }
 
-export type OpenStage = Stage & Pick<Beside, "paths" | "start">;
+export type OpenStage = Stage & Pick<Beside, "paths">;
 
 /** The data folder must exist, because the programs run as its owner. Nothing of them runs once this has settled. */
 export async function withStage<T>(open: OpenBeside, request: StageRequest, work: (stage: OpenStage) => Promise<T>): Promise<T> {

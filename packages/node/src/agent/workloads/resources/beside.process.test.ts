@@ -52,21 +52,16 @@ it.runIf(isRoot)("it runs as the given user, without a network", async () => {
   expect(statSync(join(stage, "written")).uid).toBe(4_242);
 });
 
-it("a server gets its signal, and is killed after the grace", async () => {
-  const beside = await arrange().open();
-  const startWith = async (trap: string) => {
-    const server = await beside.start(["sh", "-c", `trap '${trap}' TERM; echo ready; while :; do sleep 0.05; done`]);
-    expect(String(await new Promise((resolve) => server.stdout.once("data", resolve)))).toBe("ready\n");
-    return server;
-  };
-  expect(await (await startWith("exit 7")).stop("SIGTERM", 20_000)).toBe(7);
-  expect(await (await startWith("")).stop("SIGTERM", 200)).toBe(137);
-});
+async function startServer(beside: Beside) {
+  const server = await beside.exec(["sh", "-c", "echo ready; exec sleep 100"]);
+  await new Promise((resolve) => server.stdout.once("data", resolve));
+  return server;
+}
 
 it("a second one of the same name ends the first", async () => {
   const { open } = arrange();
   const first = await open();
-  const server = await first.start(["sleep", "100"]);
+  const server = await startServer(first);
   const second = await open();
   expect(await server.exited).toBe(137);
   await first.close();
@@ -75,7 +70,7 @@ it("a second one of the same name ends the first", async () => {
 
 it("the next agent ends what a dead one has left", async () => {
   const { open, dataDir } = arrange();
-  const server = await (await open()).start(["sleep", "100"]);
+  const server = await startServer(await open());
   await removeAllBeside(dataDir, new Runtimes(dataDir));
   expect(await server.exited).toBe(137);
   expect(readdirSync(join(dataDir, "beside"))).toEqual([]);

@@ -4,11 +4,9 @@
  * no network, none of its volumes, and nothing of the image's entry point.
  */
 import { hash } from "node:crypto";
-import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { noReservation } from "@aether/core/internal/workloads/bid/protocol";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
@@ -46,15 +44,8 @@ export interface Beside {
   readonly command: readonly string[];
   /** The programs share /tmp. */
   exec(command: readonly string[]): Promise<Execution>;
-  /** For a program that runs until it is stopped. Somebody must read its output. */
-  start(command: readonly string[]): Promise<Stoppable>;
   /** Kills what still runs, and resolves when nothing is left. */
   close(): Promise<void>;
-}
-
-export interface Stoppable extends Execution {
-  /** Resolves with its exit code. After the grace all that runs in this `Beside` is killed. */
-  stop(signal: NodeJS.Signals, graceMs: number): Promise<number>;
 }
 
 export type OpenBeside = (request: BesideRequest) => Promise<Beside>;
@@ -96,8 +87,7 @@ export async function openBeside(sources: BesideSources, request: BesideRequest)
   newest.set(folder, close);
   request.signal.addEventListener("abort", onAbort);
   try {
-    const opened = await opening;
-    return { ...opened, close, start: (command) => startStoppable(opened.exec, close, command) };
+    return { ...(await opening), close };
   } catch (error) {
     await close();
     throw error;
@@ -124,7 +114,7 @@ async function launch(
   sources: BesideSources,
   request: BesideRequest,
   place: Pick<Task, "id" | "folder">,
-): Promise<Omit<Beside, "start" | "close">> {
+): Promise<Omit<Beside, "close">> {
   const { service, signal } = request;
   signal.throwIfAborted();
   const bare = await buildTask(request, place);
@@ -219,20 +209,3 @@ const withoutAbsent = <T extends object>(fields: T) =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
     [K in keyof T]?: NonNullable<T[K]>;
   };
-
-/** An engine's `exec` passes no signal on. So the program tells its process id first, and a second one signals it. */
-async function startStoppable(exec: Beside["exec"], close: Beside["close"], command: readonly string[]): Promise<Stoppable> {
-  const execution = await exec(["/bin/sh", "-c", 'printf "%10d" "$$"; exec "$@"', "sh", ...command]);
-  await Promise.race([once(execution.stdout, "readable"), execution.exited]);
-  const pid = String(Number(String(execution.stdout.read(10))));
-  const stop = async (signal: NodeJS.Signals, graceMs: number): Promise<number> => {
-    const ask = async (): Promise<number> => {
-      await exec(["/bin/sh", "-c", 'kill -s "$1" "$2" 2>/dev/null', "sh", signal.replace("SIG", ""), pid]);
-      return execution.exited;
-    };
-    const code = await Promise.race([execution.exited, ask().catch(() => null), sleep(graceMs, null, { ref: false })]);
-    if (code === null) await close();
-    return execution.exited;
-  };
-  return { ...execution, stop };
-}
