@@ -1,9 +1,10 @@
 /** The files of a data folder by which the agent steers a primary and its standby without a connection. */
 import { randomUUID } from "node:crypto";
 import { open, rename, rm } from "node:fs/promises";
+import { isOutOfRoom } from "../../../disk-reserve.ts";
 import { setAccess } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { ServerRun } from "../standby-engine.ts";
-import { readBytes, readText, withFolder } from "../folder-files.ts";
+import { pathOf, readBytes, readText, withFile, withFolder } from "../folder-files.ts";
 
 export const autoConf = "postgresql.auto.conf";
 /** A `standbyId` begins with this, which tells our setting from a user's. */
@@ -52,8 +53,25 @@ export async function setAwaited(folder: string, standbyId: string | null): Prom
   const line = standbyId === null ? "" : `synchronous_standby_names = '${standbyId}'\n`;
   const found = present.match(ownSetting) ?? [];
   if (found.join("") === line) return false;
-  await writeOwnedFile(folder, autoConf, withoutWaiting(present).replace(/[^\n]$/, "$&\n") + line);
+  try {
+    await writeOwnedFile(folder, autoConf, withoutWaiting(present).replace(/[^\n]$/, "$&\n") + line);
+  } catch (error) {
+    if (standbyId !== null || !isOutOfRoom(error)) throw error;
+    await commentWaitingOut(folder, present);
+  }
   return true;
+}
+
+/** It takes no new block. The standby's volume fills when the primary's does, and the commit that frees room must not wait for it. */
+async function commentWaitingOut(folder: string, settings: string): Promise<void> {
+  await withFile(folder, autoConf, async (found) => {
+    const file = await open(pathOf(found), "r+");
+    try {
+      for (const { index } of settings.matchAll(ownSetting)) await file.write("#", index);
+    } finally {
+      await file.close();
+    }
+  });
 }
 
 export const withoutWaiting = (settings: string): string => settings.replace(ownSetting, "");
