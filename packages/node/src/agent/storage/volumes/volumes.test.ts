@@ -8,7 +8,7 @@ import { SharedDriver } from "../drivers/shared-folder.ts";
 import { assignmentOf } from "../../workloads/runtime/testing/task.ts";
 import { emptyView } from "../../link/view.ts";
 import { attachVolumes, deleteVolume, discardNewVolumes } from "./volumes.ts";
-import { claimEpoch } from "../drivers/epoch-mark.ts";
+import { claimEpoch, ownThreads } from "../drivers/epoch-mark.ts";
 
 /** With the driver `shared`, each call is another node's. */
 function setUp(driver: "folder" | "shared") {
@@ -76,6 +76,14 @@ it.each(["folder", "shared"] as const)(
     await start(201);
   },
 );
+
+it("a new volume is not taken for the unfinished standby of an earlier one", async () => {
+  const { node, start } = setUp("folder");
+  const note = join(node({}).dataDir, "volumes/web.0.data@epoch/standby-data=partial");
+  await ownThreads.create(note);
+  await start(1, 1);
+  expect(existsSync(note)).toBe(false);
+});
 
 it("a volume that was used does not start empty", async () => {
   await expect(setUp("folder").start(1, 1, { "volume/web.0.data": { used: true } })).rejects.toThrow("is missing");

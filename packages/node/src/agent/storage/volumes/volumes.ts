@@ -179,7 +179,7 @@ async function attachInTurn(sources: VolumeSources, assignment: Assignment, entr
   } else await claimEpoch(place, epoch, files);
   const note = async (): Promise<void> => {
     if (!hasData) await notes.set("began", "empty");
-    if (!hasData) await notes.set("copy-of", null);
+    if (!hasData) for (const key of ["copy-of", "standby-data"] as const) await notes.set(key, null);
     if (!hasData || entry.owner === undefined) await notes.set("owner", null);
     if (!hasData) await notes.set("made", epochText(epoch));
     if (assignment.arrival !== undefined && epoch.index === assignment.index && !isShared(entry.driver)) {
