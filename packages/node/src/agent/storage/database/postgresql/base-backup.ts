@@ -9,6 +9,7 @@ import type { BackupTarget, Server } from "../engine.ts";
 import { pathOf, readBytes, readText, withFile } from "../folder-files.ts";
 import { majorOf } from "./programs.ts";
 import { readRow, withSession, type Session } from "./psql.ts";
+import { autoConf, withoutWaiting } from "./standby-files.ts";
 import * as wal from "./wal.ts";
 
 /** It holds the position at which the backup has ended. No replay can stop before that. */
@@ -29,9 +30,6 @@ const excluded = [...emptied, "postmaster.pid", "base/pgsql_tmp", "backup_label"
 
 const controlFile = "global/pg_control";
 const controlFileBytes = 8_192;
-const autoFile = "postgresql.auto.conf";
-/** Without its standby, a restored server would acknowledge no commit. */
-const standbySettings = /^(?:synchronous_standby_names|primary_conninfo|primary_slot_name) *=.*\baether_.*\n?/gm;
 
 export function backUp(server: Server, target: BackupTarget): Promise<void> {
   // The functions have had other names before 15.
@@ -113,7 +111,8 @@ async function writeSmallFiles(dataFolder: string, folder: string, timeline: num
     writeFile(join(folder, path), content, { mode: 0o600, encoding: "latin1" });
   for (const name of [...emptied, "global"]) await mkdir(join(folder, name), { recursive: true, mode: 0o700 });
   await write(controlFile, await readControlFile(dataFolder));
-  await write(autoFile, ((await readText(dataFolder, autoFile)) ?? "").replaceAll(standbySettings, ""));
+  // Without its standby, a restored server would acknowledge no commit.
+  await write(autoConf, withoutWaiting((await readText(dataFolder, autoConf)) ?? ""));
   const { text } = await wal.readHistory(dataFolder, timeline);
   if (text !== "") await write(`${wal.walFolder}/${wal.historyName(timeline)}`, text);
 }

@@ -6,6 +6,7 @@ import { readText } from "../folder-files.ts";
 import { readRow, runSql, sqlText, withSession, type Session } from "./psql.ts";
 import { logSlot, setBound } from "./slot.ts";
 import { autoConf, namePrefix, readControl } from "./standby-files.ts";
+import { readHistory } from "./wal.ts";
 
 export interface Primary {
   readonly login: { readonly user: string; readonly password: string };
@@ -124,7 +125,6 @@ const senderOf = (standbyId: string): string =>
 
 async function describeFiles(folder: string): Promise<Omit<Primary, "login" | "logKeptFrom">> {
   const { systemId = "", timeline = 1 } = (await readControl(folder)) ?? {};
-  const historyFile = `pg_wal/${timeline.toString(16).toUpperCase().padStart(8, "0")}.history`;
   const contents: Record<string, string> = {};
   for (const name of settingsFiles) {
     const text = await readText(folder, name);
@@ -132,7 +132,7 @@ async function describeFiles(folder: string): Promise<Omit<Primary, "login" | "l
   }
   return {
     systemId,
-    history: (await readText(folder, historyFile)) ?? "",
+    history: (await readHistory(folder, timeline)).text,
     commandLine: (await readText(folder, "postmaster.opts")) ?? "",
     settingsFiles: contents,
   };
