@@ -34,7 +34,7 @@ type Key =
 type MigrationKey = "closed" | "filling" | "copied" | "complete" | "sealed";
 
 /** Of a database with a standby (docs/internals/storage/standby.md#notes). */
-type StandbyKey = "standby" | "standby-round" | "standby-data";
+type StandbyKey = "standby" | "standby-data";
 
 export type Located = { readonly place: string; readonly files: MarkFiles };
 

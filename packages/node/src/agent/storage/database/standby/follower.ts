@@ -22,6 +22,8 @@ import type { Instruction, StandbyPorts } from "./ports.ts";
 import { withSession, type Session } from "./session.ts";
 
 const retryMs = { min: 500, max: 10_000 };
+/** A copy that fails, as on a full disk, loads the primary and fills that disk each time. */
+const copyRetryMsMax = 300_000;
 const greetingMs = 10_000;
 /** Between two updates, which run a program, while the primary's description stays the same. */
 const updateMs = 60_000;
@@ -47,6 +49,8 @@ export class Follower {
   #attempt = new AbortController();
   #state: Omit<StandbyReport, "round"> = { link: "behind", fault: null };
   #crashes = 0;
+  /** No server has come up on the new copy yet. What stops it would stop the next copy's too, so its ends do not count as damage. */
+  #isUntried = false;
   #greetedAt = performance.now();
 
   /** One follower has one `standbyId`. It begins when `earlier` has ended. */
@@ -95,6 +99,10 @@ export class Follower {
     return this.#promoting.signal.aborted;
   }
 
+  get #isCopying(): boolean {
+    return this.#state.percent !== undefined;
+  }
+
   get #isPreparing(): boolean {
     return this.order.switchover !== null && this.order.switchover !== this.#state.preparedFor;
   }
@@ -128,9 +136,11 @@ export class Follower {
         if (signal.aborted) continue;
         if (this.#isPromoting && ++failedPromotions === promotionAttemptsMax) return this.#promotion.reject(error);
         this.#reportFault(error);
-        faults = error instanceof PrimaryAway || performance.now() - beganAt > updateMs ? 0 : faults + 1;
+        const hasWorked = !this.#isCopying && performance.now() - beganAt > updateMs;
+        faults = error instanceof PrimaryAway || hasWorked ? 0 : faults + 1;
       }
-      await this.#alarm.pause(this.#isPromoting ? 0 : backoffMs(retryMs.min, faults, retryMs.max), closing);
+      const pauseMs = backoffMs(retryMs.min, faults, this.#isCopying ? copyRetryMsMax : retryMs.max);
+      await this.#alarm.pause(this.#isPromoting ? 0 : pauseMs, closing);
     }
     this.#promotion.reject(new Error("the standby has ended"));
   }
@@ -152,8 +162,11 @@ export class Follower {
   async #follow(signal: AbortSignal): Promise<"promoted" | void> {
     const { notes, disks, sizeBytes } = await openVolume(this.#ports, this.#volume);
     const noted = await notes.values("standby-data");
-    const held = noted.find((value) => value !== forkedData) ?? "";
-    const isOurs = isLineageOf(held, this.order.standbyId);
+    const ours = noted.find((value) => isLineageOf(value, this.order.standbyId));
+    const held = ours ?? noted.find((value) => value !== forkedData) ?? "";
+    const isOurs = ours !== undefined;
+    // A crash at the end of the copy leaves both values, and with this one the instance would not start.
+    if (isOurs) await notes.remove("standby-data", partialData);
     const hasCopy = isOurs && (await disks.has(this.#volume));
     const isPromoting = this.#isPromoting;
     if (!hasCopy && isPromoting) throw new Error("the standby has no whole copy of the data");
@@ -204,6 +217,7 @@ export class Follower {
     }
     await this.#inData(await attach(), (folder) => this.#engine.adopt(folder, description));
     await notes.set("standby-data", lineage);
+    this.#isUntried = needsCopy;
     this.#state = { link: "behind", fault: null };
     this.#ports.onChange();
     this.#alarm.ring();
@@ -215,7 +229,7 @@ export class Follower {
     const ending = AbortSignal.any([signal, over.signal, this.#promoting.signal]);
     const crash = running.ended.then((why) => {
       if (ending.aborted) return;
-      this.#crashes++;
+      if (!this.#isUntried) this.#crashes++;
       throw new Error(`its server has ended: ${why}`);
     });
     try {
@@ -246,6 +260,7 @@ export class Follower {
         performance.now() - updated.at > updateMs
       ) {
         if (await running.update(description)) return;
+        this.#isUntried = false;
         if (updated !== undefined) this.#crashes = 0;
         updated = { description, at: performance.now() };
       }

@@ -19,7 +19,7 @@ interface Holder {
 /** For a node that is not the primary, while no task has the data. It resolves with whether data stays that no standby uses. */
 export async function arrangeFormerData({ node, id, holders, notes, disks, setAside }: Holder): Promise<boolean> {
   const isReplica = holders.replica === node;
-  for (const key of ["standby", "standby-round"] as const) await notes.set(key, null);
+  await notes.set("standby", null);
   let isNoted = (await notes.values("standby-data")).length > 0;
   if (!isNoted && holders.obsoleteOn?.includes(node) === true && (await disks.has(id))) {
     await notes.set("standby-data", obsoleteData);

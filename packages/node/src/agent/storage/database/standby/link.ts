@@ -5,7 +5,7 @@
  */
 import { addAbortListener, once } from "node:events";
 import { mkdir } from "node:fs/promises";
-import { createServer, type Socket } from "node:net";
+import { createServer, Socket } from "node:net";
 import { dirname } from "node:path";
 import type { Duplex } from "node:stream";
 import { json } from "node:stream/consumers";
@@ -142,11 +142,13 @@ export async function serveSocket(
 }
 
 /** When one closes, the other still passes on what it was given. */
-export function join(one: Duplex, other: Duplex): void {
+export function join(local: Socket, remote: Duplex): void {
+  // A first copy only receives, and would wait for ever for a host that has died.
+  if (remote instanceof Socket) remote.setKeepAlive(true, answerMs);
   const carry = (from: Duplex, to: Duplex): void => {
     from.pipe(to);
     from.once("close", () => to.end(() => to.destroy()));
   };
-  carry(one, other);
-  carry(other, one);
+  carry(local, remote);
+  carry(remote, local);
 }

@@ -17,7 +17,7 @@ export interface StandbyPorts extends DatabasePorts, Pick<NodeWorkOptions, "link
 }
 
 /** `settled` is false after a recovery, and for a view that the agent could not read whole: no data may go because of such a view. */
-export interface Instruction<Order = StandbyOrder> {
-  readonly order: Order;
+export interface Instruction {
+  readonly order: StandbyOrder;
   readonly settled: boolean;
 }

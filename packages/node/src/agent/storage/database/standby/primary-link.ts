@@ -1,5 +1,5 @@
 /** The primary's end of the link: it listens, joins the standby's connections to the server, and knows when the standby has last spoken. */
-import { Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import type { StandbyEndpoint, StandbyOrder } from "@aether/core/internal/storage/standby/order";
@@ -65,7 +65,6 @@ export class PrimaryLink {
     this.dropConnections(session);
     const local = await this.#served.connect();
     if (local === undefined || remote.destroyed) return [local, remote].forEach((each) => each?.destroy());
-    if (remote instanceof Socket) remote.setKeepAlive(true, openingMs);
     this.#connections.set(remote, session);
     const since = performance.now();
     join(local, remote);

@@ -15,7 +15,7 @@ import {
 } from "@aether/core/internal/storage/standby/order";
 import { sendSignal } from "../../../workloads/runtime/processes.ts";
 import { reasonOf } from "../../../workloads/tasks/record.ts";
-import { epochText, readNewestMark } from "../../drivers/epoch-mark.ts";
+import { readNewestMark } from "../../drivers/epoch-mark.ts";
 import type { Server } from "../engine.ts";
 import { connectLocally } from "../server-process.ts";
 import { useServer } from "../servers.ts";
@@ -23,7 +23,7 @@ import { Alarm } from "./alarm.ts";
 import { surveyVolume } from "./folders.ts";
 import type { Greeting } from "./link.ts";
 import { isLineageOf, openVolume } from "./notes.ts";
-import type { Instruction, StandbyPorts } from "./ports.ts";
+import type { StandbyPorts } from "./ports.ts";
 import { PrimaryLink } from "./primary-link.ts";
 import { findRun, inPlace, isAlive, readPhase, type Run } from "./run.ts";
 
@@ -49,16 +49,16 @@ export class Primary {
   readonly #alarms = { guard: new Alarm(), inspection: new Alarm() };
   readonly #faults: Record<Loop | "link", string | null> = { guard: null, inspection: null, link: null };
   readonly #loops: Promise<unknown>;
-  #instruction: Instruction<StandbyOrder | undefined>;
+  #order: StandbyOrder | undefined;
   #run: Run | undefined;
   #linkState: StandbyLink = "behind";
   #roundBeganAt = performance.now();
   #preparedFor: number | undefined;
 
-  constructor(ports: StandbyPorts, volume: string, instruction: Instruction<StandbyOrder | undefined>) {
+  constructor(ports: StandbyPorts, volume: string, order: StandbyOrder | undefined) {
     this.#ports = ports;
     this.#volume = volume;
-    this.#instruction = instruction;
+    this.#order = order;
     this.#link = new PrimaryLink(ports, { greeting: () => this.#greeting, connect: () => this.#connect() });
     this.#loops = Promise.all([this.#repeat("guard", () => this.#guard()), this.#repeat("inspection", () => this.#inspect())]);
   }
@@ -75,9 +75,10 @@ export class Primary {
     return this.#run !== undefined && isAlive(this.#run);
   }
 
-  obey(instruction: Instruction<StandbyOrder | undefined>): void {
+  /** The agent stores a view before it acts on it, and takes no older one. So no order undoes a later round, also after a restart. */
+  obey(order: StandbyOrder | undefined): void {
     const before = this.#order;
-    this.#instruction = instruction;
+    this.#order = order;
     const isNewRound = !isSameRound(before, this.#order);
     if (isNewRound) {
       this.#linkState = "behind";
@@ -101,10 +102,6 @@ export class Primary {
     this.#closing.abort();
     await this.#loops;
     this.#link.close();
-  }
-
-  get #order(): StandbyOrder | undefined {
-    return this.#instruction.order;
   }
 
   get #greeting(): Greeting | undefined {
@@ -168,7 +165,6 @@ export class Primary {
   async #setAwaited(run: Run): Promise<void> {
     const order = this.#order;
     const awaited = order !== undefined && mustWait(order) ? order.standbyId : null;
-    if (awaited === null && run.awaited !== null && !(await this.#mayStopWaiting())) return;
     const isChanged = await inPlace(run.place, (folder) => run.engine.setAwaited(folder, awaited));
     if (!isChanged && run.awaited === awaited) return;
     // Somebody has removed the setting, as ALTER SYSTEM RESET ALL does, and commits may have passed without the standby.
@@ -177,16 +173,6 @@ export class Primary {
     sendSignal(run.process.pid, "SIGHUP");
     run.awaited = awaited;
     this.#alarms.inspection.ring();
-  }
-
-  /** A restarted agent begins with its stored view, which may be older than the round that it has confirmed. */
-  async #mayStopWaiting(): Promise<boolean> {
-    const { order, settled } = this.#instruction;
-    if (order === undefined && !settled) return false;
-    const { epoch } = this.#ports.view();
-    const confirmed = await (await openVolume(this.#ports, this.#volume)).notes.values("standby-round");
-    const rounds = confirmed.map((text) => text.split(".").map(Number));
-    return rounds.every(([generation = 0, index = 0]) => compareEpochs(epoch, { generation, index }) >= 0);
   }
 
   async #connect(): Promise<Socket | undefined> {
@@ -258,12 +244,12 @@ export class Primary {
     this.#setFault("inspection", null);
 
     const isHeard = performance.now() - this.#link.heardAt < silenceMs / 2;
-    if (!mustWait(order)) return this.setLink(order, seen.isCaughtUp && isHeard ? "caught-up" : "behind");
+    // The guard must have finished the release, or the next round could confirm a setting that it is about to remove.
+    const isReleased = run.awaited === null;
+    if (!mustWait(order)) return this.setLink(order, seen.isCaughtUp && isHeard && isReleased ? "caught-up" : "behind");
     if (order.state === "promotable" && !seen.isAwaited) return this.setLink(order, "lost");
-    if (order.state === "awaited" && this.#linkState === "behind" && run.awaited === order.standbyId) {
-      await notes.set("standby-round", epochText(order.round));
-      if (await run.engine.confirm(server, order.standbyId)) this.setLink(order, "confirmed");
-    }
+    const isUnconfirmed = order.state === "awaited" && this.#linkState === "behind" && run.awaited === order.standbyId;
+    if (isUnconfirmed && (await run.engine.confirm(server, order.standbyId))) this.setLink(order, "confirmed");
     if (order.switchover === null || order.switchover === this.#preparedFor) return;
     await run.engine.flush(server);
     this.#preparedFor = order.switchover;
@@ -273,7 +259,7 @@ export class Primary {
   async #end(run: Run, server: Server): Promise<void> {
     const { notes } = await openVolume(this.#ports, this.#volume);
     await run.engine.stopKeepingLog(server);
-    for (const key of ["standby-round", "standby"] as const) await notes.set(key, null);
+    await notes.set("standby", null);
     this.isDone = this.#order === undefined;
   }
 }

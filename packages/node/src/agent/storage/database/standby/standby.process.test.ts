@@ -4,17 +4,26 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, vi } from "vitest";
 import { readLog, releaseLog } from "../postgresql/log.ts";
 import { logSlot } from "../postgresql/slot.ts";
+import { inspect } from "../postgresql/standby-primary.ts";
 import { hasPostgres } from "../postgresql/testing/postgres.ts";
 import { Pair, soon, volume, type TestNode } from "./testing/pair.ts";
 
 const insert = "insert into rows values (1)";
 const count = "select count(*) from rows";
+/** Stops the process that sends a first copy its files. The copy's stream of the log goes on. */
+const holdCopy = `do $$ declare sender int; begin
+  while sender is null loop
+    perform pg_sleep(0.002), pg_stat_clear_snapshot();
+    select pid into sender from pg_stat_progress_basebackup where phase = 'streaming database files' and backup_streamed > 0;
+  end loop;
+  execute format('copy (select where false) to program %L', 'kill -STOP ' || sender);
+end $$`;
 const isPending = (work: Promise<unknown>): Promise<boolean> => Promise.race([work.then(() => false), sleep(1_000, true)]);
 const hasBegunFrom = (node: TestNode, source: string): boolean =>
   node.events.some((event) => event.includes(`"from":"${source}"`));
 
 describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
-  it("holds commits while it is gone, through restarts and on an older view, until the view releases it", async () => {
+  it("holds commits while it is gone, through restarts of the server and the agent, until the view releases it", async () => {
     const pair = await Pair.start();
     const { primary, standby } = pair;
     await standby.stopAgent();
@@ -27,15 +36,65 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     const commits = Array.from({ length: 4 }, () => vi.waitFor(() => primary.sql(insert), soon));
     expect(await isPending(Promise.any(commits))).toBe(true);
 
-    const { view } = primary;
     await primary.stopAgent();
-    const { "standby/db.0.data": _order, ...things } = view.things;
-    primary.view = { ...view, things, epoch: { generation: 1, index: 1 } };
     primary.startAgent();
     expect(await isPending(Promise.any(commits))).toBe(true);
 
-    pair.setState("following");
+    // A recovery of the cluster has lost the order. It may take long until all agents have reported.
+    const { [`standby/${volume}`]: _order, ...things } = primary.view.things;
+    primary.isSettled = false;
+    primary.obey({ ...primary.view, things, epoch: { generation: 2, index: 1 } });
     await Promise.all(commits);
+  });
+
+  it("has not caught up while its first copy is under way", async () => {
+    const pair = await Pair.startWithoutStandby();
+    const { primary } = pair;
+    const holding = primary.sql(holdCopy, "select pid from pg_stat_replication where state = 'backup'");
+    pair.begin();
+    const sender = Number(await holding);
+    try {
+      const hasFlushed = "select count(*) from pg_stat_replication where state = 'streaming' and flush_lsn is not null";
+      await expect.poll(() => primary.sql(hasFlushed), soon).toBe("1");
+      expect((await inspect(primary.server, pair.standbyId, 2 ** 30)).isCaughtUp).toBe(false);
+    } finally {
+      process.kill(sender, "SIGCONT");
+    }
+    await pair.synchronize();
+  });
+
+  it("gets no second copy if its server cannot start on the first, and says why", async () => {
+    const pair = await Pair.startWithoutStandby();
+    const { primary, standby } = pair;
+    const settingsFile = join(primary.folder, "postgresql.conf");
+    const settings = readFileSync(settingsFile, "utf8");
+    // No copy has this file, because it lies outside the data folder.
+    writeFileSync(join(primary.folder, "../.tuning.conf"), "");
+    writeFileSync(settingsFile, `${settings}include '../.tuning.conf'\n`);
+    pair.begin();
+    await expect.poll(() => standby.report?.fault, soon).toContain("its server has ended");
+    const { report } = standby;
+    // Longer than the attempts after which data counts as damaged.
+    await sleep(35_000);
+    expect(standby.report).toEqual(report);
+    writeFileSync(settingsFile, settings);
+    await pair.synchronize();
+  });
+
+  it("replays all rows, though the settings name an old recovery's target, and the primary has raised a limit", async () => {
+    const pair = await Pair.startWithoutStandby();
+    const { primary, standby } = pair;
+    await primary.sql("alter system set recovery_target = 'immediate'");
+    pair.begin();
+    await pair.synchronize();
+    await primary.sql(insert, "alter system set max_connections = 120");
+    await primary.stopServer();
+    await primary.startServer();
+    await primary.sql(insert);
+    await primary.stopServer("SIGKILL");
+    pair.orderPromotion();
+    await pair.completePromotion();
+    expect(await standby.sql(count)).toBe("2");
   });
 
   it("is promoted without its primary, also by a later agent, with all rows, and leaves no gap in the repository's log", async () => {
@@ -58,6 +117,8 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     void primary.sql("insert into rows values (2)").catch(() => undefined);
     await expect.poll(() => primary.sql("select count(*) from pg_stat_activity where wait_event = 'SyncRep'"), soon).toBe("1");
     await primary.stopServer("SIGKILL");
+    // As a crash at the end of the first copy leaves it.
+    writeFileSync(join(standby.folder, `../../${volume}@epoch/standby-data=partial`), "");
     standby.startAgent();
     pair.orderPromotion();
     await pair.untilUnpacked();
@@ -74,8 +135,8 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
     expect(hasBegunFrom(primary, "a new copy")).toBe(true);
   });
 
-  it("takes the newest settings along in a switchover, and is followed by its former primary", async () => {
-    const pair = await Pair.start();
+  it("of a tenant takes the newest settings along in a switchover, and is followed by its former primary", async () => {
+    const pair = await Pair.start("acme");
     for (const rows of ["1", "2"]) {
       await pair.primary.sql(insert, `alter system set work_mem = '${rows}MB'`);
       await pair.prepareSwitchover();
@@ -98,6 +159,8 @@ describe.skipIf(!hasPostgres())("a standby", { timeout: 180_000 }, () => {
 
     await standby.stopAgent();
     pair.setState("following");
+    // The reset has removed the bound too.
+    await expect.poll(() => primary.sql("show max_slot_wal_keep_size"), soon).toBe("4GB");
     await primary.sql("alter system set max_slot_wal_keep_size = 1", "select pg_reload_conf()");
     const burnSegment = [insert, "select pg_switch_wal()", "checkpoint"];
     await primary.sql(...burnSegment, ...burnSegment, ...burnSegment);

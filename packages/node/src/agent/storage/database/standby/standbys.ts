@@ -1,6 +1,6 @@
 /** Keeps a `Primary` or a `Follower` for each database of the node's view that has a standby (docs/internals/storage/standby.md). */
 import { jobsInView } from "@aether/core/internal/storage/job/view-key";
-import type { StandbyOrder, StandbyReport } from "@aether/core/internal/storage/standby/order";
+import type { StandbyReport } from "@aether/core/internal/storage/standby/order";
 import { standbysInView } from "@aether/core/internal/storage/standby/view-key";
 import type { Orders } from "../../../ports.ts";
 import { volumesOf } from "../../../workloads/tasks/view.ts";
@@ -40,11 +40,11 @@ export class Standbys {
       const isPrimary = wanted === "kept" && (order?.primary.node ?? holders?.primary ?? node) === node;
       if (!isPrimary || this.#primaries.get(volume)?.isDone === true) this.#endPrimary(volume);
       const primary = this.#primaries.get(volume);
-      if (primary !== undefined) primary.obey({ order, settled });
+      if (primary !== undefined) primary.obey(order);
       else if (isPrimary && (order !== undefined || formerly.includes(volume)))
-        this.#primaries.set(volume, new Primary(this.#ports, volume, { order, settled }));
+        this.#primaries.set(volume, new Primary(this.#ports, volume, order));
       const isStandby = wanted === "kept" && order?.standby.node === node && !restored.includes(volume);
-      this.#follow(volume, { order: isStandby ? order : undefined, settled });
+      this.#follow(volume, isStandby ? { order, settled } : undefined);
     }
   }
 
@@ -74,12 +74,12 @@ export class Standbys {
     await Promise.all([...primaries, ...this.#endings.values()]);
   }
 
-  #follow(volume: string, { order, settled }: Instruction<StandbyOrder | undefined>): void {
-    if (this.#followers.get(volume)?.order.standbyId !== order?.standbyId) this.#endFollower(volume);
-    if (order === undefined) return;
-    const follower = this.#followers.get(volume) ?? new Follower(this.#ports, volume, { order, settled }, this.idle(volume));
+  #follow(volume: string, instruction: Instruction | undefined): void {
+    if (this.#followers.get(volume)?.order.standbyId !== instruction?.order.standbyId) this.#endFollower(volume);
+    if (instruction === undefined) return;
+    const follower = this.#followers.get(volume) ?? new Follower(this.#ports, volume, instruction, this.idle(volume));
     this.#followers.set(volume, follower);
-    follower.obey({ order, settled });
+    follower.obey(instruction);
   }
 
   #endPrimary(volume: string): void {

@@ -36,25 +36,35 @@ const template = {
   command: ["sh", "-c", server],
   volumes: [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" }],
   stop: { signal: "SIGINT", graceMs: 10_000 },
-  ...(process.getuid?.() === 0 && { user: "nobody" }),
 } as const;
+
+/** A tenant's process gets a user of its own, and is confined. That takes root. */
+function buildTask(tenant: string | null): Task {
+  if (process.getuid?.() !== 0) return taskOf(template, { workload: "db" });
+  return taskOf({ ...template, ...(tenant === null && { user: "nobody" }) }, { workload: "db", tenant });
+}
 
 export class TestNode {
   readonly name: string;
   readonly key: OwnKey;
   view: View = emptyView;
+  /** False after a recovery of the cluster. */
+  isSettled = true;
   /** What its agent has logged. */
   readonly events: string[] = [];
-  #task: Task = taskOf(template, { workload: "db" });
-  readonly #dataDir = dataDirOf(this.#task);
-  readonly #runtimes = new Runtimes(this.#dataDir);
+  #task: Task;
+  readonly #dataDir: string;
+  readonly #runtimes: Runtimes;
   readonly #onChange: () => void;
   #hasTask = false;
   #volumes: NodeVolumes | undefined;
 
-  constructor(name: string, key: OwnKey, onChange: () => void) {
+  constructor(name: string, key: OwnKey, tenant: string | null, onChange: () => void) {
     this.name = name;
     this.key = key;
+    this.#task = buildTask(tenant);
+    this.#dataDir = dataDirOf(this.#task);
+    this.#runtimes = new Runtimes(this.#dataDir);
     this.#onChange = onChange;
     mkdirSync(join(this.#dataDir, "volumes"));
   }
@@ -117,7 +127,7 @@ export class TestNode {
 
   obey(view: View): void {
     this.view = view;
-    this.#volumes?.obey({ view, carries: true, settled: true, leaseUntil: 0 });
+    this.#volumes?.obey({ view, carries: true, settled: this.isSettled, leaseUntil: 0 });
   }
 
   async startServer(): Promise<void> {
@@ -180,11 +190,18 @@ export class Pair {
   #endpoint: StandbyOrder["primary"]["endpoint"] = null;
 
   /** With a promotable standby, and the table `rows`. */
-  static async start(): Promise<Pair> {
+  static async start(tenant: string | null = null): Promise<Pair> {
+    const pair = await Pair.startWithoutStandby(tenant);
+    pair.begin();
+    await pair.synchronize();
+    return pair;
+  }
+
+  static async startWithoutStandby(tenant: string | null = null): Promise<Pair> {
     const pair = new Pair();
     const passEndpoint = (): void => void setImmediate(() => pair.#passEndpoint());
-    pair.primary = new TestNode("a", await makeOwnKey("a"), passEndpoint);
-    pair.standby = new TestNode("b", await makeOwnKey("b"), passEndpoint);
+    pair.primary = new TestNode("a", await makeOwnKey("a"), tenant, passEndpoint);
+    pair.standby = new TestNode("b", await makeOwnKey("b"), tenant, passEndpoint);
     const nodes = [pair.primary, pair.standby];
     onTestFinished(async ({ task }) => {
       if (task.result?.state === "fail")
@@ -195,9 +212,11 @@ export class Pair {
     for (const node of nodes) node.startAgent();
     await pair.primary.startServer();
     await pair.primary.sql("create table rows (id int)");
-    pair.begin();
-    await pair.synchronize();
     return pair;
+  }
+
+  get standbyId(): string {
+    return this.#order?.standbyId ?? "";
   }
 
   /** A new `standbyId`. */
