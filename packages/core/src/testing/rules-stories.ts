@@ -103,7 +103,6 @@ const anyCommand = fc.oneof(
   }),
   some("RefuseInstance", nodeId, { attempt, tag: fc.constantFrom("Capacity", "Quota"), ...said }),
   some("RetryInstance", nodeId),
-  some("RecordStopped", nodeId, { attempt }),
   some("RemoveInstance", nodeId, { attempt, instance: machine, why: reason }),
   some("RecordGone", nodeId, { attempt, how: reason }),
   some("RaiseInstanceCondition", home, { area, tag: fc.constant("Auth"), ...said }),

@@ -24,7 +24,6 @@ export const RecordInstance = defineCommand({
 /** Only for a refusal after which the cloud has certainly created no machine. */
 export const RefuseInstance = defineCommand({ ...member, type: "RefuseInstance", fields: refused });
 export const RetryInstance = defineCommand({ ...operator, type: "RetryInstance", fields: {} });
-export const RecordStopped = defineCommand({ ...member, type: "RecordStopped", fields: { attempt } });
 export const RemoveInstance = defineCommand({ ...member, type: "RemoveInstance", fields: { attempt, instance, why } });
 export const RecordGone = defineCommand({ ...member, type: "RecordGone", fields: { attempt, how: diagnostic(512) } });
 /** Gives the node a new machine in place of that of this attempt. Its rule needs the guards of fences: fencing/fence/replacement.ts. */

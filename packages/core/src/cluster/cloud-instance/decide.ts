@@ -50,7 +50,6 @@ export const cloudInstanceRules = [
   commands.RecordInstance.decidedBy(decideRecord),
   commands.RefuseInstance.decidedBy(decideRefuse),
   commands.RetryInstance.decidedBy(decideRetry),
-  commands.RecordStopped.decidedBy(decideStopped),
   commands.RemoveInstance.decidedBy(decideRemove),
   commands.RecordGone.decidedBy(decideGone),
 ];
@@ -134,12 +133,6 @@ export function decideRetry(world: World, { id }: typeof commands.RetryInstance.
   if ("rejected" in row) return row;
   if (!waits(row)) return nothing;
   return decideStep(row, { event: events.InstanceRetried.of(id, { by: `${actor.role}:${actor.name}` }), doneIn: [] });
-}
-
-export function decideStopped(world: World, { id, attempt }: typeof commands.RecordStopped.Type): Decision {
-  const row = requireAttempt(world, id, attempt);
-  if ("rejected" in row) return row;
-  return decideStep(row, { event: events.InstanceStopped.of(id, { attempt }), doneIn: ["stopped"] });
 }
 
 /** Records the intent to delete the machine. */

@@ -70,6 +70,7 @@ export const InstanceRefused = defineEvent({ type: "InstanceRefused", fields: re
 /** An operator wants it tried again now. `by` is "role:name". */
 export const InstanceRetried = defineEvent({ type: "InstanceRetried", fields: { by: text(256) } });
 
+/** These two are only read, from old logs. A machine that they have left behind is deleted. */
 export const InstanceStopWanted = defineEvent({ type: "InstanceStopWanted", fields: { attempt, why } });
 export const InstanceStopped = defineEvent({ type: "InstanceStopped", fields: { attempt } });
 

@@ -1,6 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { readyCluster } from "../../testing/rules-bench.ts";
+import { InstanceStopWanted } from "../../cluster/cloud-instance/events.ts";
+import { memberOf, readyCluster } from "../../testing/rules-bench.ts";
 import { planProvisioning } from "./testing/plan-provisioning.ts";
 import { choosePlace } from "./zone-and-size.ts";
 import { roomAgainMs, windowMs, type Act } from "./plan.ts";
@@ -148,6 +149,15 @@ describe("a lost node", () => {
       200,
     );
     expect(done).toEqual([...fencing, "delete n2", "WantInstance n2", "ensure n2", "RecordInstance n2", "enrol n2"]);
+    expect(cloud.faults).toEqual([]);
+  });
+
+  it("whose machine an old log has left as stopping gets another, once that one is deleted", () => {
+    const cloud = new ModelledCloud(3);
+    cloud.world.apply([InstanceStopWanted.of("n2", { attempt: 1, why: "lost" })], { at: cloud.now, actor: memberOf("n1") });
+    cloud.cutOff.add("n2");
+    for (const machine of cloud.livingOf("n2")) machine.state = "stopped";
+    expect(run(cloud, undefined, 200).slice(0, 3)).toEqual(["RemoveInstance n2", "delete n2", "WantInstance n2"]);
     expect(cloud.faults).toEqual([]);
   });
 

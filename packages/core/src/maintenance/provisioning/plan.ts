@@ -74,7 +74,7 @@ interface Known extends Subject {
 
 export type Call =
   | (Subject & { readonly call: "ensure"; readonly zone: string; readonly size: string } & Pick<CloudInstanceRow, "agent">)
-  | (Known & { readonly call: "stop" | "delete" })
+  | (Known & { readonly call: "delete" })
   /** `dial`: whether its daemon is to be looked for as well. */
   | (Known & { readonly call: "look"; readonly dial?: boolean })
   | (Known & { readonly call: "enrol"; readonly address: string; readonly member: number });
@@ -285,10 +285,8 @@ class Planner {
     const { node, attempt, state, id: instance } = row;
     if (instance === null) return ensure(row);
     if (this.#isGone(row)) return gone(row, "the vendor has none such");
-    const known = { node, attempt, instance };
-    if (state === "removing") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "delete", ...known } : null;
-    if (state === "stopping") return this.#isDue(row, this.#windowMs) ? { do: "call", call: "stop", ...known } : null;
-    return submit(RemoveInstance.of(node, { attempt, instance, why: state === "stopped" ? `${row.why}: it is stopped` : why }));
+    if (state !== "removing") return submit(RemoveInstance.of(node, { attempt, instance, why }));
+    return this.#isDue(row, this.#windowMs) ? { do: "call", call: "delete", node, attempt, instance } : null;
   }
 
   /**

@@ -2,7 +2,7 @@
 import type { Area } from "@aether/core/internal/cluster/cloud-instance-condition/events";
 import type { Call, Observation } from "@aether/core/internal/maintenance/provisioning/plan";
 import { hasOtherPlace, placesOf, type Places } from "@aether/core/internal/maintenance/provisioning/zone-and-size";
-import { RecordGone, RecordInstance, RecordStopped, RefuseInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
+import { RecordGone, RecordInstance, RefuseInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { cloudInstances, deletedByLeader } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -83,8 +83,6 @@ async function dispatch(p: CallParts, call: Call, signal: AbortSignal): Promise<
       return observeInstance(p, call, signal);
     case "enrol":
       return enrollNode(p, call, signal);
-    case "stop":
-      return stop(p, call, signal);
     case "delete":
       return remove(p, call, signal);
   }
@@ -180,19 +178,6 @@ function classifyRefusal(error: CloudError): "refused" | "used up" | "open" {
       return "open";
   }
 }
-
-async function stop(p: CallParts, call: CallById, signal: AbortSignal): Promise<Outcome> {
-  const asked = await ask(p.compute.power(idOf(call), "stop-hard"), signal);
-  // A machine that cannot be stopped, such as an AWS spot instance, is deleted instead: that also proves that it runs nothing.
-  if (!asked.ok && asked.error._tag === "Unsupported") return remove(p, call, signal);
-  if (!asked.ok) return outcomeOf(asked, call, () => nothing);
-  // The stop counts only once the cloud shows it. A machine that had ended by itself is off too, and is shown as failed for ever.
-  return outcomeOf(await ask(p.compute.get(idOf(call)), signal), call, (instance) =>
-    instance.state === "stopped" || instance.state === "failed" ? { ...saw(instance), ...receiptOfStop(call) } : later(null),
-  );
-}
-
-const receiptOfStop = (call: Call) => ({ receipts: [RecordStopped.of(call.node, { attempt: call.attempt })] });
 
 async function enrollNode(p: CallParts, call: Extract<Call, { call: "enrol" }>, signal: AbortSignal): Promise<Outcome> {
   const { node, member, address, instance } = call;

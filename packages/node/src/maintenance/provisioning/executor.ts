@@ -312,6 +312,5 @@ const statesOf: Readonly<Record<Call["call"], readonly CloudInstanceRow["state"]
   ensure: ["wanted"],
   look: ["accepted", "running", "enrolled"],
   enrol: ["running"],
-  stop: ["stopping"],
   delete: ["removing"],
 };

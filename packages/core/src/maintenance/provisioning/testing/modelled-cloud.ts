@@ -156,10 +156,6 @@ export class ModelledCloud {
         if (machine.state !== "running" || this.cutOff.has(node)) return null;
         machine.isEnrolled = true;
         return { type: "RecordInstance", ...about, step: "enrolled", instance: machine.id };
-      case "stop":
-        if (row?.state !== "stopping") this.faults.push(`${node} is stopped without an intent`);
-        machine.state = "stopped";
-        return { type: "RecordStopped", ...about };
       case "delete":
         if (row?.state !== "removing") this.faults.push(`${node} is deleted without an intent`);
         this.#checkDeletion(machine);
