@@ -119,7 +119,6 @@ export const RouterShape = Schema.Struct({
 });
 export type Router = typeof RouterShape.Type;
 const Quota = Schema.Struct({ metric: TextOrEmpty, limit: NumberOrNaN, usage: NumberOrNaN });
-export type QuotaRow = typeof Quota.Type;
 export const RegionShape = Schema.Struct({ name: TextOrEmpty, status: Optional, quotas: list(Quota), zones: list(Text) });
 export const NamedShape = Schema.Struct({ name: TextOrEmpty });
 export const PermissionsShape = Schema.Struct({ permissions: list(Text) });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { isDone, isHelloFrame, isRefused, isServerFrame, type ServerFrame } from "./stream-frames.ts";
+import { isDone, isRefused, isServerFrame, type ServerFrame } from "./stream-frames.ts";
 
 const done: ServerFrame = [7, 1, 42, 3, true, false];
 const refused: ServerFrame = [7, 0, "stale", "it is at version 4", "read it again"];
@@ -11,7 +11,6 @@ describe("frames of the stream", () => {
     expect([done, refused, found].filter((frame) => isDone(frame))).toEqual([done]);
     expect([done, refused, found].filter((frame) => isRefused(frame))).toEqual([refused]);
     expect(isServerFrame([...done, { member: 4 }])).toBe(true);
-    expect(isHelloFrame(["hello", { node: "n1", leader: null, limits: { inFlight: 4096, messageBytes: 1 } }])).toBe(true);
   });
 
   it("takes nothing else for an answer", () => {
@@ -28,6 +27,5 @@ describe("frames of the stream", () => {
       [7, 2, null, "42"],
     ];
     expect(others.filter((frame) => isServerFrame(frame))).toEqual([]);
-    expect([["hello"], ["hello", null], done].filter((frame) => isHelloFrame(frame))).toEqual([]);
   });
 });

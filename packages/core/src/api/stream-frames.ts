@@ -40,9 +40,6 @@ export interface Hello {
   readonly limits: { readonly inFlight: number; readonly messageBytes: number };
 }
 
-export const isHelloFrame = (frame: unknown): frame is HelloFrame =>
-  Array.isArray(frame) && frame[0] === "hello" && typeof frame[1] === "object" && frame[1] !== null;
-
 /** Whether it has the shape of an answer; the other fields are trusted without a full check. */
 export function isServerFrame(frame: unknown): frame is ServerFrame {
   if (!Array.isArray(frame) || !Number.isSafeInteger(frame[0])) return false;

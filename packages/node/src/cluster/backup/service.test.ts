@@ -1,15 +1,18 @@
 import { RequestBackup } from "@aether/core/internal/cluster/backup-job/commands";
 import { readyCluster } from "@aether/core/internal/testing/rules-bench";
+import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { expect, it } from "vitest";
 import { makeLog } from "../../base/process/log.ts";
+import { Runner } from "../runner/runner.ts";
 import { ManualStore } from "../runner/testing/manual-store.ts";
-import { startBackups, type BackupServiceParts } from "./service.ts";
+import { backupControllers } from "./passes.ts";
+import { openBackups, type BackupServiceParts } from "./service.ts";
 
-it("backups that are started alone take up a request, and record that their folder cannot be made", async () => {
+it("backups take up a request, and record that their folder cannot be made", async () => {
   const bench = readyCluster(1);
   bench.try(RequestBackup.of("home", { cause: "test" }));
   const submitted: string[] = [];
-  const service = startBackups({
+  const parts = {
     cluster: { id: "ab".repeat(16), name: "home" },
     node: "n1",
     dataDir: import.meta.filename,
@@ -24,7 +27,10 @@ it("backups that are started alone take up a request, and record that their fold
       () => undefined,
       () => new Date(0),
     ),
-  } as unknown as BackupServiceParts);
+  } as unknown as BackupServiceParts;
+  const service = openBackups(parts);
+  const runner = new Runner(backupControllers({ current: service }), { ...parts, timers: systemClock, clock: Date });
   await expect.poll(() => submitted, { timeout: 20_000 }).toContain("FailBackup");
+  await runner.stop();
   await service.stop();
 });

@@ -9,7 +9,6 @@ import type { BackupSettings } from "@aether/core/internal/config/backup-setting
 import type { Command } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
-import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { BackupWriter } from "@aether/store/internal/backup/backup-writer";
 import { consolidate } from "@aether/store/internal/git/consolidate";
@@ -20,14 +19,13 @@ import type { Answer, EventStore } from "@aether/store/internal/types";
 import type { Redacted } from "effect/Redacted";
 import type { Log } from "../../base/process/log.ts";
 import type { Gateway } from "../gateway/gateway.ts";
-import { Runner } from "../runner/runner.ts";
 import { CatchUp, type Behind } from "./catch-up.ts";
 import type { PeerCopy } from "./copies.ts";
 import { backupFault } from "./fault.ts";
 import { BackupController } from "./controller.ts";
 import type { PeerRepositories } from "./peer-repository.ts";
 import { LastReplay } from "./last-replay.ts";
-import { backupControllers, type BackupPass, type BackupPasses } from "./passes.ts";
+import { type BackupPass, type BackupPasses } from "./passes.ts";
 import { Pusher } from "./pusher.ts";
 import { RepositoryHome } from "./repository-home.ts";
 import { pruneHistory } from "./retention.ts";
@@ -73,14 +71,6 @@ export interface BackupService {
 
 const submitMs = 10_000;
 const caughtUpMs = 2_000;
-
-/** Backups with a runner of their own, for a program that starts no other controller. */
-export function startBackups(p: BackupServiceParts): BackupService {
-  const service = openBackups(p);
-  const runner = new Runner(backupControllers({ current: service }), { ...p, timers: systemClock, clock: Date });
-  const close = service.stop.bind(service);
-  return Object.assign(service, { stop: () => runner.stop().then(close) });
-}
 
 /** Nothing is written, mirrored or pushed until a runner calls the service's `passes`. */
 export function openBackups(p: BackupServiceParts): BackupService {
