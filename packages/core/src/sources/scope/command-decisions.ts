@@ -63,8 +63,10 @@ const ofSecret: Admit = ({ registry, world, command: { id } }, scope) =>
 
 const ofPassword: Admit = (request, scope) => {
   const { registry, world, command } = request;
+  const refusal = ofService(request, scope);
+  if (refusal !== null) return refusal;
   const foreign = (command as typeof ChangePassword.Type).secrets.find(({ path }) => !isOwnSecret(registry, world, scope, path));
-  return ofService(request, scope) ?? (foreign === undefined ? null : secretRefusal(scope, foreign.path));
+  return foreign === undefined ? null : secretRefusal(scope, foreign.path);
 };
 
 export const secretRefusal = (scope: AccessScope, path: string): Rejection => ({

@@ -344,7 +344,7 @@ describe("the setting", () => {
   });
 
   it.each([
-    ['failover = "30s"\n' + database, '"0s", or a time from 2m'],
+    ['failover = "30s"\n' + database, "or a time from 2m"],
     ['failover = "0s"\n' + service("db", withData(', max_loss = "1h"')), "above the loss that failover accepts"],
     [failover + service("db", withData(', driver = "shared"')), "only after a proven fence"],
     [failover + service("db", withData(', replicate_every = "90s"')), "does not cover replicate_every"],

@@ -55,6 +55,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   secrets: ["set", "remove"],
   stakes: ["preview"],
   stops: ["stop", "start", "restart"].flatMap((verb) => [`${verb}Application`, `${verb}Service`, `${verb}Instance`]),
+  standbys: ["switchOver"],
   tls: ["renew"],
   vmBackups: ["create", "drill", "restore"],
   vmSnapshots: ["take", "remove", "revert", "clone"],

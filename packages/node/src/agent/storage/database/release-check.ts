@@ -82,7 +82,7 @@ async function askRelease(ports: DatabasePorts, { mount: { task }, database }: P
   }
 }
 
-/** From "postgres (PostgreSQL) 18.1", "mariadbd  Ver 10.11.6-MariaDB-0+deb12u1 for …" or "/usr/sbin/mysqld  Ver 8.4.3 for …". */
+/** From "postgres (PostgreSQL) 18.1", "mariadbd  Ver 10.11.6-MariaDB-0+deb12u1 for …" or "mysqld  Ver 8.4.3 for …". */
 export function parseVersion(answer: string): Version | undefined {
   const postgres = /\(PostgreSQL\) (9\.\d|\d{2,3})/.exec(answer)?.[1];
   if (postgres !== undefined) return { engine: "postgresql", version: postgres };
