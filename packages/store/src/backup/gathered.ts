@@ -60,10 +60,6 @@ export class Gathered {
     return this.changes.keys();
   }
 
-  has(thing: Thing): boolean {
-    return this.changes.has(thing);
-  }
-
   /** Whether the desired state may differ from the newest commit. */
   get dirty(): boolean {
     if (this.lostAt >= 0 && !this.wasRead) return true;

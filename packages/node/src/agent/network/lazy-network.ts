@@ -9,11 +9,7 @@ import { isLoopback } from "@aether/core/internal/kernel/address";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { reservedAddresses, type ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkReport } from "@aether/core/internal/network/protocol/report";
-import {
-  networkAddressesInView,
-  networkNodesInView,
-  type NetworkSettings,
-} from "@aether/core/internal/network/protocol/view-key";
+import { networkNodesInView, type NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
 import { ownNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
 import { Lazy } from "../lazy.ts";
 import { hostInterface } from "../host-interface.ts";
@@ -139,12 +135,6 @@ export class LazyNetwork {
     const hasJoined = task.network !== undefined || this.#network?.placements.includes(task.id) === true;
     if (!hasJoined || block === undefined || !isIPv4(located.host)) return located;
     return { ...located, localAddress: reservedAddresses(block).agent };
-  }
-
-  /** The placement of this node that has the address. */
-  taskAt(address: string): string | undefined {
-    const known = this.#view && networkAddressesInView.get(this.#view, address);
-    return known?.node === this.#options.node ? known.placement : undefined;
   }
 
   /** Resolves when the kernel has the change, or has failed to take it. */

@@ -128,7 +128,6 @@ class Fleet {
         return { commit, index, at: 0, tookMs: 5, bytes: 100, things: 9, changed: 1, wanted: commit };
       },
       takeChanged: () => this.changesDesiredState,
-      reset: () => undefined,
       close: () => undefined,
     };
   }

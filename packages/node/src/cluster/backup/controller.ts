@@ -28,7 +28,6 @@ export interface CommitWriter {
   /** Whether what is wanted may have changed since the last call. Without it, each entry counts as a change. */
   takeChanged?(): boolean;
   backup(cause: string, how?: { readonly force?: boolean }): Promise<BackupMade | null>;
-  reset(): void;
   close(): void;
 }
 
