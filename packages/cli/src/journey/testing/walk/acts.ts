@@ -105,6 +105,20 @@ const migrate = (store: Store): Move => ({
   run: (scene) => operator.migrate(scene, ({ fullName }) => fullName === volumeOf(scene.before, store)),
 });
 
+const switchOver: Move = {
+  when: (application, model) => model.away === "none" && deployWithoutGit.when(application, model),
+  expect(application, model) {
+    expected.release(application, model);
+    application.replaced = {};
+    application.snapshot = null;
+    application.wholeSnapshot = null;
+    // Its second deployment changes only the database.
+    application.previousRelease = null;
+  },
+  isSlow: true,
+  run: operator.switchOver,
+};
+
 const drain = (store: Store): Move => ({
   when: (_, { away }) => away === "none",
   disturbsAll: true,
@@ -322,7 +336,7 @@ export const acts: Readonly<Record<string, Readonly<Record<string, Move>>>> = {
     "set-address": { when: always, site: "hosts", isSlow: true, disturbsAll: true, run: changeAddress },
     ...plantedFaults,
   },
-  migrate: { postgres: migrate("postgres"), uploads: migrate("uploads") },
+  migrate: { postgres: migrate("postgres"), uploads: migrate("uploads"), standby: switchOver },
   drain: { database: drain("postgres"), worker: drain("uploads"), volumes: drainWithVolumes },
   "kill-node": { database: killNode("postgres"), worker: killNode("uploads") },
   "bring-back": { node: { when: (_, { away }) => away !== "none", run: ({ nodes }) => nodes.bringBack() } },

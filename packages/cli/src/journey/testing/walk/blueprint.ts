@@ -12,6 +12,7 @@ export interface Variation {
   readonly isCanary?: boolean;
   /** The file gives the worker's own volume no size. */
   readonly isUnsized?: boolean;
+  readonly hasStandby?: boolean;
 }
 
 const readProgram = (name: string): string =>
@@ -27,7 +28,7 @@ export function volumeOf({ settings }: Application, store: Store): string {
 export function formatBlueprint(
   application: Application,
   site: Site,
-  { fault, isCanary = false, isUnsized = false }: Variation = {},
+  { fault, isCanary = false, isUnsized = false, hasStandby = false }: Variation = {},
 ): string {
   const { owner, copyOf, settings } = application;
   const { databaseName } = settings;
@@ -78,13 +79,14 @@ export function formatBlueprint(
     volumes: [{ name: "uploads", size: "16MiB" }],
     services: [
       {
-        ...workload("db", { ...password, ...listener }),
+        ...workload("db", { ...password, ...listener, ...(hasStandby && { SOCKET_FOLDER: "/tmp" }) }),
         name: databaseName,
         // PostgreSQL refuses to run as root.
         ...(site.image === null && process.getuid?.() === 0 && { user: "nobody" }),
         ports: [{ name: "main", protocol: "tcp", service: 5432 }],
         volumes: [ownVolume("data")],
         stop: { signal: "SIGINT" },
+        ...(hasStandby && { failover: "0s" }),
       },
       { ...server("web", client), instances: settings.instances, uses: [databaseName], ...(isCanary && { deployment: canary }) },
       { ...server("worker", {}), volumes: [isUnsized ? mount("state") : ownVolume("state"), mount("uploads")] },

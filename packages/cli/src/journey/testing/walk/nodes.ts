@@ -8,6 +8,7 @@ export interface Volume {
   readonly fullName?: string;
   readonly node: string;
   readonly leftovers: readonly { readonly node: string }[];
+  readonly replication: { readonly standby?: { readonly node: string | null; readonly isInSync: boolean } } | null;
   readonly spareCopy?: { readonly node: string; readonly migration: string };
 }
 

@@ -53,6 +53,29 @@ export async function deploy(scene: Scene, variation: Variation = {}): Promise<v
   await aether(`git sync ${after.owner}`, { code });
 }
 
+/** Gives the database a standby, switches over to it, and takes the line out again once the old node is the standby. */
+export async function switchOver(scene: Scene): Promise<void> {
+  const { nodes, before, aether } = scene;
+  const name = volumeOf(before, "postgres");
+  const awaitVolume = (what: string, isReached: (volume: Volume) => boolean): Promise<Volume> =>
+    eventually(90_000, 500, async () => {
+      const volume = (await nodes.listVolumes()).find(({ fullName }) => fullName === name);
+      if (volume === undefined || !isReached(volume)) throw new Fault(what, JSON.stringify(volume));
+      return volume;
+    });
+  await deploy(scene, { hasStandby: true });
+  const { node } = await awaitVolume("a standby is not in sync", ({ replication }) => replication?.standby?.isInSync === true);
+  scene.site.terminal.record("sleep 20");
+  // A backup or a node's restart may hold it up for a moment.
+  await eventually(60_000, 2_000, () => aether(`volume promote ${name} --yes`));
+  await awaitVolume(
+    "the former primary is not the standby",
+    ({ replication }) => replication?.standby?.isInSync === true && replication.standby.node === node,
+  );
+  await deploy(scene);
+  await awaitVolume("a standby outlasts its setting", ({ replication }) => replication === null);
+}
+
 export async function leaveGit({ before, aether }: Scene): Promise<void> {
   if (before.followsGit) await aether(`git remove ${before.owner} --yes`);
 }
