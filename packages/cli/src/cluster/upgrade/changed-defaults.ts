@@ -27,7 +27,10 @@ interface Workload {
 
 const ofCluster = [
   "an operator can read a secret's value with aether secret get NAME, and the cluster records each reading",
-  "a changed password of a Compose project gets a release, and a rollback takes it back; a database's first password changes at once",
+  "a changed password of a Compose project gets a release, and a rollback takes it back",
+  "a running database's password changes only by aether database password, or by aether secret set --force",
+  "PostgreSQL and MariaDB under a backup policy get their log copied into its repository, and a restore with --at returns to that second; " +
+    "to turn that off, write restore_window = false",
   "a Compose project's routes follow its proxy's own settings; its next deployment asks before it closes one, and names each new one",
   "from its next deployment, a route with a certificate redirects plain HTTP; to serve both, write redirect_https = false",
   "a route closes if its passwords have a hash that cannot be checked; the alert hash-as-password names such lines now",
