@@ -234,6 +234,7 @@ export class NodeWork implements Work {
           secrets,
         ),
       flushLogs: this.databases.flushBeforeStop,
+      unblockDatabases: this.databases.unblockStart,
       runHook: (task, hook, signal) => runHook(this, task, hook, signal),
       onChange: () => {
         this.#jobs.tasksChanged();

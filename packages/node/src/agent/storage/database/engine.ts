@@ -24,6 +24,8 @@ export interface Engine {
   releaseLog(server: Server, cursor: string): Promise<void>;
   /** Nobody copies the log any more, so the server keeps none for that. */
   stopKeepingLog(server: Server): Promise<void>;
+  /** The instance has ended by itself. If what keeps the log may have kept its server from starting, that goes. `folder` is a path on the node. */
+  unblockStart?(folder: string): Promise<void>;
   /** Resolves with why the server has refused, or null. It rejects if that is not known. The password reaches no command line and no log. */
   setPassword(server: Server, users: readonly string[], password: string): Promise<string | null>;
   /**

@@ -232,6 +232,21 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
     await expect.poll(() => node.receipt, soon).toMatchObject({ log: behind, needsBase: { cause: "gap" } });
   });
 
+  it.for(["wal_level = minimal", "max_replication_slots = 0"])("lets its server start with %s", async (setting) => {
+    const node = await Node.start();
+    await node.noteBaseBackup();
+    const { postgres, databases, task } = node;
+    await postgres.stop();
+    await databases.unblockStart(task);
+    expect(fs.readdirSync(join(postgres.folder, "pg_replslot"))).toEqual(["aether_log"]);
+
+    fs.appendFileSync(join(postgres.folder, "postgresql.conf"), `${setting}\nmax_wal_senders = 0\n`);
+    await expect(postgres.start()).rejects.toThrow("replication slot");
+    await databases.unblockStart(task);
+    await postgres.start();
+    await expect.poll(() => node.receipt?.obstacle, soon).toContain(setting.split(" ")[0]);
+  });
+
   it("leaves no secret on a node that no longer has the database", async () => {
     const node = await Node.start();
     expect(fs.existsSync(node.secretsFolder)).toBe(true);

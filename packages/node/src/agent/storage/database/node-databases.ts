@@ -2,6 +2,7 @@
  * The databases in the node's volumes (docs/internals/storage/databases.md). It searches each volume of a running task for a data folder: often
  * after a start, when an image makes its database, and then ever more rarely. Engines are loaded only for a volume that has one.
  */
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Report } from "@aether/core/internal/cluster/agent/events";
 import { levelSupports } from "@aether/core/internal/kernel/features";
 import { foundDatabasesMax } from "@aether/core/internal/cluster/agent/fault-limit";
@@ -29,7 +30,8 @@ interface Search {
 /** The pause between two searches is this share of the time since the first. */
 const pauseShare = 0.25;
 const pauseMsMax = 600_000;
-const stopFlushMs = 3_000;
+/** How long a store or a file server may hold up a task's stop, or the report of its exit. */
+const hookMs = 3_000;
 
 export class NodeDatabases implements Databases {
   readonly #ports: DatabasePorts;
@@ -89,8 +91,18 @@ export class NodeDatabases implements Databases {
   flushBeforeStop = (task: Task): Promise<void> | undefined => {
     const watches = volumeIdsOf(task).flatMap((volume) => this.#watches.get(volume) ?? []);
     if (watches.length === 0) return undefined;
-    const inTime = AbortSignal.timeout(stopFlushMs);
+    const inTime = AbortSignal.timeout(hookMs);
     return Promise.allSettled(watches.map((watch) => watch.flush("stop", inTime))).then(() => undefined);
+  };
+
+  /** For a task that has ended by itself. Undefined if it has no database. It never rejects. */
+  unblockStart = (task: Task): Promise<void> | undefined => {
+    const mounts = [...listMounts([task])].flatMap(([volume, found]) => (this.#watches.has(volume) ? found : []));
+    if (mounts.length === 0) return undefined;
+    const unblocked = import("./servers.ts")
+      .then(({ unblockStart }) => Promise.all(mounts.map(unblockStart)))
+      .catch((error: unknown) => this.#ports.log.warn("volume-not-searched", { task: task.id, why: reasonOf(error) }));
+    return Promise.race([unblocked, sleep(hookMs, undefined, { ref: false })]).then(() => undefined);
   };
 
   /** Rejects if the release cannot open a database of the task that it is to replace. */

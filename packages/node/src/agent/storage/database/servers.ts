@@ -78,6 +78,11 @@ export function useServer<T>(
   });
 }
 
+export async function unblockStart(mount: Mount): Promise<void> {
+  for (const { engine, database } of await listPlaces([mount]))
+    await inDataFolder(mount.top, database.path, async (folder) => engine.unblockStart?.(pathOf(folder)));
+}
+
 async function recognise(folder: string) {
   for (const engine of Object.values(engines)) {
     const kind = await engine.recognise(folder);

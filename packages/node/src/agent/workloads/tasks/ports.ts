@@ -172,6 +172,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   readonly runHook?: (task: Task, hook: HookCommand, signal: AbortSignal) => Promise<string | null>;
   /** Copies the logs of the task's databases, within seconds. Undefined if it has none. Never rejects. */
   readonly flushLogs?: (task: Task) => Promise<void> | undefined;
+  /** Removes what the copy of a log has added, if the task's database has failed to start by that. The same holds as for `flushLogs`. */
+  readonly unblockDatabases?: (task: Task) => Promise<void> | undefined;
   /** `observe` would give something new. */
   readonly onChange: () => void;
 }

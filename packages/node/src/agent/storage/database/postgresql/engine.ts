@@ -7,6 +7,7 @@ import { readLog, releaseLog, stopKeepingLog } from "./log.ts";
 import { findObstacle } from "./obstacles.ts";
 import { setPassword } from "./password.ts";
 import { prepare } from "./prepare.ts";
+import { removeSlotAfterFailedStart } from "./slot.ts";
 import { standby } from "./standby.ts";
 import { walFolder } from "./wal.ts";
 
@@ -18,6 +19,7 @@ export const postgresql: Engine = {
   readLog,
   releaseLog,
   stopKeepingLog,
+  unblockStart: removeSlotAfterFailedStart,
   setPassword,
   prepare,
   drill,

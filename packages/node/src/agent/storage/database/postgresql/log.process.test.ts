@@ -42,6 +42,20 @@ describe.skipIf(!hasPostgres())("the log", () => {
     }
   });
 
+  it("begins anew after the server has logged too little for a while", async () => {
+    const archive = await Archive.start({ initdb: [], options: ["-c", "max_wal_senders=0"] });
+    await archive.ship();
+    await postgresql.stopKeepingLog(archive.live.server);
+    for (const level of ["minimal", "replica"]) {
+      await archive.live.sql(`alter system set wal_level = ${level}`);
+      await archive.live.stop();
+      await archive.live.start();
+      await postgresql.findObstacle(archive.live.server);
+    }
+    expect((await archive.ship()).link.kind).toBe("begins");
+    expect((await archive.ship()).link.kind).toBe("continues");
+  });
+
   it.for([undefined, "13", "18"])("is bounded without the agent, and goes on after the gap (%s)", async (version, { skip }) => {
     skip(!hasPostgres(version));
     const archive = await Archive.start(version === undefined ? {} : { version });

@@ -13,7 +13,7 @@ import { hash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import type { LogChanges, LogRange, Server } from "../engine.ts";
-import { readBytes, withFile } from "../folder-files.ts";
+import { readBytes, readText, withFile } from "../folder-files.ts";
 import { readRow, withSession, type Session } from "./psql.ts";
 import { advanceSlot, dropSlot, keepLog } from "./slot.ts";
 import * as wal from "./wal.ts";
@@ -26,7 +26,7 @@ interface Cursor {
   /** The digest of the timeline's history. Two restores from one timeline give their new ones the same number. */
   readonly history: string;
   readonly lsn: number;
-  /** The digest of the last bytes before `lsn`. */
+  /** The digest of the last bytes before `lsn`, and of the `wal.minimalNote`. */
   readonly tail: string;
 }
 
@@ -147,12 +147,13 @@ async function findSegment(folder: string, name: string): Promise<string | undef
 async function digestTail({ folder, segmentBytes }: End, timeline: number, lsn: number): Promise<string | undefined> {
   const path = await findSegment(folder, wal.segmentName(timeline, lsn - 1, segmentBytes));
   if (path === undefined) return undefined;
+  const note = (await readText(folder, wal.minimalNote)) ?? "";
   const zeros = Buffer.alloc(tailBytes);
   for (let to = ((lsn - 1) % segmentBytes) + 1; to > 0; to -= tailBytes) {
     const from = Math.max(0, to - tailBytes);
     const bytes = await readBytes(folder, path, from, to - from);
     if (bytes?.length !== to - from) return undefined;
-    if (!bytes.equals(zeros.subarray(0, bytes.length))) return digest(bytes);
+    if (!bytes.equals(zeros.subarray(0, bytes.length))) return digest(Buffer.concat([Buffer.from(note), bytes]));
   }
   return undefined;
 }

@@ -1,10 +1,12 @@
 /** The servers that Aether leaves alone. Their volumes are backed up as any other. */
+import { randomUUID } from "node:crypto";
 import { ifErrno } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { Server } from "../engine.ts";
 import { withFile, withFolder } from "../folder-files.ts";
 import { majorOf } from "./programs.ts";
 import { NoLogin, readRow, withSession } from "./psql.ts";
-import { walFolder } from "./wal.ts";
+import { writeOwnedFile } from "./standby-files.ts";
+import { minimalNote, walFolder } from "./wal.ts";
 
 /** `max_slot_wal_keep_size` came with it. */
 const oldestMajor = 13;
@@ -32,8 +34,10 @@ export async function findObstacle(server: Server): Promise<string | null> {
   if (await withFile(folder, "patroni.dynamic.json", async () => true))
     return "Patroni manages its slots and timelines; archive its log with pgBackRest, as the template postgres does";
   if (facts["isStandby"] === true) return "it is a standby, or it still replays its log; back its primary up";
-  if (facts["level"] === "minimal")
+  if (facts["level"] === "minimal") {
+    await writeOwnedFile(folder, minimalNote, randomUUID());
     return "wal_level = minimal logs too little for a backup; set wal_level = replica, and restart it";
+  }
   if (Number(facts["slots"]) < slotsNeeded)
     return `it has fewer than ${slotsNeeded} free replication slots; raise max_replication_slots, and restart it`;
   if (typeof facts["tablespace"] === "string")

@@ -16,7 +16,7 @@ import { backupEndFile } from "./base-backup.ts";
 import { pathOf, readText, withFile, withFolder } from "../folder-files.ts";
 import { awaitEnd } from "../await-end.ts";
 import { explainEnd } from "./programs.ts";
-import { createSlotSql } from "./slot.ts";
+import { logSlot } from "./slot.ts";
 import { damaged, findLastCommit } from "./stop-point.ts";
 import * as wal from "./wal.ts";
 
@@ -32,6 +32,10 @@ interface Log {
 }
 
 const script = embed(import.meta.url, "./replay.sh");
+/** The slot keeps the new timeline from its start, so the log's copy goes on without a gap. The service may allow no slot by now. */
+const createSlotSql =
+  `select pg_create_physical_replication_slot('${logSlot}', true) ` +
+  "where current_setting('wal_level') <> 'minimal' and current_setting('max_replication_slots') <> '0'";
 
 /** The image's shell runs beside the agent and may replace a folder by a link, so the agent holds the data folder by its descriptor. */
 export const prepare: Engine["prepare"] = (stage, fetched, forkedAt) => {
@@ -114,8 +118,7 @@ async function replay(stage: Stage, log: Log, target: readonly string[]): Promis
   const options = settings.flatMap((setting) => ["-c", setting]);
   stage.reportStep("replaying the database's log");
   const execution = await stage.exec(["sh", "-c", script, "sh", folder.inside, database.version, ...options]);
-  // The slot keeps the new timeline from its start, so the log's copy goes on without a gap. A line break ends a statement in this mode.
-  execution.stdin.end(`${createSlotSql.replaceAll("\n", " ")}\n`);
+  execution.stdin.end(`${createSlotSql}\n`);
   execution.stdout.resume();
   const numbers = new Map(log.segments.map((name, at) => [name, at + 1]));
   createInterface({ input: execution.stderr }).on("line", (line) => {

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -33,6 +34,13 @@ describe.skipIf(!hasPostgres())("psql", () => {
     const refused = runSql({ ...server, environment: { ...environment, POSTGRES_PASSWORD: "wrong" } }, "select 1");
     await expect(refused).rejects.toThrow(NoLogin);
     await expect(refused).rejects.toThrow('password authentication failed for user "shop"');
+  });
+
+  it("does not take a copy of the data folder for the one that the server runs on", async () => {
+    const { server, folder, home } = await start({});
+    const copy = join(home, "data.bak");
+    execFileSync("cp", ["-a", folder, copy]);
+    await expect(runSql({ ...server, folder: { onNode: copy, inside: copy } }, "select 1")).rejects.toThrow("another folder");
   });
 
   it("keeps text as text, outlasts the user's timeouts, and reports an error without the statement", async () => {

@@ -1,14 +1,16 @@
 /** Base backups, pieces and replays of real servers. */
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { execute } from "../../../workloads/runtime/execution.ts";
 import { postgresql } from "./engine.ts";
 import { Archive, readNotes } from "./testing/archive.ts";
 import { hasPostgres } from "./testing/postgres.ts";
 
 const MiB = 2 ** 20;
+const busybox = "/usr/bin/busybox";
 const canWrapUsers = process.getuid?.() === 0 && fs.globSync("/usr/lib/*/libnss_wrapper.so").length > 0;
 
 describe.for([undefined, "13", "18"])("PostgreSQL %s", (version) => {
@@ -105,6 +107,60 @@ describe.skipIf(!hasPostgres())("a replay", () => {
     await archive.ship();
     const restored = await archive.restore(before);
     expect(await restored.run("psql", "-Atc", "select current_database()", "shop")).toBe("shop\n");
+  });
+
+  it("leaves out a commit that follows the time by less than a millisecond", async () => {
+    const archive = await Archive.start({ options: ["-c", "track_commit_timestamp=on"] });
+    await archive.write("a");
+    await archive.backUp();
+    await archive.write("mistake");
+    const justBefore = "ceil(extract(epoch from pg_xact_commit_timestamp(xmin)) * 1000) - 1";
+    const at = Number(await archive.live.sql(`select ${justBefore} from notes where text = 'mistake'`));
+    await archive.ship();
+    expect(await readNotes(await archive.restore(at))).toBe("a");
+  });
+
+  it("keeps a prepared transaction as it was at the time, also if its name has a date", async () => {
+    const archive = await Archive.start({ options: ["-c", "max_prepared_transactions=5"] });
+    await archive.backUp();
+    const name = "'due 2099-01-01 00:00:00.000000'";
+    await archive.write("a");
+    await archive.live.sql(`begin; insert into notes (text) values ('b'); prepare transaction ${name}`);
+    const whilePrepared = Date.now();
+    await archive.live.sql(`commit prepared ${name}`);
+    const afterCommit = Date.now();
+    await archive.write("c");
+    await archive.ship();
+    expect(await readNotes(await archive.restore(afterCommit))).toBe("a b");
+    const restored = await archive.restore(whilePrepared);
+    expect(await readNotes(restored)).toBe("a");
+    await restored.sql(`commit prepared ${name}`);
+    expect(await readNotes(restored)).toBe("a b");
+  });
+
+  it("serves a service that allows no slot any more", async () => {
+    const archive = await Archive.start();
+    await archive.write("a");
+    const restored = archive.copy(await archive.backUp(), { options: ["-c", "wal_level=minimal", "-c", "max_wal_senders=0"] });
+    await postgresql.prepare(restored.stage, null);
+    await restored.start();
+    expect(await readNotes(restored)).toBe("a");
+  });
+
+  it.skipIf(!fs.existsSync(busybox))("works with Alpine's shell and tools, and with preloaded libraries", async () => {
+    const tools = fs.mkdtempSync(join(tmpdir(), "busybox-"));
+    onTestFinished(() => fs.rmSync(tools, { recursive: true }));
+    fs.chmodSync(tools, 0o755);
+    execFileSync(busybox, ["--install", "-s", tools]);
+    const archive = await Archive.start({ tools, options: ["-c", "shared_preload_libraries=pg_stat_statements,pg_prewarm"] });
+    await archive.backUp();
+    const at = await archive.write("a");
+    await archive.write("b");
+    await archive.ship();
+    const restored = await archive.restore(at);
+    expect(await readNotes(restored)).toBe("a");
+    await restored.stop();
+    await postgresql.drill?.check(restored.stage);
   });
 
   it("fails if a segment is missing or damaged, also in the last record", async () => {

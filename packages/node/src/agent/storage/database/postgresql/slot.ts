@@ -4,6 +4,8 @@
  * `max_slot_wal_keep_size` holds also while the agent is dead, but it holds for all slots. So Aether sets it only while the user has neither a
  * slot nor a bound. In any case the agent moves its own slot on when that is too far behind.
  */
+import { rename } from "node:fs/promises";
+import { withFile, withFolder } from "../folder-files.ts";
 import { readRow, sqlText, type Session } from "./psql.ts";
 import { formatLsn } from "./wal.ts";
 
@@ -15,7 +17,7 @@ const bound = "max_slot_wal_keep_size";
 const ownBound = `aether.${bound}`;
 
 /** A slot that has exceeded the bound keeps nothing any more, and is made anew. */
-export const createSlotSql = `
+const createSlotSql = `
   select pg_drop_replication_slot(slot_name) from pg_replication_slots
   where slot_name = '${logSlot}' and (restart_lsn is null or wal_status = 'lost');
   select pg_create_physical_replication_slot('${logSlot}', true)
@@ -37,6 +39,22 @@ export async function advanceSlot(session: Session, lsn: number): Promise<void> 
 export async function dropSlot(session: Session): Promise<void> {
   await session.run(`select pg_drop_replication_slot(slot_name) from pg_replication_slots where slot_name = '${logSlot}';`);
   await setBound(session, null);
+}
+
+/**
+ * With `wal_level = minimal` or `max_replication_slots = 0` a server refuses to start while a slot exists, and only a running one can drop that.
+ * Such a start has noted its options, and ended before it wrote its control file. The slot goes also after the few other faults that do so:
+ * the agent makes it again, and the log has a gap only if the server removes a needed segment before that.
+ */
+export async function removeSlotAfterFailedStart(folder: string): Promise<void> {
+  const readTime = (path: string) => withFile(folder, path, async (file) => (await file.stat()).mtimeMs);
+  const hasFailed = ((await readTime("postmaster.opts")) ?? 0) > ((await readTime("global/pg_control")) ?? Infinity);
+  const mayRun = (await readTime("postmaster.pid")) !== undefined;
+  if (!hasFailed || mayRun) return;
+  await withFolder(folder, ["pg_replslot"], async (slots) => {
+    // The server deletes a folder with this ending at its start.
+    if ((await slots.inspect(logSlot)) !== undefined) await rename(slots.at(logSlot), slots.at(`${logSlot}.tmp`));
+  });
 }
 
 /** Null takes Aether's bound away. */

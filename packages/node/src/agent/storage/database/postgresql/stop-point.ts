@@ -15,7 +15,9 @@ type Scan = { readonly last: number | undefined } | { readonly fault: string };
 
 export const damaged = "the database's log is damaged or incomplete";
 
-const recordPattern = /lsn: (\S+), prev \S+, desc: (?:COMMIT|ABORT|PREPARE)\D.*?(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d\.\d{3})/;
+/** The name of a prepared transaction comes before its time, and may be any text. */
+const recordPattern =
+  /lsn: (\S+), prev \S+, desc: (?:(?:COMMIT|ABORT)(?:_PREPARED \d+:)?|PREPARE gid .*:) (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6})/;
 /** A commit's line can list thousands of files after its time. */
 const lineCharsMax = 512;
 
@@ -41,14 +43,16 @@ async function scanCommits(stage: Stage, { timeline, from, to }: Stretch, at: nu
   execution.stdin.end();
   const ended = awaitEnd(execution, stage.signal);
   ended.catch(() => undefined);
+  // A quick mistake is committed within the millisecond in which it began, so the microseconds count.
+  const limit = new Date(at).toISOString().replace("T", " ").replace("Z", "000");
   let last: number | undefined;
   let isPast = false;
   let isWhole = false;
   for await (const line of createInterface({ input: execution.stdout })) {
     isWhole = line === "whole";
-    const [, lsn, day, time] = recordPattern.exec(line) ?? [];
+    const [, lsn, time = ""] = recordPattern.exec(line) ?? [];
     if (lsn === undefined || isPast) continue;
-    isPast = Date.parse(`${day}T${time}Z`) > at;
+    isPast = time > limit;
     if (!isPast) last = parseLsn(lsn);
   }
   const end = await ended;

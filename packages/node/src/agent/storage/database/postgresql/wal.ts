@@ -5,6 +5,8 @@
 import { readText } from "../folder-files.ts";
 
 export const walFolder = "pg_wal";
+/** It changes whenever the server is seen with `wal_level = minimal`, and so ends each cursor from before: no replay gets past such log. */
+export const minimalNote = ".aether-log-was-off";
 export const segmentPattern = /^[0-9A-F]{24}$/;
 export const historyPattern = /^[0-9A-F]{8}\.history$/;
 

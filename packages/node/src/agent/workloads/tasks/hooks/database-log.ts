@@ -1,4 +1,8 @@
-/** Copies the last writes of a database into its repository before an ordered stop. A slow store holds the stop up for seconds only. */
+/**
+ * Copies the last writes of a database into its repository before an ordered stop. A slow store holds the stop up for seconds only. After a
+ * failed start it takes the copy out of the next one's way.
+ */
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Task } from "../../runtime/runtime.ts";
 import type { StopCause } from "../ports.ts";
 import { isOrdered } from "../stop-cause.ts";
@@ -14,5 +18,9 @@ export class DatabaseLogHook implements TaskHook {
 
   beforeStop(task: Task, cause: StopCause, mustGiveUp: () => boolean): Promise<void> | undefined {
     return isOrdered(cause) && !mustGiveUp() ? this.#context.ports.flushLogs?.(task) : undefined;
+  }
+
+  beforeExitReport(task: Task, _exit: Exit, cause: StopCause | null): Promise<void> | undefined {
+    return cause === null ? this.#context.ports.unblockDatabases?.(task) : undefined;
   }
 }

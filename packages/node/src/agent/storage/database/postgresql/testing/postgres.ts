@@ -33,6 +33,8 @@ export interface PostgresOptions {
   readonly initdb?: readonly string[];
   /** Of the server's command, such as "-c", "max_connections=200". */
   readonly options?: readonly string[];
+  /** A folder whose programs replace the host's shell and tools. */
+  readonly tools?: string;
 }
 
 const debianFolder = "/usr/lib/postgresql";
@@ -166,6 +168,11 @@ export class TestPostgres {
   #exec(command: readonly string[]): Promise<Execution> {
     const asNobody = ["setpriv", `--reuid=${nobody}`, `--regid=${nobody}`, "--clear-groups"];
     const asOther = this.#hasOwnUser ? asNobody : ["unshare", `--map-user=${nobody}`, `--map-group=${nobody}`];
-    return execute({ command: [...(isRoot ? asOther : []), ...command], environment: { PATH: "/usr/bin:/bin" }, cwd: "/" });
+    const withTools = this.#options.tools === undefined ? [] : ["env", `PATH=${this.#options.tools}`];
+    return execute({
+      command: [...(isRoot ? asOther : []), ...withTools, ...command],
+      environment: { PATH: "/usr/bin:/bin" },
+      cwd: "/",
+    });
   }
 }
