@@ -55,6 +55,8 @@ const key = deriveSealingKey(caKeys.old);
 const sealPassword = (value: string) => seal(key, "shop/db", Buffer.from(value));
 
 class DatabaseShop extends Shop {
+  /** Otherwise the database's volume gets ordinary backups. */
+  isServerAnswering = true;
   #backups = 0;
 
   static async open(): Promise<DatabaseShop> {
@@ -109,9 +111,10 @@ class DatabaseShop extends Shop {
     for (;;) {
       const job = this.open("backup").find(({ row }) => row.order !== null);
       if (job === undefined) break;
-      const base = job.row.volume === data && {
-        database: { ...database, logAfter: "1795161500000-0000000a", endedAt: this.now },
-      };
+      const base = job.row.volume === data &&
+        this.isServerAnswering && {
+          database: { ...database, logAfter: "1795161500000-0000000a", endedAt: this.now },
+        };
       const id = String(++this.#backups).padStart(8, "0");
       await report(this, job.id, { outcome: { backup: { id, bytes: 1, addedBytes: 1, consistency: "none", ...base } } });
     }
@@ -338,6 +341,21 @@ describe("the recovery of a database", () => {
     expect(shop.recoveryOf(data).source).toEqual(expect.objectContaining({ replay: { kind: "end" }, at: until }));
     expect(shop.recoveryOf(data).source).not.toHaveProperty("isCurrent");
     expect(recoveryRemedy(shop.world, shop.nodeOf(data))?.cost?.text).toContain("the writes since");
+  });
+
+  it("replays the log past a backup that came while the server did not answer, unless the log has ended before that", async () => {
+    const shop = await DatabaseShop.open();
+    const { source } = shop.recoveryOf(data);
+    const base = "backup" in source ? source.backup : undefined;
+    const before = await shop.mark();
+    shop.isServerAnswering = false;
+    await shop.backUpAll();
+    expect(shop.recoveryOf(data).source).toMatchObject({ backup: base, replay: { kind: "end" }, isCurrent: true });
+
+    await shop.reportLog([{ from: before - 1_000, until: await shop.mark() }], { kind: "stopped" });
+    expect(shop.recoveryOf(data).source).toMatchObject({ backup: base, replay: { kind: "end" } });
+    await shop.reportLog([{ from: before - 1_000, until: before }], { kind: "stopped" });
+    expect(shop.recoveryOf(data).source).not.toHaveProperty("replay");
   });
 
   it("does not undo a restore whose backup is still to come", async () => {

@@ -44,9 +44,12 @@ export function findBaseBackup(world: World, volume: string, at: number, now: nu
 }
 
 function findRecovery(world: World, volume: string, spans: readonly Span[], now: number): LogShown["recovery"] {
-  const backup = findRecoverable(listUsableBackups(world, volume));
-  if (backup?.database?.logAfter === undefined) return undefined;
+  const backups = listUsableBackups(world, volume);
   const last = spans.at(-1);
+  // A backup is an ordinary one if the server has not answered at its time. The log may have gone on past it.
+  const isLogNewer = hasCurrentLog(world, volume) || (last?.until ?? 0) > (findRecoverable(backups)?.at ?? Infinity);
+  const backup = findRecoverable(isLogNewer ? backups.filter(({ database }) => database?.logAfter !== undefined) : backups);
+  if (backup?.database?.logAfter === undefined) return undefined;
   const restore = findRestoreAfterBackup(world, volume)?.row;
   if (restore === undefined || (last?.from ?? 0) > (restore.endedAt ?? Infinity)) {
     // A span reaches up to now because a restore has the node copy the rest first. A node that is lost cannot do that.
