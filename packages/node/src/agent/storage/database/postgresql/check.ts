@@ -1,12 +1,9 @@
 /** Starts restored data, and reads every row of every database. That also verifies the pages' checksums, where the data has them. */
 import { text } from "node:stream/consumers";
-import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Engine, Stage } from "../engine.ts";
-import { listStageSettings } from "./prepare.ts";
 import { awaitEnd } from "../await-end.ts";
 import { explainEnd, startProgram } from "./programs.ts";
-
-const script = embed(import.meta.url, "./query.sh");
+import { startSingleUser } from "./single-user.ts";
 
 const listDatabasesSql = "select 'name:' || encode(convert_to(datname, 'UTF8'), 'hex') from pg_database where datallowconn";
 /** The text of a row needs its large values too. Each commit gives the table's lock back, of which the server has only so many. */
@@ -27,20 +24,8 @@ export const drill: NonNullable<Engine["drill"]> = {
   },
 };
 
-/** A line break ends a statement in single-user mode. */
 async function query(stage: Stage, database: string, sql: string): Promise<string> {
-  const options = (await listStageSettings(stage)).flatMap((setting) => ["-c", setting]);
-  const execution = await stage.exec([
-    "sh",
-    "-c",
-    script,
-    "sh",
-    stage.folder.inside,
-    stage.database.version,
-    database,
-    ...options,
-  ]);
-  execution.stdin.end(`${sql}\n`);
+  const execution = await startSingleUser(stage, database, sql);
   const [answer, ended] = await Promise.all([text(execution.stdout), awaitEnd(execution, stage.signal)]);
   if (ended.code !== 0) throw new Error(`PostgreSQL cannot read the database ${database}: ${explainEnd(ended)}`);
   return answer;

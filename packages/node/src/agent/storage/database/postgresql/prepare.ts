@@ -1,14 +1,12 @@
 /**
- * Replays the log on a downloaded base backup, and leaves a cleanly stopped database on a new timeline. All settings of the replay are on its
- * command line, so none stays in the data.
+ * Replays the log on a downloaded base backup, and leaves a cleanly stopped database on a new timeline.
  *
  * PostgreSQL takes a damaged record for the end of its log. So a replay to a time names the record that it must reach, and the end of any
  * other is compared with the end of the files.
  */
 import { appendFile, open, readdir, symlink, truncate, unlink } from "node:fs/promises";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
 import { ifErrno, setAccess, type OpenFolder } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { Engine, FetchedLog, Stage } from "../engine.ts";
@@ -16,7 +14,9 @@ import { backupEndFile } from "./base-backup.ts";
 import { pathOf, readText, withFile, withFolder } from "../folder-files.ts";
 import { awaitEnd } from "../await-end.ts";
 import { explainEnd } from "./programs.ts";
+import { startSingleUser } from "./single-user.ts";
 import { logSlot } from "./slot.ts";
+import { writeOwnedFile } from "./standby-files.ts";
 import { damaged, findLastCommit } from "./stop-point.ts";
 import * as wal from "./wal.ts";
 
@@ -31,7 +31,6 @@ interface Log {
   readonly end: number;
 }
 
-const script = embed(import.meta.url, "./replay.sh");
 /** The slot keeps the new timeline from its start, so the log's copy goes on without a gap. The service may allow no slot by now. */
 const createSlotSql =
   `select pg_create_physical_replication_slot('${logSlot}', true) ` +
@@ -113,12 +112,9 @@ async function chooseTarget(stage: Stage, log: Log, target: ReplayTarget): Promi
 }
 
 async function replay(stage: Stage, log: Log, target: readonly string[]): Promise<void> {
-  const { folder, database } = stage;
-  const settings = [...(await listStageSettings(stage)), ...listReplaySettings(log, target)];
-  const options = settings.flatMap((setting) => ["-c", setting]);
   stage.reportStep("replaying the database's log");
-  const execution = await stage.exec(["sh", "-c", script, "sh", folder.inside, database.version, ...options]);
-  execution.stdin.end(`${createSlotSql}\n`);
+  await writeOwnedFile(stage.folder.onNode, "recovery.signal", "");
+  const execution = await startSingleUser(stage, "template1", createSlotSql, listReplaySettings(log, target));
   execution.stdout.resume();
   const numbers = new Map(log.segments.map((name, at) => [name, at + 1]));
   createInterface({ input: execution.stderr }).on("line", (line) => {
@@ -131,7 +127,6 @@ async function replay(stage: Stage, log: Log, target: readonly string[]): Promis
   throw new Error(`${isCut ? damaged : "PostgreSQL cannot replay its log"}: ${explainEnd(ended)}`);
 }
 
-/** These come last, and so replace those of the service. */
 function listReplaySettings({ timeline }: Log, target: readonly string[]): readonly string[] {
   const unset = ["", "_lsn", "_name", "_time", "_xid"].map((ending) => `recovery_target${ending}=`);
   return [
@@ -146,43 +141,4 @@ function listReplaySettings({ timeline }: Log, target: readonly string[]): reado
     "recovery_end_command=",
     "archive_cleanup_command=",
   ];
-}
-
-/** For any server on the stage: the service's own, and then those that replace them. */
-export async function listStageSettings(stage: Stage): Promise<readonly string[]> {
-  return [
-    ...(await listServiceSettings(stage)),
-    // A configuration outside the data names the folder of the running instance.
-    `data_directory=${stage.folder.inside}`,
-    "archive_mode=off",
-    // Only a hot standby needs as many connections and locks as the log's writer had. Prepared transactions need their places anyway.
-    "hot_standby=off",
-    "max_prepared_transactions=1024",
-    // The instance may be using its memory on the same node.
-    "shared_buffers=128MB",
-    "huge_pages=off",
-    "wal_recycle=off",
-    "synchronous_standby_names=",
-    "default_transaction_read_only=off",
-    "statement_timeout=0",
-    "search_path=pg_catalog",
-    "exit_on_error=on",
-    "lc_messages=C",
-    "log_destination=stderr",
-    "log_line_prefix=",
-  ];
-}
-
-/** An extension may be needed to read its own records. If a script starts the server, the server's note of its last start has the options. */
-async function listServiceSettings({ command, folder }: Stage): Promise<readonly string[]> {
-  const at = command.findIndex((word) => basename(word) === "postgres");
-  const isDirect = at !== -1 || command[0]?.startsWith("-") === true;
-  const noted = Array.from(
-    ((await readText(folder.onNode, "postmaster.opts")) ?? "").matchAll(/ "([^"]*)"/g),
-    ([, word = ""]) => word,
-  );
-  const words = isDirect ? command.slice(at + 1) : noted;
-  const settings = words.map((word, place) => (words[place - 1] === "-c" ? word : (/^-[-c](.*)/s.exec(word)?.[1] ?? "")));
-  // A reference that is still there names what only an instance has, such as its port.
-  return settings.filter((setting) => /^[\w.-]+=/.test(setting) && !setting.includes("${"));
 }

@@ -1,6 +1,8 @@
-# Prepares a server in single-user mode. $data is the data folder, $version its major version, and the arguments are the server's options.
+# Runs the SQL on its input in single-user mode. Arguments: the data folder, its major version, the database, the server's options.
 # In that mode the server has no socket and no other process, so neither a subscription, a background worker nor an archiver acts.
 
+data=$1 version=$2 database=$3
+shift 3
 . ./programs.sh
 # The server reads this variable, which may name a port that only an instance has.
 unset PGPORT
@@ -19,3 +21,4 @@ trap 'rm -f "$data/aether_passwd" "$data/aether_group"' EXIT
 # The configuration may lie outside the data, or an entry point may write it. A replay can do without.
 postgres -C data_directory -D "$data" "$@" >/dev/null 2>&1 </dev/null || set -- "$@" -c config_file=/dev/null
 chmod 700 "$data"
+postgres --single -D "$data" "$@" -- "$database"
