@@ -1,10 +1,11 @@
 /** The backup job on a volume with a real PostgreSQL, with the real restic. The test stands in for the leader and for the log's copy. */
 import { randomBytes } from "node:crypto";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Outcome, SetStep } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
@@ -17,7 +18,7 @@ import { Repositories } from "../backup/repositories/repositories.ts";
 import { restoreFiles } from "../backup/stored-files.ts";
 import { orderOf, portsOf } from "../backup/testing/backup-story.ts";
 import { makeQuickRepository } from "../backup/testing/quick-repository.ts";
-import { pathOf } from "../backup/testing/servers.ts";
+import { canMount, pathOf } from "../backup/testing/servers.ts";
 import { folderDriver } from "../drivers/folder.ts";
 import type { Engine } from "./engine.ts";
 import type { Databases } from "./ports.ts";
@@ -29,8 +30,8 @@ const epoch = { generation: 1, index: 1 };
 const pieceOf = (count: number): string => `${1_800_000_000_000 + count}-00000000`;
 
 /** The instance has the volumes `data` and `dumps`. A `sleep` stands for its process, so that a pause shows and stops no server. */
-async function startNode(path: string, engine: Engine = postgresql) {
-  const folder = fs.mkdtempSync(join(tmpdir(), "aether-base-"));
+async function startNode(path: string, engine: Engine = postgresql, disk = tmpdir()) {
+  const folder = fs.mkdtempSync(join(disk, "aether-base-"));
   const instance = spawn("sleep", ["600"], { detached: true, stdio: "ignore" });
   onTestFinished(() => {
     instance.kill("SIGKILL");
@@ -165,6 +166,31 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("a base backup
     const hindered = await node.start("data").outcome;
     expect([hindered.backup?.consistency, hindered.backup?.database]).toEqual(["frozen", undefined]);
     expect(hindered.databaseObstacle).toContain("Patroni");
+  });
+
+  it.skipIf(!canMount())("is made on a disk that is nearly full, but its log does not fill that", async () => {
+    let logBytes = 0;
+    const backUp: Engine["backUp"] = (_server, target) =>
+      target.storeLiveFiles([], async (overlay) => {
+        fs.writeFileSync(join(overlay, "log"), Buffer.alloc(logBytes));
+        await sleep(1_000);
+      });
+    const disk = fs.mkdtempSync(join(tmpdir(), "aether-small-"));
+    execFileSync("mount", ["-t", "tmpfs", "-o", "size=200m", "none", disk]);
+    onTestFinished(() => {
+      execFileSync("umount", ["--lazy", disk]);
+      fs.rmdirSync(disk);
+    });
+    const node = await startNode("", { ...postgresql, backUp }, disk);
+    const readFreeBytes = (): number => fs.statfsSync(disk).bfree * fs.statfsSync(disk).bsize;
+    const belowReserveBytes = 16 * 2 ** 20;
+    fs.writeFileSync(join(disk, "other"), Buffer.alloc(readFreeBytes() - belowReserveBytes));
+    expect((await node.start("data").outcome).fault).toBeUndefined();
+
+    fs.rmSync(join(disk, "other"));
+    logBytes = readFreeBytes() - belowReserveBytes;
+    expect((await node.start("data").outcome).fault).toContain("the disk that holds the database's log");
+    expect(readFreeBytes()).toBeGreaterThan(logBytes);
   });
 
   it.for(["", "mysql"])("can be a stream, in the data folder %j, unless its program fails", async (path) => {

@@ -15,8 +15,8 @@ const copy = "copy.0.data";
 const time = (at: number) => ({ kind: "time", at }) as const;
 
 /** Its base backup has the note "a". */
-async function startNode(options: PostgresOptions = { initdb: ["--wal-segsize=1"] }) {
-  const node = new DatabaseNode(fs.mkdtempSync(join(tmpdir(), "aether-replay-")), options);
+async function startNode(options: PostgresOptions = { initdb: ["--wal-segsize=1"] }, tenant: string | null = null) {
+  const node = new DatabaseNode(fs.mkdtempSync(join(tmpdir(), "aether-replay-")), options, tenant);
   onTestFinished(() => node.close());
   /** It fills more than a segment of the log, and resolves with a time before the next note. */
   async function write(text: string): Promise<number> {
@@ -77,6 +77,14 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("a restore of 
     await write("mistake");
     expect(await node.restore(time(afterC))).toEqual({ replayedTo: afterC });
     expect(await readNotes(node.postgres)).toBe("a c");
+  });
+
+  it.skipIf(!canMount())("works for a tenant", async () => {
+    const { node, write } = await startNode(undefined, "acme");
+    const afterB = await write("b");
+    await write("mistake");
+    expect(await node.restore(time(afterB))).toEqual({ replayedTo: afterB });
+    expect(await readNotes(node.postgres)).toBe("a b");
   });
 
   it("on another node waits for the piece that reaches its time", async () => {

@@ -23,14 +23,13 @@ import { orderOf, portsOf } from "../../backup/testing/backup-story.ts";
 import { makeQuickRepository } from "../../backup/testing/quick-repository.ts";
 import { folderDriver } from "../../drivers/folder.ts";
 import { LogCopy, type CopyTarget } from "../log/copy.ts";
-import { logFolderOf, LogStore } from "../log/store.ts";
+import { logFolderOf, LogStore, type LogOwner } from "../log/store.ts";
 import type { FlushPurpose } from "../ports.ts";
 import { postgresql } from "../postgresql/engine.ts";
 import { TestPostgres, type PostgresOptions } from "../postgresql/testing/postgres.ts";
 
 export const volume = "db.0.data";
 const epoch = { generation: 1, index: 1 };
-const owner = { cluster: "c1", tenant: null, application: "", volume };
 const template = templateOf({
   command: ["postgres"],
   memoryLimitBytes: 4 * 2 ** 30,
@@ -47,6 +46,7 @@ export class DatabaseNode {
   readonly steps = new Set<string>();
   /** False: the jobs run as on another node, which cannot have the log copied. */
   canFlush = true;
+  readonly #owner: LogOwner;
   readonly #bases: BackupDatabase[] = [];
   readonly #copy: LogCopy;
   /** It stands for the instance's process, which a job must be able to find. */
@@ -54,10 +54,11 @@ export class DatabaseNode {
   #isRunning = false;
   #lastBackup = "";
 
-  constructor(folder: string, options: PostgresOptions = {}) {
+  constructor(folder: string, options: PostgresOptions = {}, tenant: string | null = null) {
+    this.#owner = { cluster: "c1", tenant, application: "", volume };
     this.folder = folder;
     this.location = join(folder, "repository");
-    this.logFolder = join(this.location, logFolderOf(owner));
+    this.logFolder = join(this.location, logFolderOf(this.#owner));
     chmodSync(folder, 0o755);
     mkdirSync(this.dataOf(volume), { recursive: true });
     makeQuickRepository(this.location, "password");
@@ -70,6 +71,8 @@ export class DatabaseNode {
   }
 
   async start(): Promise<void> {
+    // A tenant's programs have run under the tenant's user, which the test's server does not.
+    if (this.#owner.tenant !== null) this.postgres.takeOwnership();
     await this.postgres.start();
     this.#isRunning = true;
   }
@@ -107,7 +110,8 @@ export class DatabaseNode {
     const repository = { location: this.location, password: "${secrets:password}" };
     const policy = { ...defaultBackupPolicy, method: "snapshot", repository } as const;
     const service = { workload: "db", template, volumeName: "data" };
-    const order = orderOf(task, { volume, policy, ...(task.kind === "restore" && { service }), ...changes });
+    const { tenant } = this.#owner;
+    const order = orderOf(task, { volume, tenant, policy, ...(task.kind === "restore" && { service }), ...changes });
     let swap: Promise<void> | undefined;
     const orderSwap = async (): Promise<void> => {
       if (order.volume === volume) await this.stop();
@@ -157,6 +161,7 @@ export class DatabaseNode {
 
   get #target(): CopyTarget {
     const { folder, location } = this;
+    const owner = this.#owner;
     async function openStore(signal: AbortSignal): Promise<LogStore> {
       const places = { repository: { location }, runFolder: folder, cacheFolder: join(folder, "restic-cache") };
       const locks = { onLocked: () => undefined, cluster: owner.cluster, deadHosts: () => [], replacedClusters: undefined };
