@@ -22,7 +22,7 @@ runs_entry_point() {
 
 case $(line 8) in ready* | standby*) ;; *) fail 75 "the server is not running, or it is starting or stopping" ;; esac
 # A copy of a data folder has this file too, which leads to the original's server.
-[ ! -e "$(line 2)" ] || [ "$(line 2)" -ef "$data" ] || fail 75 "the server runs on another folder"
+[ ! -e "$(line 2)/PG_VERSION" ] || [ "$(line 2)" -ef "$data" ] || fail 75 "the server runs on another folder"
 address=$(line 6)
 # The entry point of the official image fills a new database by a server without a port, and then stops that.
 if [ -z "$address" ] && [ ! -e "$data/standby.signal" ] && runs_entry_point; then fail 75 "the image is still setting the database up"; fi
