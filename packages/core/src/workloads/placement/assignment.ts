@@ -46,8 +46,8 @@ export interface Assignment {
   readonly takesFilesOf?: readonly string[];
   /** The user id of a process that names no user. Absent: it has the node's default user. Level 9. */
   readonly userId?: number;
-  /** It runs MariaDB under a policy that copies the log, so each start turns the binary log on. Level 9. */
-  readonly needsBinaryLog?: true;
+  /** Only if it may run MariaDB. `on`: a policy copies the log, so each start turns that on. `off`: only a start after a crash does. Level 9. */
+  readonly binaryLog?: "on" | "off";
   readonly reservation: Reservation;
   readonly template: Template;
 }

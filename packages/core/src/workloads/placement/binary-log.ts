@@ -8,8 +8,8 @@ import { volumeIdOf } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import type { PlacementRow } from "./state.ts";
 
-export function needsBinaryLog(world: World, { workload, slot }: PlacementRow, template: Template): boolean {
-  if (template.kind === "vm" || template.volumes.length === 0) return false;
+export function chooseBinaryLog(world: World, { workload, slot }: PlacementRow, template: Template): { readonly binaryLog?: "on" | "off" } {
+  if (template.kind === "vm" || template.volumes.length === 0) return {};
   // A wrong guess costs nothing: no other program reads MariaDB's options.
   const runsServer = [...template.command, ...(template.container?.args ?? [])].some((word) =>
     /\b(?:mariadbd|mysqld)/.test(word),
@@ -18,8 +18,8 @@ export function needsBinaryLog(world: World, { workload, slot }: PlacementRow, t
     const known = world.get(databases, volumeIdOf(workload, slot, volume))?.row.database;
     return known === undefined ? runsServer || /^\/var\/lib\/mysql\/?$/.test(volume.path) : known.engine === "mariadb";
   });
-  if (volumes.length === 0 || !supports(world, "databases")) return false;
+  if (volumes.length === 0 || !supports(world, "databases")) return {};
   const policy = backupPolicyOf(world, world.get(workloads, workload)?.row.spec);
-  if (policy?.schedule === undefined || policy.restoreWindowMs === 0) return false;
-  return volumes.some(({ name }) => policy.volumes?.includes(name) !== false);
+  if (policy?.schedule === undefined || policy.restoreWindowMs === 0) return { binaryLog: "off" };
+  return { binaryLog: volumes.some(({ name }) => policy.volumes?.includes(name) !== false) ? "on" : "off" };
 }

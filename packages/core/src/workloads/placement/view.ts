@@ -6,7 +6,7 @@ import { isolationNeeds } from "./isolation.ts";
 import { originOf } from "./origin.ts";
 import { templateOf } from "./decide.ts";
 import type { Assignment, PlacementView } from "./assignment.ts";
-import { needsBinaryLog } from "./binary-log.ts";
+import { chooseBinaryLog } from "./binary-log.ts";
 import { ReportPlacement } from "./commands.ts";
 import { keptFilesOf, type PlacementRow } from "./state.ts";
 import { placementsInView } from "./view-key.ts";
@@ -58,7 +58,7 @@ export function renderAssignment(world: World, row: PlacementRow): Assignment | 
     ...(unplugs.length > 0 && { unplugs }),
     ...(row.takesFilesOf && { takesFilesOf: row.takesFilesOf }),
     ...(row.processUser && { userId: row.processUser.id }),
-    ...(needsBinaryLog(world, row, template) && { needsBinaryLog: true }),
+    ...chooseBinaryLog(world, row, template),
     reservation,
     template:
       row.singleton === true

@@ -136,17 +136,16 @@ describe("a database", () => {
 
   it("of MariaDB starts with its binary log, also before it has data, while a policy asks for that", async () => {
     const cluster = await Cluster.open(applicationOf("shop").replace('["run"]', '["mariadbd"]'));
-    const needsLog = () =>
-      [...cluster.world.all(placements)].some(({ row }) => renderAssignment(cluster.world, row)?.needsBinaryLog);
-    expect(needsLog()).toBe(false);
+    const binaryLog = () => [...cluster.world.all(placements)].map(({ row }) => renderAssignment(cluster.world, row)?.binaryLog).join("");
+    expect(binaryLog()).toBe("");
     cluster.receipt("a1", "ReportDatabase", id, { isGone: true });
     await cluster.pass();
-    expect(needsLog()).toBe(true);
+    expect(binaryLog()).toBe("on");
     await cluster.find("a1");
     await cluster.reportLog({ database: { ...database, engine: "mariadb" } });
-    expect(needsLog()).toBe(true);
+    expect(binaryLog()).toBe("on");
     await cluster.configure({ ...policy, restore_window: false });
-    expect(needsLog()).toBe(false);
+    expect(binaryLog()).toBe("off");
   });
 
   it("of a group with its own archive is no finding", async () => {

@@ -22,6 +22,8 @@ export interface Engine {
   readLog(server: Server, cursor: string | null, retainedBytesMax: number): Promise<LogChanges>;
   /** The repository has the log up to `cursor`. */
   releaseLog(server: Server, cursor: string): Promise<void>;
+  /** For a server that keeps its log from its start, also if `readLog` is never called. It follows each round, however that has ended. */
+  readonly boundLog?: (server: Server, retainedBytesMax: number) => Promise<void>;
   /** Nobody copies the log any more, so the server keeps none for that. */
   stopKeepingLog(server: Server): Promise<void>;
   /** The instance has ended by itself. If what keeps the log may have kept its server from starting, that goes. `folder` is a path on the node. */

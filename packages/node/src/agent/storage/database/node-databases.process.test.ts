@@ -16,6 +16,7 @@ import { pathOf } from "../backup/testing/servers.ts";
 import { logPlaceOf } from "./log-folders.ts";
 import { NodeDatabases } from "./node-databases.ts";
 import type { DatabasePorts } from "./ports.ts";
+import { postgresql } from "./postgresql/engine.ts";
 import { hasPostgres, TestPostgres } from "./postgresql/testing/postgres.ts";
 import { slowCopy } from "./receipt.ts";
 import { watchTimes } from "./watch.ts";
@@ -158,6 +159,18 @@ describe.skipIf(!hasPostgres() || pathOf("restic") === undefined)("the log of a 
   const times = { ...watchTimes };
   beforeEach(() => void Object.assign(watchTimes, times, { roundMs: 400 }));
   afterAll(() => void Object.assign(watchTimes, times));
+
+  it("bounds a log that the server keeps by itself, also while the repository cannot be opened", async () => {
+    const node = await Node.start();
+    fs.rmSync(node.repository, { recursive: true });
+    node.obey({ ...node.order!, bases: [{ logAfter: "gone", endedAt: 1 }] });
+    await node.restartAgent();
+    const bounds: number[] = [];
+    Object.assign(postgresql, { boundLog: async (_server: unknown, bytes: number) => void bounds.push(bytes) });
+    onTestFinished(() => void Object.assign(postgresql, { boundLog: undefined }));
+    await expect(node.databases.flush(volume, "stop", never)).rejects.toThrow("is gone");
+    expect(bounds[0]).toBeGreaterThan(0);
+  });
 
   it("costs no piece and no program while nothing is written, and goes on without members after the agent's restart", async () => {
     const node = await Node.start();

@@ -158,17 +158,30 @@ export class DatabaseWatch {
     if (this.#wasStopped) return copy?.open();
     const { signal } = this.#closing;
     const found = await this.#findServer(signal);
-    const { engine, obstacle, mount } = found;
+    const { boundLog } = found.engine;
+    try {
+      await this.#copyLog(found, copy, purpose, signal);
+    } finally {
+      if (boundLog) await useServer(this.#ports, found, signal, async (server) => boundLog(server, await this.#chooseBound(found)));
+    }
+  }
+
+  async #copyLog(found: Found, copy: LogCopy | undefined, purpose: FlushPurpose | null, signal: AbortSignal): Promise<void> {
+    const { engine, obstacle } = found;
     if (copy === undefined) return this.#turnOff(found, signal);
     if (this.#keeping === "off") this.#keeping = "resumed";
     // An obstacle may pass, so the server goes on keeping its log, within its bound.
     if (obstacle !== null) return copy.open();
-    const sizeBytes = volumesInView.get(this.#orders.view, this.#volume)?.sizeBytes ?? 0;
-    const chooseBound = async () => chooseRetainedBytesMax((await roomIn(mount.top)).freeBytes, sizeBytes);
+    const chooseBound = () => this.#chooseBound(found);
     const isAwaited = (copy.head?.at ?? Infinity) < (this.#order?.flushUntil ?? 0);
     const reason = purpose ?? (isAwaited ? "restore" : null);
     await useServer(this.#ports, found, signal, (server) => copy.run(engine, server, chooseBound, reason));
     if (copy.progress?.needsBase === false) this.#keeping = "on";
+  }
+
+  async #chooseBound({ mount }: Found): Promise<number> {
+    const sizeBytes = volumesInView.get(this.#orders.view, this.#volume)?.sizeBytes ?? 0;
+    return chooseRetainedBytesMax((await roomIn(mount.top)).freeBytes, sizeBytes);
   }
 
   async #turnOff(found: Found, signal: AbortSignal): Promise<void> {

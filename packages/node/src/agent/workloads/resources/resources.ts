@@ -249,8 +249,8 @@ export class Resources {
   /** The view decides, because the policy may have changed since the task was stored. */
   async #prepareBinaryLog(task: Task): Promise<Pick<Inputs, "environment" | "files"> | undefined> {
     const assignment = placementsOf(this.#sources.view()).get(task.id) ?? task;
-    if (assignment.wanted === "ended" || assignment.needsBinaryLog !== true) return undefined;
-    return (await import("../../storage/database/mariadb/start-options.ts")).prepareBinaryLog(task);
+    if (assignment.wanted === "ended" || assignment.binaryLog === undefined) return undefined;
+    return (await import("../../storage/database/mariadb/start-options.ts")).prepareBinaryLog(task, assignment.binaryLog);
   }
 
   /** A file with a secret is in memory. */

@@ -1,14 +1,14 @@
 /**
  * Reads the binary log of a running server, and bounds it. A log that the user has turned on is only read: its replicas and its settings
- * decide how long it is kept. Aether's own log is known by its name (start-options.ts).
+ * decide how long it is kept. Aether's own log is known by its name (own-log.ts).
  */
 import { hash, randomUUID } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import type { LogChanges, LogRange, Server } from "../engine.ts";
 import { readBytes, withFile } from "../folder-files.ts";
 import { baseOf, followWithoutGap, headOf, listSiblings, numberOf, parsePosition, type LogPosition } from "./log-files.ts";
+import { inUseAt, ownLogName } from "./own-log.ts";
 import { readOutput, restartCommand, runSql } from "./programs.ts";
-import { ownLogName } from "./start-options.ts";
 
 interface LogStatus extends LogPosition {
   /** A power cut leaves the log and the tables with the same transactions. */
@@ -27,8 +27,6 @@ interface LogFile {
 const headBytes = 2_048;
 /** It changes whenever the server is seen without a log, and so ends each cursor from before: writes have passed that log by. */
 const offNote = ".aether-log-was-off";
-/** The server sets this bit of the first event while it writes the file. It stays after a crash. */
-const inUseAt = 21;
 const digestedBytes = 4_096;
 /** Before 11.4 the server can bound its log only by age. That counts while the agent is dead. */
 const expirySecondsWithoutBound = 86_400;

@@ -1,8 +1,10 @@
-import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { disposeTask, taskOf } from "../../../workloads/runtime/testing/task.ts";
 import { mariadb } from "./engine.ts";
+import { prepareBinaryLog } from "./start-options.ts";
 import { Archive } from "./testing/archive.ts";
 import { hasMariadb, rootPassword, type TestMariadb } from "./testing/mariadb.ts";
 
@@ -164,6 +166,38 @@ describe.for(["10", "11"] as const)("MariaDB %s", (major) => {
     await fill(6);
     await mariadb.stopKeepingLog(source.server);
     expect(listLogFiles(source)).toEqual(["aether-bin.000001"]);
+  });
+
+  it("keeps its bound without a login, and starts after a crash although nobody wants its log any more", async () => {
+    const archive = await Archive.start({ major });
+    const { source } = archive;
+    const bare = taskOf({ volumes: [{ name: "data", path: "data", sizeBytes: 0, driver: "folder" }] });
+    onTestFinished(() => disposeTask(bare));
+    async function startUnwanted(): Promise<void> {
+      const task = { ...bare, volumes: { data: { type: "folder", path: source.folder } } } as const;
+      await source.start({ withLog: "MARIADB_HOME" in (await prepareBinaryLog(task, "off")).environment });
+    }
+    await source.sql(`${table} CREATE TABLE shop.ticks (id SERIAL); ${insert(1)} ${"FLUSH BINARY LOGS;".repeat(4)}`);
+    await mariadb.boundLog?.(source.server, 1);
+    expect(listLogFiles(source)).toHaveLength(5);
+    for (const name of listLogFiles(source)) utimesSync(join(source.folder, name), 0, 0);
+    await mariadb.boundLog?.(source.server, 2 ** 20);
+    expect(listLogFiles(source)).toHaveLength(5);
+    await mariadb.boundLog?.(source.server, 1);
+    expect(listLogFiles(source)).toEqual(["aether-bin.000004", "aether-bin.000005"]);
+
+    const writers = [1, 2, 3, 4].map(() => source.sql("INSERT INTO shop.ticks VALUES ();".repeat(20_000)).catch(String));
+    await sleep(1_000);
+    await source.stop("SIGKILL");
+    await Promise.all(writers);
+    await startUnwanted();
+    expect(await readIds(source)).toBe("1");
+    await sleep(1_200);
+    await archive.copyLog();
+    expect(readFileSync(join(source.folder, "aether-bin.index"), "utf8")).toBe("./aether-bin.000006\n");
+    await source.stop();
+    await startUnwanted();
+    expect(await source.sql("SELECT @@log_bin")).toBe("0");
   });
 
   it("leaves a user's own log alone, and does not trust it after a crash unless it is synced", async () => {

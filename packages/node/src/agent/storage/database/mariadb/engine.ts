@@ -4,6 +4,7 @@ import { readBytes, readText } from "../folder-files.ts";
 import { backUp } from "./base-backup.ts";
 import { findLogObstacle, readLog, releaseLog, stopKeepingLog } from "./binary-log.ts";
 import { drill } from "./check.ts";
+import { boundLog } from "./own-log.ts";
 import { setPassword } from "./password.ts";
 import { prepare } from "./prepare.ts";
 import { listServerOptions, Obstacle, readOutput, runSql, startClient } from "./programs.ts";
@@ -15,6 +16,7 @@ export const mariadb: Engine = {
   backUp,
   readLog,
   releaseLog,
+  boundLog,
   stopKeepingLog,
   setPassword,
   prepare,

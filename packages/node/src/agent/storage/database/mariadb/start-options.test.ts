@@ -9,7 +9,7 @@ import { prepareBinaryLog } from "./start-options.ts";
 async function readOptions(template: Partial<Template>): Promise<string | undefined> {
   const task = taskOf({ kind: "container", ...template });
   onTestFinished(() => disposeTask(task));
-  const { environment, files } = await prepareBinaryLog(task);
+  const { environment, files } = await prepareBinaryLog(task, "on");
   const file = files.find(({ path }) => `${environment["MARIADB_HOME"]}/my.cnf`.endsWith(`/${path}`));
   return file && readFileSync(file.source, "utf8");
 }
@@ -22,7 +22,7 @@ describe("the options of MariaDB's start", () => {
   it("turn the log on, unless the service's command or files speak of it", async () => {
     for (const silent of [{}, withFile("# log_bin = old\nlog_bin_trust_function_creators = 1")])
       expect(await readOptions(silent)).toContain("log.cnf");
-    for (const own of [{ command: ["--log-bin"] }, withFile("[mysqld]\nlog_bin = mine"), withFile("skip-log-bin")])
+    for (const own of [{ command: ["--log-bin"] }, withFile("[mysqld]\nlog_bin = mine"), withFile("skip-log-bin"), withFile("log-basename = a")])
       expect(await readOptions(own)).toMatch(/^(?![^]*log\.cnf)[^]*account\.sql/);
   });
 

@@ -6,12 +6,14 @@ import { chmod, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { homeOf } from "../../../workloads/runtime/account.ts";
 import type { Inputs, Task } from "../../../workloads/runtime/runtime.ts";
-
-export const ownLogName = "aether-bin";
+import { ifUnreachable, listDataFolders } from "../data-folders.ts";
+import { withFolder } from "../folder-files.ts";
+import { listMounts } from "../mounts.ts";
+import { hasCrashedWithLog, ownLogName } from "./own-log.ts";
 
 const folderName = ".aether-mariadb";
-/** An option that turns the log on or off, outside a comment. */
-const namesLog = /^[^#\n]*(?<!sql_)log[-_]bin(?![-\w])/m;
+/** An option that turns the log on or off, or would rename Aether's so that nobody purges it, outside a comment. */
+const namesLog = /^[^#\n]*(?<!sql_)log[-_](?:bin|basename)(?![-\w])/m;
 
 /**
  * With a log the server commits by that log, so only `sync-binlog` keeps an acknowledged row through a power cut. It would also refuse
@@ -55,10 +57,11 @@ export function listOptionFiles(
 }
 
 /** Writes the option files, and resolves with what the start gets besides its own inputs. */
-export async function prepareBinaryLog(task: Task): Promise<Pick<Inputs, "environment" | "files">> {
+export async function prepareBinaryLog(task: Task, wanted: "on" | "off"): Promise<Pick<Inputs, "environment" | "files">> {
   const { kind, environment, command, container, files: ownFiles } = task.template;
   // The server reads only one such folder.
   if ("MARIADB_HOME" in environment || "MYSQL_HOME" in environment) return { environment: {}, files: [] };
+  if (wanted === "off" && !(await needsLogToRecover(task))) return { environment: {}, files: [] };
   const home = join(kind === "container" ? "/" : homeOf(task), folderName);
   const ownOptions = [...command, ...(container?.args ?? []), ...ownFiles.map(({ content }) => content)];
   // The user of a process has another name, and mariadb-install-db has given it an account.
@@ -72,4 +75,15 @@ export async function prepareBinaryLog(task: Task): Promise<Pick<Inputs, "enviro
     files.push({ path: `${folderName}/${name}`, source, mode: 0o644 });
   }
   return { environment: { MARIADB_HOME: home }, files };
+}
+
+/** After a crash only the log tells which prepared transactions were committed. Without it the server refuses to start. */
+async function needsLogToRecover(task: Task): Promise<boolean> {
+  for (const { top } of [...listMounts([task]).values()].flat()) {
+    for (const path of (await listDataFolders(top).catch(ifUnreachable)) ?? []) {
+      const steps = path === "" ? [] : path.split("/");
+      if (await withFolder(top, steps, (folder) => hasCrashedWithLog(folder.at("."))).catch(ifUnreachable)) return true;
+    }
+  }
+  return false;
 }
