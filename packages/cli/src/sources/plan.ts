@@ -30,7 +30,7 @@ import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
 import { secretsOf, withProjects, withReviewHint, type Review } from "./review.ts";
 import type { ProjectValues } from "@aether/core/internal/delivery/application/commands";
-import { holdsOtherVariables, toProjectValues, type StoredSecret } from "../delivery/compose/secrets.ts";
+import { holdsOtherVariables, refuseNewPasswords, toProjectValues, type StoredSecret } from "../delivery/compose/secrets.ts";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
@@ -98,6 +98,7 @@ export async function makePlan(named: Files, session: Following, review?: Review
     ...new Set(request.objects.filter(isUploaded).flatMap((object) => artifactsIn(object).map(({ digest }) => digest))),
   ];
   const compared = await compareProjectSecrets(files, session);
+  if (review === undefined) await refuseNewPasswords(connection.api, compared);
   const values = toProjectValues(compared);
   const offers = compared.filter(
     ({ name, outcome }) => (outcome === "created" || outcome === "changed") && !holdsOtherVariables(name),

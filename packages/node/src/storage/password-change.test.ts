@@ -1,5 +1,8 @@
 /** The change of a database's password, and a release that cannot open it: the real rules, with nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { revertProjectValues } from "@aether/core/internal/delivery/application/project-values";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { commitCommand, plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { DatabaseAssigned, DatabaseFound } from "@aether/core/internal/storage/database/events";
 import { planValues } from "@aether/core/internal/storage/password-change/client-values";
@@ -9,6 +12,7 @@ import { findTarget } from "@aether/core/internal/storage/password-change/target
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
 import { secretController } from "@aether/core/internal/workloads/secret/decide";
+import { SecretAdopted } from "@aether/core/internal/workloads/secret/events";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
@@ -156,6 +160,36 @@ describe("a new password", () => {
     };
     expect(await commit("POSTGRES_PASSWORD")).toContain("aether database password db -");
     expect(await commit("PGPASSWORD")).not.toContain("database password");
+  });
+
+  it("stays through later commits of a project in git, also after a further change that the database has refused", async () => {
+    const shop = await Shop.open();
+    shop.must("SetGitSource", "fleet", { spec: plainSpec });
+    const path = "shop/DB_PASS";
+    shop.apply([SecretAdopted.of(path, { application: "shop" })]);
+    const secrets = [{ path, sealed: seal(key, path, Buffer.from("postgres")), project: "shop" }];
+    const sinceBase = [{ id: `secret/${path}`, isChanged: false }];
+    for (const fault of [null, "no role"]) {
+      await shop.begin(`after ${fault}`.replaceAll(" ", "-"));
+      await shop.answer(fault);
+      const answer = shop.try(...commitCommand(shop.world, `after ${fault}`, {}, { secrets, sinceBase }));
+      expect(JSON.stringify(answer)).not.toContain("database password");
+      expect(shop.read(path)).toBe("after-null");
+    }
+  });
+
+  it("stays in a client's own secret when that client is rolled back", async () => {
+    const shop = await Shop.open();
+    const path = "shop/worker.DB_PASSWORD";
+    shop.apply([SecretAdopted.of(path, { application: "shop" })]);
+    await shop.pass(1_000);
+    await shop.deploy(database() + clients.replace("DB_USER =", 'NEW = "1", DB_USER ='));
+    expect(await shop.begin("second")).toBe("accepted");
+    await shop.answer(null);
+    const worker = shop.world.get(services, "worker") ?? expect.unreachable();
+    const { release } = shop.world.get(deployments, "worker.1")?.row ?? expect.unreachable();
+    const { notes } = revertProjectValues(shop.world, worker, release, []);
+    expect(notes).toEqual([`the secret ${path} keeps its present value, because it was changed apart from a release`]);
   });
 
   it.for([

@@ -93,7 +93,9 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
     const changes = changed("set");
     if (row?.staged?.revision !== changes[0].revision)
       return { sealed: event.sealed, changes, untoldAfter: "", ...offer, ...history };
-    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged, ...offer, ...history, ...project };
+    // What is staged for no release is a database's new password. No rollback and no commit may take that back, so it is not the project's.
+    const ofRelease = row.staged.services.length > 0 && project;
+    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged, ...offer, ...history, ...ofRelease };
   }
   if (event.type === "SecretRemoved") return { sealed: null, changes: changed("removed"), untoldAfter: null, ...reads };
   if (row === undefined) throw new Error(`${event.type} of secret ${event.id}, which does not exist`);
@@ -141,7 +143,7 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
         sealed: row.staged.previous,
         changes: changed("set"),
         untoldAfter: null,
-        revertedWith: row.staged.services,
+        ...(row.staged.services.length > 0 && { revertedWith: row.staged.services }),
         ...history,
         ...project,
       };
