@@ -1,5 +1,11 @@
-import { expect, it } from "vitest";
-import { canOpen, parseVersion } from "./release-check.ts";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PassThrough, Readable } from "node:stream";
+import { expect, it, onTestFinished } from "vitest";
+import type { BesideRequest } from "../../workloads/runtime/beside.ts";
+import { disposeTask, taskOf } from "../../workloads/runtime/testing/task.ts";
+import type { DatabasePorts } from "./ports.ts";
+import { canOpen, checkRelease, parseVersion } from "./release-check.ts";
 
 const mariadb = (version: string): string =>
   `mariadbd  Ver ${version}.6-MariaDB-0+deb12u1 for debian-linux-gnu on x86_64 (Debian 12)`;
@@ -18,4 +24,31 @@ it.for([
   [mysql("8.0"), "mysql", "8.4", false],
 ] as const)("%s, on the data of %s %s: %s", ([answer, engine, version, opens]) => {
   expect(canOpen(parseVersion(answer) ?? expect.unreachable(), { engine, version })).toBe(opens);
+});
+
+/** Resolves with the refusal of a release, or null. Each image answers with its name as its version, and the data is of MySQL 8.4. */
+async function checkImages(present: string, next: string): Promise<string | null> {
+  const volumes = [{ name: "data", path: "/var/lib/mysql", sizeBytes: 0, driver: "folder" }] as const;
+  const task = taskOf({ kind: "container", image: present, volumes });
+  onTestFinished(() => disposeTask(task));
+  const firstPage = Buffer.alloc(12);
+  firstPage.writeUInt32BE(80_403, 8);
+  mkdirSync(task.folder, { recursive: true });
+  writeFileSync(join(task.folder, "mysql.ibd"), firstPage);
+  const openBeside = async ({ service }: BesideRequest) => ({
+    exec: async () => ({
+      stdin: new PassThrough(),
+      stdout: Readable.from([`\n${mysql(service.template.image ?? "")}\n`]),
+      stderr: Readable.from([]),
+    }),
+    close: async () => undefined,
+  });
+  const ports = { launcher: { runs: () => true }, environmentOf: async () => ({}), openBeside } as unknown as DatabasePorts;
+  const mount = { task, name: "data", top: task.folder };
+  return checkRelease(ports, mount, { ...task.template, image: next }, new AbortController().signal).then(() => null, String);
+}
+
+it("refuses no release for what the running one does too", async () => {
+  expect(await checkImages("8.4", "8.0")).toContain("MySQL 8.0 cannot open the data of MySQL 8.4");
+  expect(await checkImages("8.2", "8.3")).toBeNull();
 });

@@ -16,6 +16,17 @@ import { findInside, findServer, listPlaces, type Place } from "./servers.ts";
 
 type Version = Pick<Database, "engine" | "version">;
 
+/** The data folders of a volume, and the one whose server answers. */
+interface Data {
+  readonly places: readonly Place[];
+  readonly running: Place;
+}
+
+interface Misfit {
+  readonly of: "version" | "folder";
+  readonly why: string;
+}
+
 const script = embed(import.meta.url, "./server-version.sh");
 const answerMs = 120_000;
 const titles: Readonly<Record<EngineName, string>> = { postgresql: "PostgreSQL", mariadb: "MariaDB", mysql: "MySQL" };
@@ -29,22 +40,31 @@ export async function checkRelease(ports: DatabasePorts, mount: Mount, template:
   // The volume of a service that makes copies has data folders too. So only the task in which the server answers counts.
   const running = await findServer(ports, places, signal);
   if (running === null) return;
-  const { dataFolder, found } = await askRelease(ports, running, template, signal).catch((error: unknown) => {
-    signal.throwIfAborted();
-    ports.log.warn("release-not-checked", { task: task.id, why: reasonOf(error) });
-    return { dataFolder: "", found: undefined };
-  });
-  if (found === undefined) return;
-  const insideOf = ({ database }: Place) => findInside({ ...mount, task: { ...task, template } }, database.path);
-  const isMoved = found.engine === "postgresql" && template.kind === "container" && dataFolder !== "" && !namesFolder(template);
+  const findMisfitOf = (asked: Template) =>
+    findMisfit(ports, { places, running }, asked, signal).catch((error: unknown) => {
+      signal.throwIfAborted();
+      ports.log.warn("release-not-checked", { task: task.id, why: reasonOf(error) });
+      return null;
+    });
+  const misfit = await findMisfitOf(template);
+  // The running release does open the data. If it seems to have the same misfit, its image chooses programs or folders in a way of its own.
+  if (misfit !== null && misfit.of !== (await findMisfitOf(task.template))?.of) throw new FinalFault(misfit.why);
+}
+
+async function findMisfit(ports: DatabasePorts, { places, running }: Data, template: Template, signal: AbortSignal): Promise<Misfit | null> {
+  const { dataFolder, found } = await askRelease(ports, running, template, signal);
+  if (found === undefined) return null;
+  const { mount } = running;
+  const insideOf = ({ database }: Place) => findInside({ ...mount, task: { ...mount.task, template } }, database.path);
+  const goesByPgdata = found.engine === "postgresql" && template.kind === "container" && dataFolder !== "" && !namesFolder(template);
   // After an upgrade by hand the volume has two data folders, and the release may mean the other one.
-  const meant = isMoved ? places.filter((place) => insideOf(place) === posix.resolve("/", dataFolder)) : places;
-  if (meant.some(({ database }) => canOpen(found, database))) return;
-  if (!canOpen(found, running.database)) throw new FinalFault(explainVersion(found, running.database));
-  throw new FinalFault(
+  const meant = goesByPgdata ? places.filter((place) => insideOf(place) === posix.resolve("/", dataFolder)) : places;
+  if (meant.some(({ database }) => canOpen(found, database))) return null;
+  if (!canOpen(found, running.database)) return { of: "version", why: explainVersion(found, running.database) };
+  const why =
     `the release would start an empty database in ${dataFolder.slice(0, 100)}, and not open the data in ${running.inside}; ` +
-      "mount the volume where it was, or set PGDATA to the data's folder",
-  );
+    "mount the volume where it was, or set PGDATA to the data's folder";
+  return { of: "folder", why };
 }
 
 const describeServer = ({ image, artifact, command, environment, volumes, container }: Template) => ({
