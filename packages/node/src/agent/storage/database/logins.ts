@@ -1,7 +1,7 @@
 /** The users and passwords that a database's variables name. */
-import { text } from "node:stream/consumers";
 import type { Login } from "@aether/core/internal/storage/database/logins";
 import type { Workplace } from "./engine.ts";
+import { readAnswer } from "./program-output.ts";
 
 export async function readUser(place: Workplace, { userVariables, defaultUser = "" }: Login): Promise<string> {
   for (const name of userVariables) {
@@ -18,7 +18,7 @@ export async function readVariable({ environment, exec }: Workplace, name: strin
   const { stdin, stdout, stderr, exited } = await exec(["head", "-c", "1024", "--", file]);
   stdin.end();
   stderr.resume();
-  const [content, code] = await Promise.all([text(stdout), exited]);
+  const [content, code] = await Promise.all([readAnswer(stdout), exited]);
   if (code !== 0) throw new Error(`cannot read the file that ${name}_FILE names`);
   return content.replace(/\n+$/, "");
 }

@@ -3,7 +3,6 @@
  * version, beside the instance and without its data. What cannot be told is let through, and then fails as any release does.
  */
 import { posix } from "node:path";
-import { text } from "node:stream/consumers";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Database, EngineName } from "@aether/core/internal/storage/database/kinds";
@@ -13,6 +12,7 @@ import { FinalFault } from "../../workloads/tasks/loads.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { DatabasePorts, Mount } from "./ports.ts";
 import { findInside, findServer, listPlaces, type Place } from "./servers.ts";
+import { readAnswer } from "./program-output.ts";
 
 type Version = Pick<Database, "engine" | "version">;
 
@@ -94,7 +94,7 @@ async function askRelease(ports: DatabasePorts, { mount: { task }, database }: P
     const { stdin, stdout, stderr } = await beside.exec(command);
     stdin.end();
     stderr.resume();
-    const [dataFolder = "", answer = ""] = (await text(stdout.take(16))).split("\n");
+    const [dataFolder = "", answer = ""] = (await readAnswer(stdout)).split("\n");
     inTime.throwIfAborted();
     return { dataFolder, found: parseVersion(answer) };
   } finally {

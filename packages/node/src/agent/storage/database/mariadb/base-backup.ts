@@ -2,13 +2,13 @@
  * Streams a base backup. mariadb-backup waits whenever its output is not read, and at its end it holds locks against the server's writers. So
  * the agent then takes the rest into memory, and ends the program if even that does not suffice: a dead repository must stop no database.
  */
-import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Execution } from "../../../workloads/runtime/runtime.ts";
 import type { BackupTarget, Server } from "../engine.ts";
 import { awaitEnd } from "../await-end.ts";
+import { linesOf } from "../program-output.ts";
 import { explainFailure, startClient } from "./programs.ts";
 
 export const streamName = "mariadb-backup.mbstream";
@@ -74,7 +74,7 @@ async function append(server: Server, execution: Execution, stream: Readable): P
 function watchLocks(stderr: Readable): () => boolean {
   let namesStages = false;
   let holdsLocks = false;
-  createInterface({ input: stderr }).on("line", (line) => {
+  linesOf(stderr).on("line", (line) => {
     namesStages ||= line.includes("BACKUP STAGE START");
     holdsLocks ||= line.includes(namesStages ? "BACKUP STAGE FLUSH" : "Acquiring BACKUP LOCKS");
   });

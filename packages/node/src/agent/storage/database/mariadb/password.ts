@@ -1,11 +1,11 @@
 /** Sets passwords in MariaDB and MySQL: as root, or as the user itself, because an image may have given root a random password. */
 import { hash } from "node:crypto";
-import { text } from "node:stream/consumers";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { listLogins, type Login } from "@aether/core/internal/storage/database/logins";
 import type { Server } from "../engine.ts";
 import { readUser, readVariable } from "../logins.ts";
 import { awaitEnd } from "../await-end.ts";
+import { readAnswer } from "../program-output.ts";
 import { findOption, listFileOptions, listServerOptions } from "./programs.ts";
 
 type Run = (sql: string) => Promise<string>;
@@ -68,7 +68,7 @@ function logIn(server: Server, user: string, login: Login | undefined): Run {
     // The mode decides what a backslash means in a text.
     execution.stdin.end(`${password.replace(/\n.*/s, "")}\nSET sql_mode = '';\n${sql}\n`);
     const [answer, { code, complaints }] = await Promise.all([
-      text(execution.stdout.take(64)),
+      readAnswer(execution.stdout),
       awaitEnd(execution, server.signal),
     ]);
     if (code !== 0) throw new (refusals[code] ?? Error)(complaints.trim() || "the server does not answer");

@@ -1,7 +1,6 @@
 /** Turns a base backup into a data folder: mariadb-backup brings the tables to the backup's moment, and the server then applies the log. */
 import { constants, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -9,6 +8,7 @@ import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds"
 import type { Engine, Stage } from "../engine.ts";
 import { readBytes, withFile } from "../folder-files.ts";
 import { awaitEnd } from "../await-end.ts";
+import { linesOf } from "../program-output.ts";
 import { streamName } from "./base-backup.ts";
 import { followWithoutGap, headOf, listSiblings, numberOf, parsePosition, type LogPosition } from "./log-files.ts";
 import { explainFailure, listFileOptions, listServerOptions, readOutput } from "./programs.ts";
@@ -92,7 +92,7 @@ async function applyLog(stage: Stage, logFolder: string, parts: readonly Part[])
   const execution = await stage.exec(["sh", "-c", replayScript, "sh", ...words]);
   execution.stdin.end(writeReplaySql(parts[0]?.from ?? 0, parts.at(-1)?.gtid ?? ""));
   stage.reportStep("replaying the binary log");
-  createInterface({ input: execution.stdout }).on("line", (line) => {
+  linesOf(execution.stdout).on("line", (line) => {
     const [, file, offset] = /^(\d+) (\d+)$/.exec(line) ?? [];
     if (file !== undefined) stage.reportStep(`replaying the binary log: ${percentOf(parts, Number(file) - 1, Number(offset))} %`);
   });

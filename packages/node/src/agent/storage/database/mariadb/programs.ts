@@ -4,6 +4,7 @@ import { plainLines } from "@aether/system/internal/start-program";
 import type { Execution } from "../../../workloads/runtime/runtime.ts";
 import type { Server, Workplace } from "../engine.ts";
 import { awaitEnd, type Ended } from "../await-end.ts";
+import { readAnswer } from "../program-output.ts";
 
 /** The server runs, but its programs cannot work with it until somebody acts. The message has the remedy. */
 export class Obstacle extends Error {}
@@ -11,7 +12,6 @@ export class Obstacle extends Error {}
 const clientScript = embed(import.meta.url, "./client.sh");
 const noProgramCode = 69;
 const noLoginCode = 77;
-const answerCharsMax = 2 ** 20;
 const serverProgram = /(?:^|[\s/])(?:mariadbd|mysqld)(?:[-_]safe)?(?=\s|$)/;
 
 /** The options that the service's command gives the server. Of a line for a shell, only those count that the shell leaves as they are. */
@@ -53,12 +53,7 @@ export async function runSql(server: Server, sql: string): Promise<readonly (rea
 
 /** It rejects unless the program ends with 0. */
 export async function readOutput(place: Workplace, execution: Execution): Promise<string> {
-  const readBeginning = async (): Promise<string> => {
-    let kept = "";
-    for await (const chunk of execution.stdout.setEncoding("utf8")) if (kept.length < answerCharsMax) kept += String(chunk);
-    return kept;
-  };
-  const [output, ended] = await Promise.all([readBeginning(), awaitEnd(execution, place.signal)]);
+  const [output, ended] = await Promise.all([readAnswer(execution.stdout), awaitEnd(execution, place.signal)]);
   if (ended.code !== 0) throw explainFailure(place, ended);
   return output;
 }

@@ -1,7 +1,7 @@
 /** Starts restored data, and reads every row of every database. That also verifies the pages' checksums, where the data has them. */
-import { text } from "node:stream/consumers";
 import type { Engine, Stage } from "../engine.ts";
 import { awaitEnd } from "../await-end.ts";
+import { readAnswer } from "../program-output.ts";
 import { explainEnd, startProgram } from "./programs.ts";
 import { startSingleUser } from "./single-user.ts";
 
@@ -26,7 +26,7 @@ export const drill: NonNullable<Engine["drill"]> = {
 
 async function query(stage: Stage, database: string, sql: string): Promise<string> {
   const execution = await startSingleUser(stage, database, sql);
-  const [answer, ended] = await Promise.all([text(execution.stdout), awaitEnd(execution, stage.signal)]);
+  const [answer, ended] = await Promise.all([readAnswer(execution.stdout), awaitEnd(execution, stage.signal)]);
   if (ended.code !== 0) throw new Error(`PostgreSQL cannot read the database ${database}: ${explainEnd(ended)}`);
   return answer;
 }

@@ -6,13 +6,13 @@
  */
 import { appendFile, open, readdir, symlink, truncate, unlink } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
 import { ifErrno, setAccess, type OpenFolder } from "../../../workloads/runtime/container/filling/open-folder.ts";
 import type { Engine, FetchedLog, Stage } from "../engine.ts";
 import { backupEndFile } from "./base-backup.ts";
 import { pathOf, readText, withFile, withFolder } from "../folder-files.ts";
 import { awaitEnd } from "../await-end.ts";
+import { linesOf } from "../program-output.ts";
 import { explainEnd } from "./programs.ts";
 import { startSingleUser } from "./single-user.ts";
 import { logSlot } from "./slot.ts";
@@ -117,7 +117,7 @@ async function replay(stage: Stage, log: Log, target: readonly string[]): Promis
   const execution = await startSingleUser(stage, "template1", createSlotSql, listReplaySettings(log, target));
   execution.stdout.resume();
   const numbers = new Map(log.segments.map((name, at) => [name, at + 1]));
-  createInterface({ input: execution.stderr }).on("line", (line) => {
+  linesOf(execution.stderr).on("line", (line) => {
     if (numbers.has(line))
       stage.reportStep(`replaying the database's log: ${Math.floor((10 * (numbers.get(line) ?? 0)) / numbers.size) * 10}%`);
   });

@@ -1,11 +1,11 @@
 /** A physical standby of PostgreSQL: its first copy, its server, and its promotion (docs/internals/storage/standby.md). */
 import { basename, dirname } from "node:path";
-import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunningStandby, StandbyEngine, StandbySite } from "../standby-engine.ts";
 import { findServerProcess } from "../server-process.ts";
 import { readText } from "../folder-files.ts";
 import { awaitEnd } from "../await-end.ts";
+import { readAnswer } from "../program-output.ts";
 import { explainEnd, startProgram } from "./programs.ts";
 import { runSql, sqlText } from "./psql.ts";
 import { logSlot } from "./slot.ts";
@@ -146,7 +146,7 @@ async function start(site: StandbySite, primary: Primary | undefined): Promise<R
 
 async function readLimits(site: StandbySite, commandLine: string): Promise<Readonly<Record<string, string>>> {
   const execution = await startBeside(site, commandLine, ["env", "LC_ALL=C", "pg_controldata", site.folder.inside]);
-  const [output, end] = await Promise.all([text(execution.stdout), awaitEnd(execution, site.signal)]);
+  const [output, end] = await Promise.all([readAnswer(execution.stdout), awaitEnd(execution, site.signal)]);
   if (end.code !== 0) throw new Error(`its data cannot be read: ${explainEnd(end)}`);
   const valueOf = (label: string): string => new RegExp(String.raw`^${label} setting: +(\d+)$`, "m").exec(output)?.[1] ?? "";
   return Object.fromEntries(Object.entries(limits).map(([label, name]) => [name, valueOf(label)]));

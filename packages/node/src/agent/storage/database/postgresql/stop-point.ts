@@ -4,9 +4,9 @@
  * `recovery_target_time` would not do. It fails if no later commit exists, and it stops only before the next commit, so it would replay a
  * DROP DATABASE, which removes the files first.
  */
-import { createInterface } from "node:readline";
 import type { Stage } from "../engine.ts";
 import { awaitEnd } from "../await-end.ts";
+import { linesOf } from "../program-output.ts";
 import { explainEnd, startProgram } from "./programs.ts";
 import { formatLsn, parseLsn, segmentStart, walFolder, type Stretch } from "./wal.ts";
 
@@ -48,7 +48,7 @@ async function scanCommits(stage: Stage, { timeline, from, to }: Stretch, at: nu
   let last: number | undefined;
   let isPast = false;
   let isWhole = false;
-  for await (const line of createInterface({ input: execution.stdout })) {
+  for await (const line of linesOf(execution.stdout)) {
     isWhole = line === "whole";
     const [, lsn, time = ""] = recordPattern.exec(line) ?? [];
     if (lsn === undefined || isPast) continue;
