@@ -8,7 +8,11 @@ import { volumeIdOf } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import type { PlacementRow } from "./state.ts";
 
-export function chooseBinaryLog(world: World, { workload, slot }: PlacementRow, template: Template): { readonly binaryLog?: "on" | "off" } {
+export function chooseBinaryLog(
+  world: World,
+  { workload, slot }: PlacementRow,
+  template: Template,
+): { readonly binaryLog?: "on" | "off" } {
   if (template.kind === "vm" || template.volumes.length === 0) return {};
   // A wrong guess costs nothing: no other program reads MariaDB's options.
   const runsServer = [...template.command, ...(template.container?.args ?? [])].some((word) =>

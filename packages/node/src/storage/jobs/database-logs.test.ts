@@ -136,7 +136,8 @@ describe("a database", () => {
 
   it("of MariaDB starts with its binary log, also before it has data, while a policy asks for that", async () => {
     const cluster = await Cluster.open(applicationOf("shop").replace('["run"]', '["mariadbd"]'));
-    const binaryLog = () => [...cluster.world.all(placements)].map(({ row }) => renderAssignment(cluster.world, row)?.binaryLog).join("");
+    const binaryLog = () =>
+      [...cluster.world.all(placements)].map(({ row }) => renderAssignment(cluster.world, row)?.binaryLog).join("");
     expect(binaryLog()).toBe("");
     cluster.receipt("a1", "ReportDatabase", id, { isGone: true });
     await cluster.pass();

@@ -9,6 +9,7 @@ it("an answer has a limit", async () => {
 });
 
 it("a line has a limit, and the next ones are whole", async () => {
-  const lines = await Array.fromAsync(linesOf(Readable.from([...flood(), "\nsec", "ond\nthird"])));
+  const lines: string[] = [];
+  for await (const line of linesOf(Readable.from([...flood(), "\nsec", "ond\nthird"]))) lines.push(line);
   expect([lines[0]?.length, ...lines.slice(1)]).toEqual([2 ** 16, "second", "third"]);
 });

@@ -26,10 +26,10 @@ it.for([
   expect(canOpen(parseVersion(answer) ?? expect.unreachable(), { engine, version })).toBe(opens);
 });
 
-/** Resolves with the refusal of a release, or null. Each image answers with its name as its version, and the data is of MySQL 8.4. */
-async function checkImages(present: string, next: string): Promise<string | null> {
+/** Resolves with the refusal of a release, or null. Each release has its version as its command, and the data is of MySQL 8.4. */
+async function check(present: string, next: string): Promise<string | null> {
   const volumes = [{ name: "data", path: "/var/lib/mysql", sizeBytes: 0, driver: "folder" }] as const;
-  const task = taskOf({ kind: "container", image: present, volumes });
+  const task = taskOf({ kind: "container", command: [present], volumes });
   onTestFinished(() => disposeTask(task));
   const firstPage = Buffer.alloc(12);
   firstPage.writeUInt32BE(80_403, 8);
@@ -38,17 +38,17 @@ async function checkImages(present: string, next: string): Promise<string | null
   const openBeside = async ({ service }: BesideRequest) => ({
     exec: async () => ({
       stdin: new PassThrough(),
-      stdout: Readable.from([`\n${mysql(service.template.image ?? "")}\n`]),
+      stdout: Readable.from([`\n${mysql(service.template.command[0] ?? "")}\n`]),
       stderr: Readable.from([]),
     }),
     close: async () => undefined,
   });
   const ports = { launcher: { runs: () => true }, environmentOf: async () => ({}), openBeside } as unknown as DatabasePorts;
   const mount = { task, name: "data", top: task.folder };
-  return checkRelease(ports, mount, { ...task.template, image: next }, new AbortController().signal).then(() => null, String);
+  return checkRelease(ports, mount, { ...task.template, command: [next] }, new AbortController().signal).then(() => null, String);
 }
 
 it("refuses no release for what the running one does too", async () => {
-  expect(await checkImages("8.4", "8.0")).toContain("MySQL 8.0 cannot open the data of MySQL 8.4");
-  expect(await checkImages("8.2", "8.3")).toBeNull();
+  expect(await check("8.4", "8.0")).toContain("MySQL 8.0 cannot open the data of MySQL 8.4");
+  expect(await check("8.2", "8.3")).toBeNull();
 });

@@ -51,12 +51,18 @@ export async function checkRelease(ports: DatabasePorts, mount: Mount, template:
   if (misfit !== null && misfit.of !== (await findMisfitOf(task.template))?.of) throw new FinalFault(misfit.why);
 }
 
-async function findMisfit(ports: DatabasePorts, { places, running }: Data, template: Template, signal: AbortSignal): Promise<Misfit | null> {
+async function findMisfit(
+  ports: DatabasePorts,
+  { places, running }: Data,
+  template: Template,
+  signal: AbortSignal,
+): Promise<Misfit | null> {
   const { dataFolder, found } = await askRelease(ports, running, template, signal);
   if (found === undefined) return null;
   const { mount } = running;
   const insideOf = ({ database }: Place) => findInside({ ...mount, task: { ...mount.task, template } }, database.path);
-  const goesByPgdata = found.engine === "postgresql" && template.kind === "container" && dataFolder !== "" && !namesFolder(template);
+  const goesByPgdata =
+    found.engine === "postgresql" && template.kind === "container" && dataFolder !== "" && !namesFolder(template);
   // After an upgrade by hand the volume has two data folders, and the release may mean the other one.
   const meant = goesByPgdata ? places.filter((place) => insideOf(place) === posix.resolve("/", dataFolder)) : places;
   if (meant.some(({ database }) => canOpen(found, database))) return null;

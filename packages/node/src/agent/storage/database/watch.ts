@@ -162,7 +162,8 @@ export class DatabaseWatch {
     try {
       await this.#copyLog(found, copy, purpose, signal);
     } finally {
-      if (boundLog) await useServer(this.#ports, found, signal, async (server) => boundLog(server, await this.#chooseBound(found)));
+      if (boundLog)
+        await useServer(this.#ports, found, signal, async (server) => boundLog(server, await this.#chooseBound(found)));
     }
   }
 

@@ -67,10 +67,7 @@ function logIn(server: Server, user: string, login: Login | undefined): Run {
     const execution = await server.exec(["sh", "-c", loginScript, "sh", ...words]);
     // The mode decides what a backslash means in a text.
     execution.stdin.end(`${password.replace(/\n.*/s, "")}\nSET sql_mode = '';\n${sql}\n`);
-    const [answer, { code, complaints }] = await Promise.all([
-      readAnswer(execution.stdout),
-      awaitEnd(execution, server.signal),
-    ]);
+    const [answer, { code, complaints }] = await Promise.all([readAnswer(execution.stdout), awaitEnd(execution, server.signal)]);
     if (code !== 0) throw new (refusals[code] ?? Error)(complaints.trim() || "the server does not answer");
     return answer;
   };

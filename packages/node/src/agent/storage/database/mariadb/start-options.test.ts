@@ -22,7 +22,12 @@ describe("the options of MariaDB's start", () => {
   it("turn the log on, unless the service's command or files speak of it", async () => {
     for (const silent of [{}, withFile("# log_bin = old\nlog_bin_trust_function_creators = 1")])
       expect(await readOptions(silent)).toContain("log.cnf");
-    for (const own of [{ command: ["--log-bin"] }, withFile("[mysqld]\nlog_bin = mine"), withFile("skip-log-bin"), withFile("log-basename = a")])
+    for (const own of [
+      { command: ["--log-bin"] },
+      withFile("[mysqld]\nlog_bin = mine"),
+      withFile("skip-log-bin"),
+      withFile("log-basename = a"),
+    ])
       expect(await readOptions(own)).toMatch(/^(?![^]*log\.cnf)[^]*account\.sql/);
   });
 

@@ -82,7 +82,7 @@ async function needsLogToRecover(task: Task): Promise<boolean> {
   for (const { top } of [...listMounts([task]).values()].flat()) {
     for (const path of (await listDataFolders(top).catch(ifUnreachable)) ?? []) {
       const steps = path === "" ? [] : path.split("/");
-      if (await withFolder(top, steps, (folder) => hasCrashedWithLog(folder.at("."))).catch(ifUnreachable)) return true;
+      if (await withFolder(top, steps, (folder) => hasCrashedWithLog(String(folder.at(".")))).catch(ifUnreachable)) return true;
     }
   }
   return false;
