@@ -31,6 +31,7 @@ class Member {
   unfilled: readonly string[] = [];
   job: object = job;
   sets: readonly object[] = [set];
+  timePlan: object | undefined;
   keptOfWal = kept;
   deadNode: string | undefined;
   lastBody: object = {};
@@ -70,7 +71,15 @@ class Member {
     const restorePlan = { replaces: "1 MiB", whyNotKept: null, staysOn: this.deadNode };
     const volumes = parts.map((part) => ({ ...part, restorePlan }));
     if (path.startsWith("/v1/applications/"))
-      return { volumes, unfilled: this.unfilled, leftOut: [], backups: this.sets, obstacle: null };
+      return {
+        volumes,
+        unfilled: this.unfilled,
+        leftOut: [],
+        backups: this.sets,
+        obstacle: null,
+        undo: null,
+        timePlan: this.timePlan,
+      };
     if (path.startsWith("/v1/vm-backups/")) return { disks: disks.map((volume) => ({ volume })) };
     if (path.startsWith("/v1/workloads/")) return this.#readWorkload();
     const name = path.includes("wal") ? this.keptOfWal : kept;
@@ -199,9 +208,60 @@ it.for([
   });
 });
 
-it.each(["--now", "--dry-run", "--snapshot a --mask true", "--lifetime 1d"])(
+it.each(["--now", "--dry-run --internet", "--snapshot a --mask true", "--lifetime 1d"])(
   "an application is not replaced by a restore with %s, which is for a copy",
   async (flags) => {
     await expect(restoreApplication(new Member().open(`app restore shop --yes ${flags}`))).rejects.toThrow("only for a copy");
   },
 );
+
+describe("the restore of an application", () => {
+  const gap = { kind: "gap", at: 20_000, volume: "db.0.data", before: 9_000, after: 25_000 };
+  const restoreAt = (member: Member, at: string) => restoreApplication(member.open(`app restore shop --yes --detach --at ${at}`));
+
+  it("to a time in a gap takes the last second before it, and says so", async () => {
+    const member = new Member();
+    member.timePlan = { ...gap, instead: { kind: "replay", at: 9_000, volumes: [] } };
+    await restoreAt(member, "1970-01-01T00:00:20");
+    expect(member.lastBody).toMatchObject({ at: 9_000 });
+    expect(member.printed).toMatch(/has a gap at .*\nso the restore goes to 1970-01-01 00:00:09 UTC/);
+  });
+
+  it.each([
+    ["1970-01-01T00:00:20", true],
+    ["1970-01-01T00:00:20Z", false],
+  ])("to %s, before all backups, names that cause alone", async (at, remindsOfUtc) => {
+    const member = new Member();
+    member.sets = [{ ...set, at: 24_000 }];
+    member.timePlan = { ...gap, before: null };
+    const failure = await restoreAt(member, at).catch((error) => error);
+    expect(failure.message).toContain("does not reach back");
+    expect(failure.hint.includes("without a zone is UTC")).toBe(remindsOfUtc);
+    expect(member.printed).not.toContain("is taken");
+  });
+
+  it("with --dry-run prints the plan, and requests nothing", async () => {
+    const member = new Member();
+    await restoreApplication(member.open("app restore shop --yes --dry-run"));
+    expect(member.printed).toMatch(/the present data of db.0.data[^]*this replaces the data of 2 volumes/);
+    expect(member.requests).toEqual([]);
+  });
+
+  it("blames no dump if the last backup would undo a restore", async () => {
+    const member = new Member();
+    member.sets = [{ ...set, replaced: ["db.0.data"] }];
+    await expect(restoreApplication(member.open("app restore shop --yes"))).rejects.toThrow(
+      /undo a restore that was made since$/,
+    );
+  });
+
+  it("cannot be undone before there was one", async () => {
+    await expect(restoreApplication(new Member().open("app restore shop --undo"))).rejects.toThrow("no restore to undo");
+  });
+});
+
+it("only --forget-missing lets a list forget the backups of a missing repository", async () => {
+  const member = new Member();
+  await bind(volumeKind, "listBackups")(member.open("volume backup list db.0.data --forget-missing"));
+  expect(member.lastBody).toEqual({ task: { kind: "list", from: "db.0.data", forgetsMissing: true } });
+});

@@ -1,16 +1,15 @@
 /** The backup that `--backup` and `--at` mean. Without them it is the newest whole one. */
 import { explainNoNewest, findWhole } from "@aether/core/internal/storage/backup/newest";
-import { explainGap } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
 import type { ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import { hintAtFormerName } from "@aether/core/internal/storage/backup/sets/plan-text";
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import { noBackup, parseSecond, parseSelector } from "../../storage/backup/choose.ts";
+import { noBackup, parseSecond, parseSelector, takeReplay } from "../../storage/backup/choose.ts";
 import { newerForeignText } from "../../storage/backup/text.ts";
 import { readSets, refreshSets, refreshUnfilled, type Target } from "./target.ts";
 
-/** The restore to the time of `--at`, if all databases can return to it. Otherwise a backup is to be chosen. */
+/** The restore to the time of `--at`, or to the last second before its gap. Otherwise a backup is to be chosen. */
 export async function chooseReplay(target: Target): Promise<ReplayPlan | undefined> {
   const at = parseSecond(target);
   if (at === undefined) return undefined;
@@ -20,9 +19,7 @@ export async function chooseReplay(target: Target): Promise<ReplayPlan | undefin
   if (mayHaveMore) await refreshSets(target, sets);
   else await refreshUnfilled(target, sets);
   sets = await readSets(target, at);
-  if (sets.timePlan?.kind !== "gap") return sets.timePlan;
-  target.shell.err(`warning: ${explainGap(sets.timePlan)}\nso the newest whole backup up to that time is taken\n`);
-  return undefined;
+  return takeReplay(target, sets.timePlan, findWhole(sets.backups, undefined, parseSelector(target).until) !== undefined);
 }
 
 export async function chooseSet(target: Target, sets: SetsShown): Promise<SetShown> {
@@ -40,7 +37,7 @@ export async function chooseSet(target: Target, sets: SetsShown): Promise<SetSho
       throw new Failure(
         exit.rejected,
         explainNoNewest(name),
-        `to take the last all the same, add --backup ${last.id}`,
+        `name a time with --at, or take the last all the same with --backup ${last.id}; for a new one: aether app backup create ${name}`,
         "conflict",
       );
     const hint = `see what the retention rules have kept: aether app backup list ${name}; ${printable(hintAtFormerName(name, known, until))}`;

@@ -60,6 +60,7 @@ export const backupCommands = defineBackupCommands({
       flags: [
         { name: "accept-partial", kind: "switch", about: "start the instances after a restore failed part-way" },
         ...copyFlags,
+        { name: "dry-run", kind: "switch", about: "show the plan, and change nothing" },
       ],
     },
   },

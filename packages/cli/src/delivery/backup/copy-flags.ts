@@ -10,5 +10,4 @@ export const copyFlags: readonly Flag[] = [
   texts("mask-with", "SERVICE", "runs while the mask does, such as the database"),
   { name: "internet", kind: "switch", about: "let the copy reach the outside" },
   duration("lifetime", "then the copy is DELETED (default 7d)"),
-  { name: "dry-run", kind: "switch", about: "show the copy's plan, and change nothing" },
 ];

@@ -45,7 +45,7 @@ export const applicationKind: SubjectKind<Target> = {
   planUndo,
   // Each flag of a copy leads there, because without `--as` the command would otherwise replace the original's data.
   otherRestores: { "accept-partial": acceptPartial, ...Object.fromEntries(copyFlags.map(({ name }) => [name, restoreAsCopy])) },
-  flagsWithSnapshot: copyFlags.map(({ name }) => name),
+  flagsWithSnapshot: [...copyFlags.map(({ name }) => name), "dry-run"],
 };
 export const runVerb = bindVerbs(applicationKind);
 

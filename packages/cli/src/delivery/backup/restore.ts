@@ -91,7 +91,7 @@ export async function planUndo(target: Target): Promise<Restore> {
   if (undo === null)
     throw new Failure(
       exit.notFound,
-      `not all volumes of ${target.name} have the data that a restore has replaced; that is kept for a day, or is on a node that must return first`,
+      `${target.name} has no restore to undo: the data that one replaces is kept for a day, and its nodes must answer`,
       `for its backups: aether app backup list ${target.name}`,
     );
   refuseBy(sets.obstacle);

@@ -71,8 +71,9 @@ export async function requestJobs(api: Api, tasks: readonly { readonly volume: s
 }
 
 /** Has a node list the backups in the repository itself, by a job, instead of taking them from the cluster's catalog. */
-export async function listBackups(session: Session, volume: string, from: string): Promise<Outcome> {
-  return requireSuccess(await followJob(session, await requestJob(session.api, volume, { kind: "list", from }), 120_000)).outcome;
+export async function listBackups(session: Session, volume: string, from: string, forgetsMissing = false): Promise<Outcome> {
+  const job = await requestJob(session.api, volume, { kind: "list", from, ...(forgetsMissing && { forgetsMissing }) });
+  return requireSuccess(await followJob(session, job, 120_000)).outcome;
 }
 
 export async function requestJob(api: Api, volume: string, task: JobTask, consent: LossConsent = {}): Promise<string> {

@@ -1,5 +1,7 @@
 /** The backup or the snapshot that a command means. Without `--backup` and `--at`, the backup is the newest. */
 import { explainNoNewest, findNewest } from "@aether/core/internal/storage/backup/newest";
+import { explainGap, formatGap } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
+import type { ReplayPlan, TimePlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import type { Backup, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { parseMoment } from "../../base/terminal/moment.ts";
@@ -55,6 +57,23 @@ export function parseSecond(subject: Subject): number | undefined {
   return Math.max(0, parseMoment(subject.call.text("at") ?? "", Date.now(), "start") ?? 0);
 }
 
+/** The replay that the plan offers. Without one, a backup is to be chosen. `hasBackup`: there is one up to the time of `--at`. */
+export function takeReplay(
+  { call, shell, noun, name }: Subject,
+  plan: TimePlan | undefined,
+  hasBackup: boolean,
+): ReplayPlan | undefined {
+  if (plan?.kind !== "gap") return plan;
+  const lacksZone = /^\d{4}-[\d-]+([ T][\d:.]+)?$/.test(call.text("at")?.trim() ?? "");
+  const zoneAdvice = lacksZone && plan.before === null ? "a time without a zone is UTC; add yours, such as +01:00" : undefined;
+  if (plan.instead === undefined && !hasBackup) {
+    const hint = zoneAdvice ?? `choose a later time; see: aether ${noun} backup list ${name}`;
+    throw new Failure(exit.notFound, `no backup is that old, and ${explainGap(plan)}`, hint);
+  }
+  shell.err(formatGap(plan) + (zoneAdvice === undefined ? "" : `note: ${zoneAdvice}\n`));
+  return plan.instead;
+}
+
 export function parseBackupId({ call, noun, name }: Subject): string | undefined {
   const named = call.text("backup")?.toLowerCase();
   if (named === undefined || /^[0-9a-f]{8,64}$/.test(named)) return named;
@@ -89,7 +108,7 @@ export function pickBackup(
   if (until !== Infinity) return backups.findLast(({ at, isIncomplete }) => at <= until && isIncomplete !== true);
   const newest = findNewest(backups);
   if (newest !== undefined || backups.length === 0) return newest;
-  throw new Failure(exit.rejected, explainNoNewest(owner), `name one with --backup; see: ${listCommand}`, "conflict");
+  throw new Failure(exit.rejected, explainNoNewest(owner, backups), `name one with --backup; see: ${listCommand}`, "conflict");
 }
 
 /** `what` is such as "whole backup of shop". */

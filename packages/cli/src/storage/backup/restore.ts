@@ -7,6 +7,7 @@ import type { Flag, Invocation } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
 import { checkedSnapshot } from "./api.ts";
 import { prepareWait } from "./await-users.ts";
 import { generalFlags } from "./command-table.ts";
@@ -19,7 +20,7 @@ import { carryOut } from "./work.ts";
  * stay as it is.
  */
 const flagsOfSources = {
-  undo: generalFlags,
+  undo: [...generalFlags, "dry-run"],
   "accept-partial": generalFlags,
   snapshot: [...generalFlags, "keep-definition"],
   aside: generalFlags,
@@ -50,6 +51,8 @@ export async function replaceData(
   { volumes, undoNeeds = volumes, plan, question, request }: Restore,
 ): Promise<void> {
   const { call, shell } = subject;
+  if (listGivenFlags(call).includes("dry-run"))
+    return printResult(call, shell, { volumes, plan }, `${plan}${question}\nnothing is changed`);
   shell.err(plan);
   await confirmByName(shell, question, subject.confirmation, call.switched("yes"));
   const awaitUsers = await prepareWait(subject, volumes);

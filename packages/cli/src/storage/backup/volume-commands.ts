@@ -27,7 +27,7 @@ const verbs = defineBackupCommands({
         { line: "aether volume backup list db.0.data", about: "" },
         { line: "aether volume backup list db.0.data --refresh", about: "also those that another cluster has made" },
       ],
-      flags: [from],
+      flags: [from, { name: "forget-missing", kind: "switch", about: "if the repository is gone, forget its backups" }],
     },
     showBackup: {
       summary: "Show the files in a backup",

@@ -1,6 +1,6 @@
 /** The restores of one volume. */
 import { secondText } from "@aether/core/internal/kernel/text/day-text";
-import { explainGap, formatLogsAfterBackup } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
+import { formatLogsAfterBackup } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
 import { isLost } from "@aether/core/internal/storage/backup/restore-consent";
 import { beforeRenameHint } from "@aether/core/internal/storage/backup/sets/plan-text";
 import { pathsMax } from "@aether/core/internal/storage/job/limits";
@@ -13,7 +13,16 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { checkedVolume, listBackups, readCatalog, requestJob } from "./api.ts";
-import { findBackup, noBackup, parseSecond, parseSelector, pickBackup, requireSnapshot, type BackupChoice } from "./choose.ts";
+import {
+  findBackup,
+  noBackup,
+  parseSecond,
+  parseSelector,
+  pickBackup,
+  requireSnapshot,
+  takeReplay,
+  type BackupChoice,
+} from "./choose.ts";
 import { downloadPaths } from "./download.ts";
 import { readPlan, requireUndo } from "./plan.ts";
 import { replaceData } from "./restore.ts";
@@ -56,7 +65,7 @@ export async function planRestore(volume: Subject): Promise<Restore> {
 
 /** The restore to the time of `--at`, if the volume has a database that can return to it. */
 async function chooseReplay(subject: Subject) {
-  const { api, call, shell, name } = subject;
+  const { api, call, name } = subject;
   const at = parseSecond(subject);
   if (at === undefined) return undefined;
   const from = checkedVolume(call.text("from-volume") ?? name);
@@ -67,10 +76,11 @@ async function chooseReplay(subject: Subject) {
     await listBackups(subject, from, from);
     catalog = await readCatalog(api, from, at);
   }
-  const { timePlan } = catalog;
-  if (timePlan?.kind === "gap") shell.err(`warning: ${explainGap(timePlan)}\nso the newest backup up to that time is taken\n`);
-  const task = timePlan?.kind === "replay" ? timePlan.volumes[0]?.task : undefined;
-  return timePlan !== undefined && task?.kind === "restore" ? { task, at: timePlan.at } : undefined;
+  const { until } = parseSelector(subject);
+  const hasBackup = catalog.backups.some((backup) => backup.at <= until);
+  const replay = takeReplay(subject, catalog.timePlan, hasBackup);
+  const task = replay?.volumes[0]?.task;
+  return replay !== undefined && task?.kind === "restore" ? { task, at: replay.at } : undefined;
 }
 
 export async function planRevert(volume: Subject, name: string): Promise<Restore> {

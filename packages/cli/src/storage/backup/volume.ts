@@ -49,7 +49,9 @@ function backUp(volume: Subject): Promise<Work> {
 async function listBackups(volume: Subject): Promise<Listing> {
   const { api, call, name } = volume;
   const from = checkedVolume(call.text("from-volume") ?? name);
-  const listed = from !== name || call.switched("refresh") ? await readRepository(volume, name, from) : undefined;
+  const forgets = call.switched("forget-missing");
+  const listed =
+    from !== name || forgets || call.switched("refresh") ? await readRepository(volume, name, from, forgets) : undefined;
   const catalog = await readCatalog(api, name);
   const { backups = [], snapshots, setAside = [] } = from === name ? catalog : { backups: listed?.backups, snapshots: [] };
   const { others = [], foreign = [] } = listed ?? {};

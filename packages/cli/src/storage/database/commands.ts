@@ -17,8 +17,11 @@ export const databaseCommands: readonly CommandSpec[] = [
   {
     path: ["database", "show"],
     summary: "Show a database, the copy of its log and the times it can return to",
-    examples: [{ line: "aether database show db.0.data", about: "by the volume that has it" }],
-    args: [volumeArgument],
+    examples: [
+      { line: "aether database show shop/db", about: "by its service" },
+      { line: "aether database show db.0.data", about: "by the volume that has it" },
+    ],
+    args: [{ ...volumeArgument, about: "its volume, or its service", names: [{ kinds: ["volume", "workload"] }] }],
     flags: [],
     outputs: tableAndJson,
     load: () => import("./show.ts"),

@@ -1,4 +1,5 @@
 import type { DatabaseShown } from "@aether/core/internal/storage/database/shapes";
+import { roundToSeconds } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 import { allItems } from "../../base/context/list-items.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
@@ -16,7 +17,7 @@ const columns = (rows: readonly DatabaseShown[]): readonly Column<DatabaseShown>
   { title: "ENGINE", cell: engineText },
   { title: "NODE", cell: ({ node }) => node },
   { title: "LOG", cell: logWord },
-  { title: "RESTORABLE FROM", cell: ({ spans: [oldest] }) => (oldest === undefined ? "-" : momentText(oldest.from)) },
+  { title: "RESTORABLE FROM", cell: ({ spans }) => roundToSeconds(spans).map(({ from }) => momentText(from))[0] ?? "-" },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
 ];
 

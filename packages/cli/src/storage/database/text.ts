@@ -2,6 +2,7 @@
 import { durationText } from "@aether/core/internal/config/backup-settings";
 import { canBeCopied, type EngineName } from "@aether/core/internal/storage/database/kinds";
 import type { DatabaseShown } from "@aether/core/internal/storage/database/shapes";
+import { roundToSeconds } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
 import { momentText } from "../../base/terminal/moment.ts";
 
 const titles: Readonly<Record<EngineName, string>> = { postgresql: "PostgreSQL", mariadb: "MariaDB", mysql: "MySQL" };
@@ -30,6 +31,6 @@ function logText(database: DatabaseShown): string {
 }
 
 export function databaseFacts(database: DatabaseShown): Record<string, string> {
-  const spans = database.spans.map(({ from, until }) => `${momentText(from)} to ${momentText(until)}`);
+  const spans = roundToSeconds(database.spans).map(({ from, until }) => `${momentText(from)} to ${momentText(until)}`);
   return { database: engineText(database), log: logText(database), restorable: spans.join("; ") };
 }

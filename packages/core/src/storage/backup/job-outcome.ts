@@ -19,7 +19,13 @@ import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
 import type { Backup, Outcome, Snapshot, SetLabel } from "../job/shapes.ts";
 import { disksOf, isMachineJob, replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { sharedRepository } from "../job/repository-names.ts";
-import { isOpenedBy, recordRepositories, repositoryField, withUnopenedBackups } from "./repositories/outcome.ts";
+import {
+  findMissingFault,
+  isOpenedBy,
+  recordRepositories,
+  repositoryField,
+  withUnopenedBackups,
+} from "./repositories/outcome.ts";
 import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
@@ -55,6 +61,8 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 
 /** The node's outcome, with what only the leader knows. */
 function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
+  const fault = findMissingFault(world, job, fromNode);
+  if (fault !== undefined) return { fault };
   const known = withFailedDump(withUnopenedBackups(world, job, fromNode));
   const reported = supports(world, "volumeTimelines") ? known : withoutNewFields(known);
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job

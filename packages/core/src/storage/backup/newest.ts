@@ -29,6 +29,9 @@ export function findWhole(backups: readonly SetShown[], named: string | undefine
   return until === Infinity ? findNewestSet(own) : own.findLast(({ at }) => at <= until);
 }
 
-/** Why `name` has backups, and no newest one. */
-export const explainNoNewest = (name: string): string =>
-  `each backup of ${name} would undo a restore that was made since, or lacks its dump`;
+/** Why `name` has backups, and no newest one. Only those of a volume can be incomplete. */
+export function explainNoNewest(name: string, backups: readonly Pick<Backup, "isIncomplete">[] = []): string {
+  const undoes = "would undo a restore that was made since";
+  if (!backups.some(({ isIncomplete }) => isIncomplete)) return `each whole backup of ${name} ${undoes}`;
+  return `each backup of ${name} lacks its dump${backups.every(({ isIncomplete }) => isIncomplete) ? "" : `, or ${undoes}`}`;
+}

@@ -55,6 +55,7 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
     backupToolsRefusal(world, id, task) ??
     morePathsRefusal(task) ??
     replayRefusal(world, task) ??
+    ("forgetsMissing" in task && !supports(world, "volumeTimelines") ? refuseFeature("volumeTimelines") : null) ??
     ("afterRestore" in task ? reject("invalid", "only the cluster ends a restore", "leave out afterRestore") : null) ??
     ("forLog" in task ? reject("invalid", "only the cluster begins a database's log", "leave out forLog") : null) ??
     (task.kind === "reclaim" ? reclaimRefusal(world, id, task) : null) ??

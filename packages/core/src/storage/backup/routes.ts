@@ -7,9 +7,9 @@ import { volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { noJob } from "./decide.ts";
 import { findNewest } from "./newest.ts";
-import { planTime } from "./point-in-time/plan.ts";
+import { offerTime, planTime } from "./point-in-time/plan.ts";
 import { timeQuery } from "./point-in-time/shapes.ts";
-import { showLog } from "./point-in-time/window.ts";
+import { listUsableBackups, showLog } from "./point-in-time/window.ts";
 import { planRestore } from "./replaced-data.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
 import { showBackup, showCatalog, showJob } from "./show.ts";
@@ -51,7 +51,8 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     success: CatalogShown,
     read: (world, { params: { id }, query: { time }, caller, now }) => {
       if (!maySeeVolume(world, caller, id) || !(world.get(volumes, id) ?? declarationOf(world, id))) return noVolume(id);
-      const timePlan = time === undefined ? undefined : planTime(world, [id], time, now);
+      const backupAt = listUsableBackups(world, id).findLast(({ at }) => at <= (time ?? 0))?.at;
+      const timePlan = time === undefined ? undefined : offerTime(world, (at) => planTime(world, [id], at, now), time, backupAt);
       if (timePlan !== undefined && "rejected" in timePlan) return timePlan;
       const log = showLog(world, id, now);
       const restorePlan = planRestore(world, id);

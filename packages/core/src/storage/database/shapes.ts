@@ -14,6 +14,8 @@ export const DatabaseShown = named(
     id: Text,
     fullName: Schema.optionalKey(Text),
     ...DatabaseKind.fields,
+    /** The id of the service that runs it. */
+    workload: Text,
     node: Text,
     tenant: Schema.NullOr(Text),
     obstacle: Schema.NullOr(Text),

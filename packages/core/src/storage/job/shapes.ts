@@ -73,7 +73,8 @@ export const JobTask = Schema.Union([
    * all data.
    */
   Schema.Struct({ kind: kind("verify"), upkeep: optional(Schema.Literal(true)) }),
-  Schema.Struct({ kind: kind("list"), from: VolumeId }),
+  /** With `forgetsMissing`, a repository that is not there counts as empty, also if the catalog knows backups in it. Feature level 9. */
+  Schema.Struct({ kind: kind("list"), from: VolumeId, forgetsMissing: optional(Schema.Literal(true)) }),
   /** With `path`, only that file or folder is replaced. */
   Schema.Struct({
     kind: kind("restore"),

@@ -3,6 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { explainNoNewest, findWhole } from "@aether/core/internal/storage/backup/newest";
 import {
   explainGap,
+  formatGap,
   formatLogsAfterBackup,
   formatReplayPlan,
   listRestored,
@@ -88,9 +89,10 @@ async function readPlan({ name, backup, at, undo }: Props): Promise<Plan> {
     };
   }
   if (sets.obstacle !== null) throw failure(sets.obstacle.message, sets.obstacle.hint);
-  const { timePlan } = sets;
-  if (timePlan?.kind === "replay") {
-    const plan = formatReplayPlan(timePlan, sets.volumes);
+  const gapText = sets.timePlan?.kind === "gap" ? formatGap(sets.timePlan) : "";
+  const timePlan = sets.timePlan?.kind === "gap" ? sets.timePlan.instead : sets.timePlan;
+  if (timePlan !== undefined) {
+    const plan = gapText + formatReplayPlan(timePlan, sets.volumes);
     return {
       sets,
       plan,
@@ -105,7 +107,7 @@ async function readPlan({ name, backup, at, undo }: Props): Promise<Plan> {
   const logs = backup === undefined && at === undefined ? (sets.logs ?? {}) : {};
   const isRecovery = Object.keys(logs).length > 0 && sets.volumes.filter(({ volume }) => restored.includes(volume)).every(isLost);
   const lines = [
-    timePlan === undefined ? "" : `${explainGap(timePlan)}\n`,
+    gapText,
     formatSetRestorePlan(sets.volumes, restored, found.madeFor === undefined ? found.at : undefined),
     formatLogsAfterBackup(logs, isRecovery),
   ];

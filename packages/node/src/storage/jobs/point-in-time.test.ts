@@ -1,6 +1,7 @@
 /** Restores of a database to a time, and after a loss: the real rules and controllers, with nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { recoveryRemedy } from "@aether/core/internal/cluster/member/recovery-remedy";
+import { offerTime } from "@aether/core/internal/storage/backup/point-in-time/plan";
 import { explainGap, formatReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
 import type { GapPlan, ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import { intersectWindows, showLog } from "@aether/core/internal/storage/backup/point-in-time/window";
@@ -10,6 +11,7 @@ import { catalogOf } from "@aether/core/internal/storage/backup/state";
 import { databaseController } from "@aether/core/internal/storage/database/decide";
 import { DatabaseFound } from "@aether/core/internal/storage/database/events";
 import type { Span } from "@aether/core/internal/storage/database/kinds";
+import { showDatabase } from "@aether/core/internal/storage/database/show";
 import { databases } from "@aether/core/internal/storage/database/state";
 import { databaseView } from "@aether/core/internal/storage/database/view";
 import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
@@ -25,7 +27,7 @@ import { fromPure } from "../../cluster/runner/controller.ts";
 import { rehearseOn } from "../../monitoring/rehearsal/testing/rehearse-on.ts";
 import { deriveSealingKey, seal, unseal } from "../../workloads/secrets/seal.ts";
 import { caKeys } from "../../workloads/secrets/testing/secret-market.ts";
-import { ask, refusal, report } from "./testing/job-market.ts";
+import { ask, refusal, report, shown } from "./testing/job-market.ts";
 import { Shop } from "./testing/shop.ts";
 
 const blueprint = `
@@ -306,6 +308,69 @@ describe("a restore to a time", () => {
     expect(shop.events("ApplicationCopyRequested")).toMatchObject([
       { fillings: [{ from: data, replay: { kind: "time", at } }, { from: uploads }] },
     ]);
+  });
+});
+
+describe("a list that finds no repository", () => {
+  const outcome = { backups: [], foreign: [], isRepositoryMissing: true };
+  const list = { kind: "list", from: uploads };
+
+  it("fails with that cause, and leaves the catalog as it is", async () => {
+    const shop = await DatabaseShop.open();
+    const job = await ask(shop, list, uploads);
+    await report(shop, job, { outcome });
+    expect(shown(shop, job).state).toBe("failed");
+    expect(shown(shop, job).outcome.fault).toMatch(/^there is no repository at \/backups.* --forget-missing$/);
+    expect(shop.sets().backups).toMatchObject([{ missing: [] }]);
+  });
+
+  it("forgets the backups if a person says so, and the next backup makes the repository anew", async () => {
+    const shop = await DatabaseShop.open();
+    for (const task of [{ ...list, forgetsMissing: true }, list]) {
+      const job = await ask(shop, task, uploads);
+      await report(shop, job, { outcome });
+      expect(shown(shop, job).state).toBe("succeeded");
+    }
+    await ask(shop, { kind: "backup" }, uploads);
+    expect(shop.open("backup")[0]?.row.order?.mayInit).toBe(true);
+  });
+});
+
+describe("a time in a gap", () => {
+  async function openGap() {
+    const shop = await DatabaseShop.open();
+    const from = await shop.mark();
+    const until = await shop.mark();
+    await shop.reportLog([{ from, until }], { kind: "stopped" });
+    const offer = (at: number, backupAt = shop.sets().backups.at(-1)?.at) =>
+      offerTime(shop.world, (time) => shop.plan(time), at, backupAt) as GapPlan;
+    return { shop, from, until, offer };
+  }
+
+  it("gets the last second before the gap, unless a backup is later", async () => {
+    const { shop, from, until, offer } = await openGap();
+    expect(offer(await shop.mark()).instead).toEqual(expect.objectContaining({ kind: "replay", at: until }));
+    expect(offer(from - 1_000)).not.toHaveProperty("instead");
+    await shop.backUpAll();
+    expect(offer(await shop.mark())).not.toHaveProperty("instead");
+  });
+
+  it("does not get a base backup that ended after it, and so has later rows", async () => {
+    const { shop, until, offer } = await openGap();
+    await shop.mark();
+    await shop.order("BackUpApplication", "shop");
+    const during = await shop.mark();
+    await shop.finishBackups();
+    expect(offer(during).instead?.at).toBe(until);
+  });
+});
+
+it("a database that serves again is not shown as stopped before its node's next report", async () => {
+  const shop = await DatabaseShop.open();
+  await shop.reportLog([], { kind: "stopped" });
+  expect(showDatabase(shop.world, shop.world.get(databases, data)!, shop.now)).toMatchObject({
+    workload: "db",
+    log: { kind: "behind", why: expect.stringContaining("has just started") },
   });
 });
 

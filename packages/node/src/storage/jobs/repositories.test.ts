@@ -60,12 +60,24 @@ describe("a node", () => {
     const site = await open();
     await backUp(site, shop, "00000001", { isSharedMissing: true });
     const backup = { id: "00000002", at: 1, bytes: null, consistency: "none" };
-    const outcome = { backups: [backup, { ...backup, repository: "app.bank" }], repositories: ["shared", "app.bank"] };
+    const outcome = {
+      backups: [backup, { ...backup, repository: "app.bank" }],
+      repositories: ["shared", "app.shop", "app.bank"],
+    };
     await report(site, (await site.request(shop, { kind: "list", from: shop })).id, { outcome });
     expect(catalogOf(site.world, shop).backups).toEqual([]);
     const names = namesOf(await site.request(shop, { kind: "list", from: shop }));
     expect(names?.filter((name) => !name.startsWith("app.shop"))).toEqual([]);
     expect(await mayHave(site, "backup/password")).toEqual([false]);
+  });
+
+  it("that misses the repository of the last backup empties no catalog", async () => {
+    const site = await open();
+    await backUp(site, shop, "00000001");
+    const { id } = await site.request(shop, { kind: "list", from: shop });
+    await report(site, id, { outcome: { backups: [], repositories: ["shared"] } });
+    expect(site.world.get(volumeJobs, id)?.row.outcome.fault).toContain("there is no repository at /backups/app.shop;");
+    expect(catalogOf(site.world, shop).backups).toHaveLength(1);
   });
 
   it("of 0.8.0 goes on with the shared repository, but makes none where the cluster has none", async () => {

@@ -2,7 +2,7 @@
 import { secondText } from "../../../kernel/text/day-text.ts";
 import { formatRestorePlan } from "../sets/plan-text.ts";
 import type { SetsShown } from "../sets/shapes.ts";
-import type { GapPlan, LogShown, ReplayPlan, VolumeMoment } from "./shapes.ts";
+import type { GapPlan, LogShown, ReplayPlan, RestorableWindow, VolumeMoment } from "./shapes.ts";
 
 export const listRestored = ({ volumes }: ReplayPlan): readonly string[] =>
   volumes.flatMap(({ volume, task }) => (task === null ? [] : volume));
@@ -43,7 +43,7 @@ export function formatLogsAfterBackup(logs: Readonly<Record<string, LogShown>>, 
   return lines.join("");
 }
 
-/** Why a restore takes a backup, and not the time itself. */
+/** Why a restore does not take the time itself. */
 export function explainGap({ at, volume, before, after }: GapPlan): string {
   const nearest = [before, after].flatMap((second) => (second === null ? [] : secondText(second)));
   const advice =
@@ -52,7 +52,19 @@ export function explainGap({ at, volume, before, after }: GapPlan): string {
   return nearest.length === 0 ? why : `${why}; ${advice} ${nearest.join(" and ")}`;
 }
 
+/** The same, and what the restore takes. */
+export function formatGap(gap: GapPlan): string {
+  const taken = gap.instead ? `${secondText(gap.instead.at)}, the last second before that` : "the newest backup up to that time";
+  return `warning: ${explainGap(gap)}\nso the restore goes to ${taken}\n`;
+}
+
 function describeLack(before: number | null, after: number | null): string {
   if (before === null) return "does not reach back to";
   return after === null ? "ends before" : "has a gap at";
 }
+
+/** Inwards, so that each second that a person reads can be restored. */
+export const roundToSeconds = (spans: RestorableWindow): RestorableWindow =>
+  spans
+    .map(({ from, until }) => ({ from: Math.ceil(from / 1_000) * 1_000, until: Math.floor(until / 1_000) * 1_000 }))
+    .filter(({ from, until }) => from <= until);

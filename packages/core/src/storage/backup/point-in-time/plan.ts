@@ -21,9 +21,9 @@ import { isLost } from "../restore-consent.ts";
 import { isMadeHere } from "../state.ts";
 import { listSnapshots } from "../target.ts";
 import { listRestores } from "../timeline.ts";
-import { explainGap } from "./plan-text.ts";
+import { explainGap, roundToSeconds } from "./plan-text.ts";
 import type { GapPlan, TimePlan, VolumeMoment } from "./shapes.ts";
-import { findBaseBackup, intersectWindows, listSpans, listUsableBackups, roundToSeconds } from "./window.ts";
+import { findBaseBackup, intersectWindows, listSpans, listUsableBackups } from "./window.ts";
 
 /** The clock of the operator's computer may be this far ahead of the cluster's. */
 const clockSkewMs = 5_000;
@@ -48,6 +48,17 @@ export function planTime(world: World, ids: readonly string[], asked: number, no
     moments.push({ volume, task: { ...restoreOf(volume, base), replay: { kind: "time", at } }, at });
   }
   return { kind: "replay", at, volumes: moments };
+}
+
+/** For a person. A time in a gap gets the last second before it, unless the newest backup up to that time, of `backupAt`, is later. */
+export function offerTime(world: World, plan: (at: number) => ReturnType<typeof planTime>, at: number, backupAt = 0) {
+  const asked = plan(at);
+  if (asked === undefined || "rejected" in asked || asked.kind !== "gap" || asked.before === null) return asked;
+  // A base backup has the rows of its end, and so the mistake that was made while it ran. One that began in the time's second counts.
+  const last = listUsableBackups(world, asked.volume).findLast((backup) => backup.at < at + 1_000);
+  if (backupAt > asked.before && (last?.database?.endedAt ?? 0) <= at) return asked;
+  const instead = plan(asked.before);
+  return instead === undefined || "rejected" in instead || instead.kind === "gap" ? asked : { ...asked, instead };
 }
 
 /** For a request, which must never replace data with anything but what the person has seen in a plan. */

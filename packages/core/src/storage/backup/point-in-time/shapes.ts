@@ -36,8 +36,10 @@ export const VolumeMoment = Schema.Struct({
 });
 export type VolumeMoment = typeof VolumeMoment.Type;
 
+const Replay = Schema.Struct({ kind: Schema.Literal("replay"), at: Count, volumes: Schema.Array(VolumeMoment) });
+
 export const TimePlan = Schema.Union([
-  Schema.Struct({ kind: Schema.Literal("replay"), at: Count, volumes: Schema.Array(VolumeMoment) }),
+  Replay,
   /** The log of `volume` lacks the time. `before` and `after` are the nearest seconds to which all databases can return. */
   Schema.Struct({
     kind: Schema.Literal("gap"),
@@ -45,6 +47,8 @@ export const TimePlan = Schema.Union([
     volume: Text,
     before: Schema.NullOr(Count),
     after: Schema.NullOr(Count),
+    /** The restore to `before`, unless a backup is nearer to the time. */
+    instead: Schema.optionalKey(Replay),
   }),
 ]);
 export type TimePlan = typeof TimePlan.Type;

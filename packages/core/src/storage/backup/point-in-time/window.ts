@@ -6,6 +6,7 @@ import { findRecoverable } from "../newest.ts";
 import { catalogOf } from "../state.ts";
 import { resolveBackupPolicy } from "../target.ts";
 import { findRestoreAfterBackup, listBackups, listJobsOn } from "../timeline.ts";
+import { roundToSeconds } from "./plan-text.ts";
 import type { LogShown, RestorableWindow } from "./shapes.ts";
 import { restorableSpans } from "./spans.ts";
 
@@ -63,11 +64,6 @@ function findRecovery(world: World, volume: string, spans: readonly Span[], now:
   if (replay === undefined) return undefined;
   return { backup: backup.id, replay, at: replay.kind === "time" ? replay.at : (restore.outcome.replayedTo ?? backup.at) };
 }
-
-export const roundToSeconds = (spans: readonly Span[]): RestorableWindow =>
-  spans
-    .map(({ from, until }) => ({ from: Math.ceil(from / 1_000) * 1_000, until: Math.floor(until / 1_000) * 1_000 }))
-    .filter(({ from, until }) => from <= until);
 
 /** The seconds that all of these windows have. */
 export function intersectWindows([first = [], ...others]: readonly RestorableWindow[]): RestorableWindow {

@@ -2,6 +2,7 @@
  * What the end of a job tells about the repositories below the cluster's address. A node is believed only about those that its order names,
  * because a catalog's word that a backup is in a repository gives the volume's next job that repository's key.
  */
+import { supports } from "../../../cluster/cluster/state.ts";
 import { isSameJson } from "../../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../../kernel/event.ts";
 import type { World } from "../../../kernel/world.ts";
@@ -11,13 +12,30 @@ import type { Backup, Outcome } from "../../job/shapes.ts";
 import { volumesOfJob, type VolumeJobRow } from "../../job/state.ts";
 import { isInClusterStorage, findNamedBackup, sourceOf } from "./access.ts";
 import { BackupRepositoryRecorded, type RepositoryRecord } from "../../repository/events.ts";
-import { repositoryOf, sharedRepository } from "../../job/repository-names.ts";
+import { locateRepository, repositoryOf, sharedRepository } from "../../job/repository-names.ts";
 import { findClusterStorage, findRecord } from "../../repository/state.ts";
 
 /** Whether the job could see the backup. */
 export function isOpenedBy({ order }: VolumeJobRow, backup: Backup): boolean {
   const names = order?.storage?.repositories.map(({ name }) => name) ?? [sharedRepository];
   return names.includes(repositoryOf(backup));
+}
+
+/** Why a list fails that has not found the repository of the volume's last backup. Its storage may only be away, so the catalog stays. */
+export function findMissingFault(world: World, job: VolumeJobRow, outcome: Outcome): string | undefined {
+  const { volume, task, order } = job;
+  if (task.kind !== "list" || task.forgetsMissing === true || outcome.backups === undefined) return undefined;
+  // Below that level, a plain list is the only way to start over.
+  if (!supports(world, "volumeTimelines")) return undefined;
+  const { location, backups } = catalogOf(world, volume);
+  const last = backups.at(-1);
+  if (last === undefined || !location || location !== order?.policy.repository?.location || !isOpenedBy(job, last))
+    return undefined;
+  const name = repositoryOf(last);
+  const isMissing = outcome.isRepositoryMissing ?? (task.from === volume && outcome.repositories?.includes(name) === false);
+  const startOver = `aether volume backup list ${volume} --forget-missing`;
+  const fault = `there is no repository at ${locateRepository(location, name)}; mount it, or if it is gone for good: ${startOver}`;
+  return isMissing ? fault : undefined;
 }
 
 /** The node's lists, with what the catalog has of the repositories that the job has not opened. They are not sorted. */

@@ -6,6 +6,8 @@ import { sees } from "../../../kernel/tenancy.ts";
 import type { World } from "../../../kernel/world.ts";
 import { jobsOfSet, volumeJobs } from "../../job/state.ts";
 import { noJob } from "../decide.ts";
+import { findWhole } from "../newest.ts";
+import { offerTime } from "../point-in-time/plan.ts";
 import { timeQuery } from "../point-in-time/shapes.ts";
 import { intersectWindows, showLog } from "../point-in-time/window.ts";
 import { planRestore } from "../replaced-data.ts";
@@ -49,9 +51,12 @@ export const backupSetRoutes = routeGroup("applicationBackups", "Backups and res
       const scope = { application: name, service };
       const refusal = unknownScopeRefusal(world, caller, scope);
       if (refusal !== null) return refusal;
-      const timePlan = time === undefined ? undefined : planTimeOf(world, scope, time, now);
+      const sets = showSets(world, scope);
+      const backupAt = findWhole(sets.backups, undefined, time ?? 0)?.at;
+      const timePlan =
+        time === undefined ? undefined : offerTime(world, (at) => planTimeOf(world, scope, at, now), time, backupAt);
       if (timePlan !== undefined && "rejected" in timePlan) return timePlan;
-      return { ...showSets(world, scope), ...showLogs(world, scope, now), ...(timePlan && { timePlan }) };
+      return { ...sets, ...showLogs(world, scope, now), ...(timePlan && { timePlan }) };
     },
   }),
   create: route({

@@ -39,11 +39,11 @@ async function probe({ order, signal }: Job, restic: Restic): Promise<void> {
 async function makeRepository(job: Job, restic: Restic, cause: unknown): Promise<void> {
   const { volume, policy, mayInit, storage } = job.order;
   const address = policy.repository?.location ?? "";
-  const refresh = `aether volume backup list ${volume} --refresh`;
+  const forget = `aether volume backup list ${volume} --forget-missing`;
   // Without the repository of the volume's last backup, the folder may be a mount point on which nothing is mounted.
   const isGone = !mayInit || (storage?.witness !== undefined && !(await job.repositories.exists(storage.witness)));
   const location = locateRepository(address, storage?.witness ?? sharedRepository);
-  if (isGone) throw new Error(`the repository ${location} is gone; mount it, or to start over: ${refresh}`, { cause });
+  if (isGone) throw new Error(`the repository ${location} is gone; mount it, or to start over: ${forget}`, { cause });
   if (address.startsWith("/") && !(await isFolder(address)))
     throw new Error(`this node has no folder ${address}; make or mount it there`, { cause });
   job.reportProgress({ step: "making the repository" });
