@@ -28,7 +28,7 @@ interface Workload {
 const ofCluster = [
   "an operator can read a secret's value with aether secret get NAME, and the cluster records each reading",
   "a changed password of a Compose project gets a release, and a rollback takes it back",
-  "a running database's password changes only by aether database password, or by aether secret set --force",
+  "a running database's password changes only by aether database password SERVICE, or by aether secret set NAME - --force",
   "PostgreSQL and MariaDB under a backup policy get their log copied into its repository, and a restore with --at returns to that second; " +
     "to turn that off, write restore_window = false",
   "a Compose project's routes follow its proxy's own settings; its next deployment asks before it closes one, and names each new one",
