@@ -73,6 +73,8 @@ export type Server = Workplace;
 
 /** Data that no instance has yet. Its programs run beside the instance, without a network. */
 export interface Stage extends Workplace {
+  /** Of all its programs together. Absent: they have none. */
+  readonly memoryLimitBytes?: number | undefined;
   readonly reportStep: (step: string) => void;
 }
 

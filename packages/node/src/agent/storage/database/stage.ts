@@ -2,6 +2,7 @@
 import { lstat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Database } from "@aether/core/internal/storage/database/kinds";
+import { limitsOf } from "@aether/core/internal/workloads/spec/limits";
 import type { Beside, BesideRequest, OpenBeside } from "../../workloads/runtime/beside.ts";
 import type { Stage } from "./engine.ts";
 
@@ -21,8 +22,9 @@ export async function withStage<T>(open: OpenBeside, request: StageRequest, work
   const user = await readOwner(volume.folder, database.path);
   const beside = await open({ ...request, user, folders: { ...request.folders, [volume.name]: volume.folder } });
   const folder = { onNode: join(volume.folder, database.path), inside: join(beside.paths[volume.name] ?? "", database.path) };
+  const memoryLimitBytes = limitsOf(request.service.template).memoryBytes || undefined;
   try {
-    return await work({ ...beside, database, folder, signal, reportStep });
+    return await work({ ...beside, database, folder, memoryLimitBytes, signal, reportStep });
   } finally {
     await beside.close();
   }

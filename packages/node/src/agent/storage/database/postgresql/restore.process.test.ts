@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { execute } from "../../../workloads/runtime/execution.ts";
 import { postgresql } from "./engine.ts";
 import { Archive, readNotes } from "./testing/archive.ts";
@@ -221,6 +221,17 @@ describe.skipIf(!hasPostgres())("a replay", () => {
       execute({ command: [...asNameless, ...command], environment: { PATH: "/usr/bin:/bin" }, cwd: "/" });
     await postgresql.prepare({ ...stage, exec }, null);
     expect(fs.readdirSync(folder).filter((name) => name.startsWith("aether"))).toEqual([]);
+  });
+
+  it("takes a quarter of a small memory limit for its buffers", async () => {
+    const archive = await Archive.start();
+    await archive.write("a");
+    const restored = archive.copy(await archive.backUp());
+    const exec = vi.fn<typeof restored.stage.exec>(restored.stage.exec);
+    await postgresql.prepare({ ...restored.stage, exec, memoryLimitBytes: 64 * MiB }, null);
+    expect(exec.mock.calls.flat(2).findLast((word) => word.startsWith("shared_buffers="))).toBe("shared_buffers=16MB");
+    await restored.start();
+    expect(await readNotes(restored)).toBe("a");
   });
 
   it("needs no configuration in the data", async () => {

@@ -1,10 +1,12 @@
 /** Runs a server in single-user mode on data that no instance has. All its settings are on its command line, so none stays in the data. */
+import { freemem } from "node:os";
 import { basename } from "node:path";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import type { Execution } from "../../../workloads/runtime/runtime.ts";
 import type { Stage } from "../engine.ts";
 import { readText } from "../folder-files.ts";
 
+const MiB = 2 ** 20;
 const script = embed(import.meta.url, "./single-user.sh");
 
 /** `sql` is one line, because a line break ends a statement in this mode. `settings` replace those of the service. */
@@ -39,8 +41,7 @@ async function listStageSettings(stage: Stage): Promise<readonly string[]> {
     // Only a hot standby needs as many connections and locks as the log's writer had. Prepared transactions need their places anyway.
     "hot_standby=off",
     "max_prepared_transactions=1024",
-    // The instance may be using its memory on the same node.
-    "shared_buffers=128MB",
+    `shared_buffers=${chooseBuffersMiB(stage)}MB`,
     "huge_pages=off",
     "wal_recycle=off",
     "synchronous_standby_names=",
@@ -52,6 +53,12 @@ async function listStageSettings(stage: Stage): Promise<readonly string[]> {
     "log_destination=stderr",
     "log_line_prefix=",
   ];
+}
+
+/** A quarter of the limit, as PostgreSQL advises. The instance may be using its memory on the same node, so more than 128 MiB must be free there. */
+function chooseBuffersMiB({ memoryLimitBytes = Infinity }: Stage): number {
+  const ofNode = Math.max(128 * MiB, freemem() / 8);
+  return Math.ceil(Math.min(memoryLimitBytes / 4, ofNode, 1_024 * MiB) / MiB);
 }
 
 /** An extension may be needed to read its own records. If a script starts the server, the server's note of its last start has the options. */
