@@ -20,6 +20,7 @@ import { greet, PrimaryAway, type Greeting } from "./link.ts";
 import { forkedData, isLineageOf, obsoleteData, openVolume, partialData } from "./notes.ts";
 import type { Instruction, StandbyPorts } from "./ports.ts";
 import { withSession, type Session } from "./session.ts";
+import { SteadyFault } from "./steady-fault.ts";
 
 const retryMs = { min: 500, max: 10_000 };
 /** A copy that fails, as on a full disk, loads the primary and fills that disk each time. */
@@ -48,6 +49,7 @@ export class Follower {
   /** Ends the attempt under way. */
   #attempt = new AbortController();
   #state: Omit<StandbyReport, "round"> = { link: "behind", fault: null };
+  readonly #steadyFault = new SteadyFault(() => this.#ports.onChange());
   #crashes = 0;
   /** No server has come up on the new copy yet. What stops it would stop the next copy's too, so its ends do not count as damage. */
   #isUntried = false;
@@ -71,7 +73,7 @@ export class Follower {
   }
 
   get report(): StandbyReport {
-    return { round: this.order.round, ...this.#state };
+    return { round: this.order.round, ...this.#state, fault: this.#steadyFault.choose(this.#state.fault) };
   }
 
   obey(instruction: Instruction): void {

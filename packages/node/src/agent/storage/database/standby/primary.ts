@@ -26,6 +26,7 @@ import { isLineageOf, openVolume } from "./notes.ts";
 import type { StandbyPorts } from "./ports.ts";
 import { PrimaryLink } from "./primary-link.ts";
 import { findRun, inPlace, isAlive, readPhase, type Run } from "./run.ts";
+import { SteadyFault } from "./steady-fault.ts";
 
 type Loop = "guard" | "inspection";
 
@@ -48,6 +49,7 @@ export class Primary {
   readonly #closing = new AbortController();
   readonly #alarms = { guard: new Alarm(), inspection: new Alarm() };
   readonly #faults: Record<Loop | "link", string | null> = { guard: null, inspection: null, link: null };
+  readonly #steadyFault = new SteadyFault(() => this.#ports.onChange());
   readonly #loops: Promise<unknown>;
   #order: StandbyOrder | undefined;
   #run: Run | undefined;
@@ -67,7 +69,11 @@ export class Primary {
     const { endpoint } = this.#link;
     const { guard, inspection, link } = this.#faults;
     const preparedFor = this.#preparedFor;
-    const fields = { link: this.#linkState, fault: guard ?? inspection ?? link, ...(endpoint && { endpoint }) };
+    const fields = {
+      link: this.#linkState,
+      fault: this.#steadyFault.choose(guard ?? inspection ?? link),
+      ...(endpoint && { endpoint }),
+    };
     return this.#order && { round: this.#order.round, ...fields, ...(preparedFor !== undefined && { preparedFor }) };
   }
 
