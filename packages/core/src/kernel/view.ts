@@ -45,6 +45,8 @@ export interface NounView<R = unknown, V = unknown> {
   readonly follows?: string;
   /** A noun of which `render` may read the row with the thing's `id`: the thing is rendered again when that row changes. */
   readonly followsById?: string;
+  /** A noun of which `render` may read some rows: when one of them changes, the things that `listIds` gives for its id are rendered again. */
+  readonly followsRelated?: { readonly noun: string; readonly listIds: (world: World, id: string) => readonly string[] };
   /** Type of the command `{id, stamp, state}` that records a receipt. The agent is its actor. */
   readonly receipt?: string;
   /** The rule of `RecordReceipts` knows that command, so such receipts of one frame can share an entry. */

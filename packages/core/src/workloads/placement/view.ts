@@ -1,6 +1,7 @@
 import { agents } from "../../cluster/agent/state.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { databases } from "../../storage/database/state.ts";
 import { scopeOfWorkload } from "../names/view.ts";
 import { isolationNeeds } from "./isolation.ts";
 import { originOf } from "./origin.ts";
@@ -8,8 +9,9 @@ import { templateOf } from "./decide.ts";
 import type { Assignment, PlacementView } from "./assignment.ts";
 import { chooseBinaryLog } from "./binary-log.ts";
 import { ReportPlacement } from "./commands.ts";
-import { keptFilesOf, type PlacementRow } from "./state.ts";
+import { keptFilesOf, placements, type PlacementRow } from "./state.ts";
 import { placementsInView } from "./view-key.ts";
+import { workloadsOfVolume } from "./volume-users.ts";
 
 export const placementView: NounView<PlacementRow, PlacementView> = {
   key: placementsInView,
@@ -18,6 +20,12 @@ export const placementView: NounView<PlacementRow, PlacementView> = {
   render: (row, _level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
     return renderAssignment(world, row) ?? { wanted: "ended", ...(keptFilesOf(row) && { keepsFiles: true }) };
+  },
+  // For `binaryLog`. A database's row has the terms of its policy, and so changes with that.
+  followsRelated: {
+    noun: databases.name,
+    listIds: (world, volume) =>
+      workloadsOfVolume(world, volume).flatMap((workload) => world.by(placements, "workload", workload).map(({ id }) => id)),
   },
   receipt: ReportPlacement.type,
   sharesEntry: true,

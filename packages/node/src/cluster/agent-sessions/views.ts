@@ -108,17 +108,23 @@ export class Views {
     return changes;
   }
 
-  /** Adds the things that depend on a changed one, through their view's `follows`, `followsById` or `agentsIn`: they are rendered again. */
+  /** Adds the things that depend on a changed one, through their view's `follows`, `followsById`, `followsRelated` or `agentsIn`. */
   #withDependants(changed: Iterable<string>): readonly string[] {
     const things = [...changed];
+    const idsIn = (noun: string): readonly string[] => {
+      const prefix = `${noun}/`;
+      return things.filter((thing) => thing.startsWith(prefix)).map((thing) => thing.slice(prefix.length));
+    };
     const dependants = new Array<string>();
     for (const noun of this.#nouns.values()) {
       const { to, follows = typeof to === "object" && "agentsIn" in to ? to.agentsIn : undefined } = noun.view;
       if (follows !== undefined && things.some((thing) => thing.startsWith(`${follows}/`)))
         for (const { id } of this.#world.all(noun)) dependants.push(`${noun.name}/${id}`);
-      if (noun.view.followsById === undefined) continue;
-      const prefix = `${noun.view.followsById}/`;
-      for (const thing of things) if (thing.startsWith(prefix)) dependants.push(`${noun.name}/${thing.slice(prefix.length)}`);
+      const { followsById, followsRelated } = noun.view;
+      if (followsById !== undefined) for (const id of idsIn(followsById)) dependants.push(`${noun.name}/${id}`);
+      if (followsRelated === undefined) continue;
+      for (const related of idsIn(followsRelated.noun))
+        for (const id of followsRelated.listIds(this.#world, related)) dependants.push(`${noun.name}/${id}`);
     }
     return [...things, ...dependants];
   }

@@ -1,4 +1,5 @@
 /** Recognised databases: the real rules and controllers, with nodes that report what the test says. */
+import { registry } from "@aether/core/internal/registry";
 import { VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
 import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { jobsOf } from "@aether/core/internal/storage/backup/review";
@@ -14,6 +15,8 @@ import { VolumeRestored } from "@aether/core/internal/storage/volume/events";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { renderAssignment } from "@aether/core/internal/workloads/placement/view";
 import { describe, expect, it } from "vitest";
+import type { Session } from "../../cluster/agent-sessions/session.ts";
+import { Views } from "../../cluster/agent-sessions/views.ts";
 import { fromPure } from "../../cluster/runner/controller.ts";
 import { applicationOf, ClusterStorage } from "./testing/cluster-storage.ts";
 import { made, refusal, report } from "./testing/job-market.ts";
@@ -147,6 +150,32 @@ describe("a database", () => {
     expect(binaryLog()).toBe("on");
     await cluster.configure({ ...policy, restore_window: false });
     expect(binaryLog()).toBe("off");
+  });
+
+  it("of MariaDB has a new policy in its node's view before any restart", async () => {
+    const cluster = await Cluster.open();
+    await cluster.reportLog({ database: { ...database, engine: "mariadb" } });
+    const frames: string[] = [];
+    const link = { send: (frame: string) => frames.push(frame) };
+    const session = { name: "a1", level: 9, link, sent: new Map(), unanswered: new Set() } as unknown as Session;
+    const views = new Views(cluster.world, registry.nouns, new Map([["a1", session]]));
+    const epoch = { generation: 1, index: 1 };
+    const listRows = () =>
+      registry.nouns.flatMap((noun) =>
+        Array.from(cluster.world.all(noun), (each) => [`${noun.name}/${each.id}`, each.row] as const),
+      );
+    views.sendWhole(session, epoch);
+    for (const [changes, wanted] of [
+      [{ restore_window: false }, "off"],
+      [{}, "on"],
+    ] as const) {
+      const before = new Map(listRows());
+      await cluster.configure({ ...policy, ...changes });
+      await cluster.pass();
+      const changed = listRows().flatMap(([thing, row]) => (before.get(thing) === row ? [] : thing));
+      views.sendChanges(changed, epoch);
+      expect(frames.splice(0).at(-1)).toContain(`"binaryLog":"${wanted}"`);
+    }
   });
 
   it("of a group with its own archive is no finding", async () => {
