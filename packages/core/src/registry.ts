@@ -26,6 +26,7 @@ import { operationNouns } from "./maintenance/operation/nouns.ts";
 import type { Catalog } from "./maintenance/operation/operation.ts";
 import { rebootAdapter } from "./maintenance/reboot/adapter.ts";
 import { alertRuleNoun } from "./monitoring/alert-rule/alert-rule.ts";
+import { listKeepers } from "./storage/password-change/target.ts";
 import { secretNoun } from "./workloads/secret/secret.ts";
 import { gitSourceNoun } from "./sources/git-source/git-source.ts";
 import { proposalNoun } from "./sources/proposal/proposal.ts";
@@ -68,7 +69,7 @@ const ofDomains = domains
 // These nouns are made here, because each needs something of all domains: grants, kinds, conditions, commands, backup codecs.
 const sorted = sortNouns([
   ...ofDomains,
-  secretNoun(secretGrants),
+  secretNoun(secretGrants, listKeepers),
   ...operationNouns(operationCatalog),
   gitSourceNoun(getRegistry),
   proposalNoun(getRegistry),

@@ -146,9 +146,28 @@ describe("a new password", () => {
   it("gives way to a value that somebody sets meanwhile", async () => {
     const shop = await Shop.open();
     await shop.begin("second");
-    await shop.order("SetSecret", "shop/DB_PASS", { sealed: seal(key, "shop/DB_PASS", Buffer.from("by hand")) });
+    await shop.order("SetSecret", "shop/DB_PASS", { sealed: seal(key, "shop/DB_PASS", Buffer.from("by hand")), force: true });
     expect(shop.change?.end?.fault).toContain("was set meanwhile");
     expect([shop.read("shop/DB_PASS"), shop.read("shop/worker.DB_PASSWORD")]).toEqual(["by hand", "postgres"]);
+  });
+
+  it("in the secret alone is refused, whether set or offered, unless it is forced", async () => {
+    const shop = await Shop.open();
+    const path = "shop/DB_PASS";
+    const set = (value: string, more = {}) =>
+      shop.refusal({ type: "SetSecret", id: path, sealed: seal(key, path, Buffer.from(value)), ...more });
+    expect(set("postgres")).toBe("accepted");
+    expect(set("second")).toContain("is the password of");
+    expect(JSON.stringify(shop.offer(path, "second"))).toContain("aether database password db -");
+    expect(shop.read(path)).toBe("postgres");
+    expect(set("second", { force: true })).toBe("accepted");
+    expect(shop.read(path)).toBe("second");
+  });
+
+  it("in the secret alone is taken if the database's own script may set it", async () => {
+    const shop = await Shop.open(database(`PGPASSWORD = ${secret("DB_PASS")}`));
+    await shop.order("SetSecret", "shop/DB_PASS", { sealed: seal(key, "shop/DB_PASS", Buffer.from("second")) });
+    expect(shop.read("shop/DB_PASS")).toBe("second");
   });
 
   it("in a commit alone is refused with the command, unless the database's own script may set it", async () => {

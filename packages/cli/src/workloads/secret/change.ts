@@ -12,7 +12,6 @@ import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { decodeOrFail } from "../../base/terminal/text-file.ts";
-import { findDatabaseOf } from "./database-password.ts";
 import { loginName, parseSecretPath } from "./show.ts";
 import { readValue } from "./value.ts";
 
@@ -25,8 +24,7 @@ export const set: Run = async (call, shell) => {
   if (loginName.test(call.arg("name")) && parseLogin(value.toString()) === null)
     throw usage("a registry's login is USER:PASSWORD", "write the user's name, a colon, and the password or token");
   return runWithApi(call, shell, async (api) => {
-    const body = { base64: value.toString("base64") };
-    if (!call.switched("force")) await refuseDatabasePassword(api, name, body.base64);
+    const body = { base64: value.toString("base64"), ...(call.switched("force") && { force: true }) };
     const { index, changed } = await clientOf(api).secrets.set(name, once({ body }));
     const { revision, onChange, heldBy } = await clientOf(api).secrets.get(name);
     const lines = changed
@@ -37,19 +35,6 @@ export const set: Run = async (call, shell) => {
       shell.err(`note: if the data in ${some(heldBy)} holds the earlier value, as a database does, change it there too\n`);
   });
 };
-
-/** A database does not take a new value of its secret, and would lock its clients out. */
-async function refuseDatabasePassword(api: Api, name: string, base64: string): Promise<void> {
-  const database = await findDatabaseOf(api, name);
-  if (database === undefined) return;
-  const { answer } = await clientOf(api).secrets.offer(name, once({ body: { base64, dryRun: true } }));
-  if (answer.outcome === "unchanged" && answer.isOverridden !== true) return;
-  throw new Failure(
-    exit.rejected,
-    `secret ${name} is the password of ${database.service}, which would keep the earlier one`,
-    `to change it in both: ${database.command}; with --force only the secret changes`,
-  );
-}
 
 export const remove: Run = (call, shell) =>
   runWithApi(call, shell, async (api) => {

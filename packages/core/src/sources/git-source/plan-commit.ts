@@ -6,7 +6,6 @@ import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
-import { listKeepers } from "../../storage/password-change/target.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
 import { SecretAdopted } from "../../workloads/secret/events.ts";
 import { sealedAt, secrets as secretRows } from "../../workloads/secret/state.ts";
@@ -113,12 +112,6 @@ function attemptSecrets(attempt: Attempt, secrets: readonly CommitSecret[]): Pic
     const decision = attempt.decide(SetSecret.unparsed(path, { sealed }));
     if ("rejected" in decision) return refusedFor({ ...decision, message: `secret ${path}: ${decision.message}` });
     if (decision.events.length === 0) continue;
-    const [database] = listKeepers(attempt.draft, { name: "" }, path);
-    if (database !== undefined)
-      return refusedFor({
-        message: `the secret ${path} has a new value, and ${database.service} would keep the earlier one as its password`,
-        hint: `give it the new password first: ${database.command}`,
-      });
     const action = sealedAt(attempt.draft, path) === undefined ? "add" : "change";
     changes.push({ kind: "secret", name: path, action, before: null, after: null });
     // A rollback needs the value that a project had before.

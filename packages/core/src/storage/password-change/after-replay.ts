@@ -7,6 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { catalogOf, isMadeHere } from "../backup/state.ts";
 import { volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { PasswordChangeBegun } from "./events.ts";
 import { outcomeKeptMs, passwordChanges } from "./state.ts";
@@ -33,7 +34,9 @@ export function planAfterReplay(world: World, id: string, now: number): readonly
     const changes = world.get(secrets, path)?.row.changes ?? [];
     // Whoever has set the secret since the restore has said what the password is.
     if ((changes[0]?.at ?? 0) > (replay.endedAt ?? 0)) return false;
-    return changes.length > 1 || replay.outcome.secrets?.some((each) => each.path === path) === true;
+    return (
+      changes.length > 1 || isOfOtherCluster(world, replay) || replay.outcome.secrets?.some((each) => each.path === path) === true
+    );
   };
   const logins = target.logins.flatMap(({ passwordVariable: variable, secret }) =>
     secret !== undefined && mayDiffer(secret) ? { variable, secret } : [],
@@ -41,6 +44,12 @@ export function planAfterReplay(world: World, id: string, now: number): readonly
   return logins.length === 0
     ? []
     : [PasswordChangeBegun.of(id, { volume: target.volume, logins, staged: [], node: target.node })];
+}
+
+/** Whether another cluster has made the base backup. This one may have its secrets from a time before that cluster's last change. */
+function isOfOtherCluster(world: World, { task }: VolumeJobRow): boolean {
+  if (task.kind !== "restore") return false;
+  return catalogOf(world, task.from).backups.some((backup) => task.backup.startsWith(backup.id) && !isMadeHere(backup));
 }
 
 /** The volume's last one. It counts no longer than the row that tells of its change is kept. */

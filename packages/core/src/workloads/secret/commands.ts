@@ -5,8 +5,12 @@ import { Sealed, SecretPath, resealedFields } from "./events.ts";
 
 const byPeople = { roles: ["operator"], tenants: "own", id: SecretPath } as const;
 
-/** The member that got the value has sealed it: no command holds plaintext. */
-export const SetSecret = defineCommand({ ...byPeople, type: "SetSecret", fields: { sealed: Sealed } });
+/** The member that got the value has sealed it: no command holds plaintext. `force`, of level 9: although it is a database's password. */
+export const SetSecret = defineCommand({
+  ...byPeople,
+  type: "SetSecret",
+  fields: { sealed: Sealed, force: Schema.optionalKey(Schema.Boolean) },
+});
 /**
  * Sets the value unless somebody has set another by hand. With `forRelease`, of level 9, a changed value is only proposed.
  * Answer: `OfferAnswer`.

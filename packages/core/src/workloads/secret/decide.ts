@@ -36,14 +36,28 @@ const namedMax = 5;
 export const noSecret = (path: string): Rejection =>
   reject("not_found", `there is no secret ${path}`, "aether secret list shows the secrets");
 
-export const secretRules = (grants: readonly SecretGrant[]): readonly CommandType[] => [
+/** The running databases whose password this secret is, each with the command that changes both. */
+export type ListKeepers = (
+  world: World,
+  caller: DecideContext["actor"],
+  path: string,
+) => readonly { readonly service: string; readonly command: string }[];
+
+export const secretRules = (grants: readonly SecretGrant[], listKeepers: ListKeepers): readonly CommandType[] => [
   SetSecret.decidedBy(
-    (world, { id, sealed }, context) => callerRefusal(world, id, context) ?? decideSetSecret(world, id, sealed),
+    (world, { id, sealed, force }, context) =>
+      callerRefusal(world, id, context) ??
+      (force === true
+        ? decideSetSecret(world, id, sealed)
+        : decideSetAlone(world, id, sealed, listKeepers(world, context.actor, id))),
   ),
-  OfferSecret.decidedBy(
-    (world, command, context) =>
-      callerRefusal(world, command.id, context) ?? decideOffer(world, command, decideSetSecret, context.actor),
-  ),
+  OfferSecret.decidedBy((world, command, context) => {
+    const setsNow = !command.dryRun && command.forRelease !== true;
+    const decideSet: typeof decideSetSecret = setsNow
+      ? (...asked) => decideSetAlone(...asked, listKeepers(world, context.actor, command.id))
+      : decideSetSecret;
+    return callerRefusal(world, command.id, context) ?? decideOffer(world, command, decideSet, context.actor);
+  }),
   ReadSecret.decidedBy((world, { id, revision }, context) => {
     const refusal = callerRefusal(world, id, context) ?? readRefusal(world, id);
     if (refusal !== null) return refusal;
@@ -109,6 +123,16 @@ function needRefusal(grants: readonly SecretGrant[], world: World, id: string, {
 
 const formatSome = (names: readonly string[]): string =>
   names.slice(0, namedMax).join(", ") + (names.length > namedMax ? ` and ${names.length - namedMax} more` : "");
+
+/** A running database does not take a new value of its secret, and would lock its clients out. */
+function decideSetAlone(world: World, id: string, sealed: Sealed, [database]: ReturnType<ListKeepers>): Decision {
+  if (database === undefined || isSameJson(sealedAt(world, id), sealed)) return decideSetSecret(world, id, sealed);
+  return reject(
+    "conflict",
+    `secret ${id} is the password of ${database.service}, which would keep the earlier one`,
+    `to change it in both: ${database.command}; to change only the secret: aether secret set ${id} - --force`,
+  );
+}
 
 export function decideSetSecret(world: World, id: string, sealed: Sealed): Decision {
   const tenant = owningTenant(id);

@@ -96,8 +96,10 @@ export const secretRoutes = routeGroup("secrets", "Encrypted values for workload
     method: "PUT",
     roles: ["operator"],
     summary: "Set a secret to a value of 1 byte to 64 KiB",
+    description:
+      "The password of a running database is refused without `force`, because the database would keep the earlier one.",
     headers: writeHeaders,
-    payload: Schema.Struct({ base64 }),
+    payload: Schema.Struct({ base64, force: Schema.optionalKey(Schema.Boolean) }),
     bodyBytesMax: 128 * 1024,
     success: Written,
   }),

@@ -1,6 +1,7 @@
 /** Restores of a database to a time, and after a loss: the real rules and controllers, with nodes that report what the test says. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { recoveryRemedy } from "@aether/core/internal/cluster/member/recovery-remedy";
+import { VolumeBackupsListed } from "@aether/core/internal/storage/backup/events";
 import { offerTime } from "@aether/core/internal/storage/backup/point-in-time/plan";
 import { explainGap, formatReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
 import type { GapPlan, ReplayPlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
@@ -238,7 +239,7 @@ describe("a restore to a time", () => {
   it("gives the password of that time, and not that of the base backup", async () => {
     const shop = await DatabaseShop.open();
     const setPassword = async (value: string) => {
-      shop.must("SetSecret", "shop/db", { sealed: sealPassword(value) });
+      shop.must("SetSecret", "shop/db", { sealed: sealPassword(value), force: true });
       await shop.pass(30_000);
     };
     const early = await shop.mark();
@@ -258,13 +259,22 @@ describe("a restore to a time", () => {
     await shop.restore({ at: early });
     await shop.finishBackups();
     expect(shop.events("PasswordChangeBegun")).toEqual([]);
-    shop.must("SetSecret", "shop/db", { sealed: sealPassword("second") });
+    shop.must("SetSecret", "shop/db", { sealed: sealPassword("second"), force: true });
     await shop.pass(30_000);
     expect(shop.events("PasswordChangeBegun")).toEqual([]);
     await shop.restore({ at: await shop.mark() });
     const { begun } = shop.world.get(passwordChanges, "db")!.row;
     shop.receipt(shop.nodeOf(data), "ReportPasswordChange", "db", { index: begun.index, fault: null });
     await shop.pass(30_000);
+    expect(shop.events("PasswordChangeBegun")).toMatchObject([{ logins: [{ secret: "shop/db" }], staged: [] }]);
+  });
+
+  it("orders that also for a secret without a change if the backups were only found, as after a rebuild", async () => {
+    const shop = await DatabaseShop.open();
+    const { location, backups } = catalogOf(shop.world, data);
+    for (const found of [[], backups.map((backup) => ({ ...backup, bytes: null }))])
+      shop.apply([VolumeBackupsListed.of(data, { location: location!, backups: found })]);
+    await shop.restore({ backup: shop.sets().backups[0]?.id, toEndOfLog: true });
     expect(shop.events("PasswordChangeBegun")).toMatchObject([{ logins: [{ secret: "shop/db" }], staged: [] }]);
   });
 
@@ -377,7 +387,7 @@ it("a database that serves again is not shown as stopped before its node's next 
 describe("the recovery of a database", () => {
   it("replays the log to its end, keeps the present password, and tells the true loss", async () => {
     const shop = await DatabaseShop.open();
-    shop.must("SetSecret", "shop/db", { sealed: sealPassword("second") });
+    shop.must("SetSecret", "shop/db", { sealed: sealPassword("second"), force: true });
     await shop.pass(30_000);
     const plan = [shop.recoveryOf(data), shop.recoveryOf(uploads)];
     expect(formatRecovery(plan[0]!, shop.now)).toMatch(

@@ -44,8 +44,11 @@ export const secretHandlers: readonly Handler<Deps>[] = [
   }),
   handle(routes.set, async (d, request) => {
     const path = pathFor(request.caller, request.params.name);
-    const sealed = await sealValue(d, path, request.payload.base64);
-    return "rejected" in sealed ? sealed : submitCommand(d, request, SetSecret.unparsed(path, { sealed }));
+    const { base64, force } = request.payload;
+    const sealed = await sealValue(d, path, base64);
+    return "rejected" in sealed
+      ? sealed
+      : submitCommand(d, request, SetSecret.unparsed(path, { sealed, ...(force && { force }) }));
   }),
   handle(routes.offer, async (d, request) => {
     const offered = await offer(d, request, { name: request.params.name, ...request.payload });
