@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { History, type BaseBackup } from "@aether/core/internal/storage/database/history";
 import type { ReplayTarget } from "@aether/core/internal/storage/database/kinds";
 import { makePiece, type Piece } from "@aether/core/internal/storage/database/pieces";
@@ -45,6 +46,8 @@ export class Archive {
   async write(text: string, fillerBytes = 0): Promise<number> {
     const filler = `select pg_logical_emit_message(true, '', repeat('x', ${fillerBytes}))`;
     await this.live.sql(`begin; ${filler}; insert into notes (text) values ('${text}'); commit`);
+    // A commit's time has microseconds, so the millisecond of its answer may begin before it.
+    await sleep(2);
     return Date.now();
   }
 
