@@ -5,6 +5,7 @@
 import type { Duration } from "effect/Duration";
 import type { Effect } from "effect/Effect";
 import type { Redacted } from "effect/Redacted";
+import type { Disks, SizeFacts } from "./disks.ts";
 import type { Infrastructure } from "./infrastructure.ts";
 
 export const providerNames = ["local", "hetzner", "aws", "gcp", "azure", "hosts"] as const;
@@ -269,6 +270,8 @@ export interface MachinePrices {
   readonly hourly: (size: string, zone: string) => number | null;
   /** Where the type decides the disk, and its price includes the disk. Null for an unknown type. */
   readonly diskGiB?: (size: string) => number | null;
+  /** Of one GiB of a disk that holds volumes. Null where the vendor names no price. */
+  readonly volumeGiBMonthly?: (zone: string) => number | null;
   /** Of the load balancer that Aether makes. Null where the vendor names no price. */
   readonly loadBalancerHourly?: (zone: string) => number | null;
 }
@@ -281,6 +284,9 @@ export interface CloudProvider {
   readonly loadBalancers?: LoadBalancers;
   readonly certificates?: Certificates;
   readonly infrastructure?: Infrastructure;
+  readonly disks?: Disks;
+  /** NotFound for a size that the vendor does not have. */
+  readonly describeSize?: (size: string) => Effect<SizeFacts, CloudError>;
   /** As they are now; absent where the vendor's API does not tell them. */
   readonly prices?: Effect<MachinePrices, CloudError>;
   /**

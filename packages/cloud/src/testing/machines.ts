@@ -71,6 +71,19 @@ export interface Machines {
   readonly addressesOf?: (id: string) => MachineAddresses;
   /** A public address for a load balancer. */
   readonly reserveAddress?: () => string;
+  /** Absent where machines have no devices of their own. */
+  readonly devices?: BlockDevices;
+}
+
+/** The vendor's disks as guests see them. `disk` is the vendor's id. Like `Machines`, each call returns at once. */
+export interface BlockDevices {
+  /** A disk of zeros, or a larger size for one that exists. Its data outlives every machine. */
+  readonly setSize: (disk: string, sizeGiB: number) => void;
+  /** The guest gets a block device at `path`, also after each later boot. With `afterMs` it comes that much later. */
+  readonly plug: (disk: string, machine: string, path: string, afterMs?: number) => void;
+  /** The device leaves its machine. A file system that is still mounted there loses what it has not flushed. */
+  readonly unplug: (disk: string) => void;
+  readonly destroy: (disk: string) => void;
 }
 
 /** A vendor whose machines run nothing. */

@@ -7,6 +7,7 @@ import { cloudInstanceCondition } from "./cloud-instance-condition/instance-cond
 import { cloudInstance } from "./cloud-instance/instance.ts";
 import { cluster } from "./cluster/cluster.ts";
 import { generation } from "./generation/generation.ts";
+import { machineSize } from "./machine-size/machine-size.ts";
 import { node } from "./member/node.ts";
 import { setting } from "./setting/setting.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
@@ -27,5 +28,6 @@ export const clusterDomain: Domain = {
     generation,
     publicAddress,
     hostRecord,
+    machineSize,
   ],
 };

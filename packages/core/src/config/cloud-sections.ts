@@ -28,6 +28,7 @@ const agentPortNote = " Agents must reach `node_port` + 1000 on the members.";
 const sizesMax = 8;
 const zonesMax = 16;
 const listMax = 32;
+const poolNodesMax = 1_000;
 const healRangeMs = [10_000, 604_800_000] as const;
 
 const regionPattern = /^[a-z0-9][a-z0-9-]{0,62}$/;
@@ -106,6 +107,13 @@ export const cloud = struct({
     '"80GiB"',
     `${diskDefaultGiB}GiB, or the image's size if that is larger; hetzner: the disk of the type`,
     "The disk of each machine, which holds the system, the log, images and volumes. At hetzner the type decides, and must have this much.",
+  ),
+  volumes: key(
+    optional(choice(["cloud", "local"], "cloud or local")),
+    '"local"',
+    inNewCluster("cloud"),
+    "Where a new volume lies unless its file says. `cloud`: on a disk of the vendor, which outlives its machine and is billed by its size. " +
+      "`local`: on its machine's own disk, which is faster, and is lost with the machine.",
   ),
   standard_packages: key(
     optional(truth),
@@ -223,6 +231,13 @@ export const pools = struct({
     '["cx53"]',
     "none if the pool has an `instance_type`, else as in `[cloud]`",
     "Fallback types, tried in this order when no zone has capacity.",
+  ),
+  min: key(optional(whole([0, poolNodesMax])), "1", "0", "The fewest agents that a pool with `max` keeps."),
+  max: key(
+    optional(whole([0, poolNodesMax])),
+    "5",
+    "only `cluster scale` adds and removes agents",
+    "The most agents. The leader adds one when instances wait for room, and removes one whose work fits elsewhere.",
   ),
   disk_size: key(diskSize, '"160GiB"', "as in `[cloud]`", "The disk of each of the pool's machines."),
   spot: key(optional(truth), "false", "as in `[cloud]`", "Whether the pool has spot machines. Not for hetzner, which has none."),

@@ -25,6 +25,8 @@ export interface CloudSettings {
   readonly image: string | null;
   /** Absent: the default. */
   readonly diskGiB?: number;
+  /** Where new volumes lie. Absent in a stored configuration: local. */
+  readonly volumes?: "cloud" | "local";
   /** `https://…#sha256=HEX`; null when machines get Aether from bootstrap, the members or their image. */
   readonly bundleUrl: string | null;
   readonly nodePort: number;
@@ -73,6 +75,7 @@ export function toCloudSettings(file: CloudSections): CloudSettings | null {
     zones: file.cloud.zones,
     image: file.cloud.image ?? null,
     ...(file.cloud.disk_size === undefined ? {} : { diskGiB: parseDiskGiB(file.cloud.disk_size) }),
+    ...(file.cloud.volumes !== undefined && { volumes: file.cloud.volumes }),
     bundleUrl: file.cloud.bundle_url ?? null,
     nodePort: file.cloud.node_port,
     publicIp: file.cloud.public_ip,
@@ -106,6 +109,7 @@ export function storedSections(settings: CloudSettings): Readonly<Record<string,
     zones: settings.zones,
     ...(image === null ? {} : { image }),
     ...(settings.diskGiB === undefined ? {} : { disk_size: `${settings.diskGiB}GiB` }),
+    ...(settings.volumes !== undefined && { volumes: settings.volumes }),
     ...(bundleUrl === null ? {} : { bundle_url: bundleUrl }),
     node_port: settings.nodePort,
     public_ip: settings.publicIp,

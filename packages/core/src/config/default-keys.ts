@@ -34,6 +34,7 @@ const keptKeys: readonly KeptKey[] = [
   ...protections,
   ...cloudSwitches,
   { section: "cloud", name: "standard_packages", initial: true, providers: ["hosts", ...cloudNames] },
+  { section: "cloud", name: "volumes", initial: "cloud", providers: cloudNames },
   { section: "hetzner", name: "create_network", initial: true, providers: ["hetzner"] },
   { section: "network", name: "range" },
   { section: "network", name: "port" },

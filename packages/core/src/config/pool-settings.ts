@@ -4,7 +4,7 @@ import * as Schema from "effect/Schema";
 import { pools } from "./cloud-sections.ts";
 
 export type MachinePool = typeof pools.Type;
-type Stored = Readonly<Record<string, string | boolean | readonly string[]>>;
+type Stored = Readonly<Record<string, string | number | boolean | readonly string[]>>;
 
 /** Keys "POOL.KEY", which are compared like those of any section. */
 export const storedPools = (list: readonly MachinePool[]): Stored =>

@@ -48,4 +48,8 @@ export const featureTable = {
   applicationCopies: { level: 9, title: "copies of an application with its data" },
   secretReads: { level: 9, title: "readings of a secret's value" },
   standby: { level: 9, agents: true, title: "standbys of databases" },
+  cloudDisks: { level: 9, agents: true, title: "volumes on a cloud's disks" },
+  machineLabels: { level: 9, agents: true, title: "labels for the zone, size and spot of a cloud's nodes" },
+  nodeScaling: { level: 9, title: "pools whose nodes follow demand" },
+  lostVolumes: { level: 9, title: "records of the volumes that a deleted machine has taken along" },
 } as const satisfies Record<string, FeatureDeclaration>;

@@ -23,7 +23,8 @@ import type { DrbdEvent } from "../drbd/events.ts";
 import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot } from "../drbd/state.ts";
 import type { DrbdSet, VolumeRow } from "./row.ts";
 import { asideTimeOf } from "../job/limits.ts";
-import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { isMirrored, isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { diskAtLocation } from "../cloud-disk/order.ts";
 
 export type Volume = Stored<VolumeRow>;
 
@@ -94,6 +95,7 @@ export const volumes: Table<
   | "keptAs"
   | "keptFor"
   | "copied"
+  | "disk"
   | "tenant"
 > = {
   name: "volume",
@@ -114,6 +116,7 @@ export const volumes: Table<
     keptAs: ({ keptAs, shortName }) => (keptAs === undefined || shortName !== undefined ? [] : [keptAs]),
     keptFor: ({ keptFor }) => (keptFor === undefined ? [] : [keptFor]),
     copied: nodesWithCopy,
+    disk: ({ driver, location }) => (isOnCloudDisk(driver) ? [diskAtLocation(location) ?? []].flat() : []),
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
   },
   sums: {

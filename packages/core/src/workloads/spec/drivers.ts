@@ -10,8 +10,8 @@ export interface DriverAbilities {
   readonly form: "folder" | "image" | "pooled";
   /** The key of the node's pool from which it takes its room. */
   readonly pool?: "zfs" | "lvm";
-  /** What a volume's `location` means. Without one, the agent's settings say where the volumes are. */
-  readonly location?: "folder" | "export";
+  /** What a volume's `location` means. Without one, the agent's settings say where the volumes are. The leader chooses a `disk`. */
+  readonly location?: "folder" | "export" | "disk";
   /** How a replica gets the changes: file by file, from the QEMU that has the disk open, or as the stream of one volume's snapshots. */
   readonly replicatesBy?: "files" | "qemu" | "snapshots";
   /** A process's volume is a file system on a device, so the kernel knows how full it is. */
@@ -26,6 +26,7 @@ const drivers = {
   nfs: { reach: "shared", form: "folder", location: "export" },
   qcow2: { reach: "node", form: "image", location: "folder", replicatesBy: "qemu" },
   drbd: { reach: "mirrored", form: "pooled", pool: "lvm", hasOwnFileSystem: true },
+  cloud: { reach: "node", form: "folder", location: "disk" },
 } as const satisfies Record<string, DriverAbilities>;
 
 export type DriverName = keyof typeof drivers;
@@ -42,6 +43,8 @@ export const isImage = (driver: string): boolean => abilitiesOf(driver).form ===
 export const isPooled = (driver: string): boolean => abilitiesOf(driver).form === "pooled";
 /** It names a file server, which the node mounts. */
 export const isExport = (driver: string): boolean => abilitiesOf(driver).location === "export";
+/** It lies on a vendor's disk, which one node has at a time, and which can move to another in its zone. */
+export const isOnCloudDisk = (driver: string): boolean => abilitiesOf(driver).location === "disk";
 /** It lies in a folder of one node, as files or as an image. */
 export const isInNodeFolder = (driver: string): boolean => abilitiesOf(driver).location === "folder";
 /** Its files lie in a folder of one node. */
