@@ -9,6 +9,7 @@ export const labelKeys = {
   cluster: "aether-cluster",
   clusterId: "aether-cluster-id",
   node: "aether-node",
+  disk: "aether-disk",
 } as const;
 
 const keyGrammar = /^aether-[a-z][a-z0-9-]{0,55}$/;
@@ -18,6 +19,15 @@ const labelsMax = 32;
 /** The labels of one node's instance. */
 export function nodeLabels(cluster: { readonly id: string; readonly name: string }, node: string): Labels {
   return { ...clusterLabels(cluster.name), [labelKeys.clusterId]: cluster.id, [labelKeys.node]: node };
+}
+
+/** The labels of a cloud disk. `owner` tells people what it holds, as far as a label can spell it. */
+export function diskLabels(cluster: { readonly id: string; readonly name: string }, disk: string, owner: string): Labels {
+  const spelled = owner
+    .replaceAll(/[^a-z0-9]+/g, "-")
+    .slice(0, 63)
+    .replace(/-$/, "");
+  return { ...clusterLabels(cluster.name), [labelKeys.clusterId]: cluster.id, [labelKeys.disk]: disk, "aether-owner": spelled };
 }
 
 /** Carried by the instances of agents. Those of members have no role label. */

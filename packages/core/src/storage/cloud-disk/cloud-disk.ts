@@ -4,6 +4,7 @@ import { levelFor } from "../../kernel/features.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import type { NounView } from "../../kernel/view.ts";
 import { ReportCloudDisk, ReviewCloudDisk } from "./commands.ts";
+import { cloudDiskFailing, cloudDiskFull, cloudDiskUnused } from "./conditions.ts";
 import { cloudDiskRules } from "./decide.ts";
 import { cloudDiskEvents } from "./events.ts";
 import type { CloudDiskOrder } from "./order.ts";
@@ -40,5 +41,6 @@ export const cloudDisk = defineNoun({
   commands: cloudDiskRules,
   evolve: evolveCloudDisk,
   view,
+  conditions: [cloudDiskFailing, cloudDiskFull, cloudDiskUnused],
   controller,
 });

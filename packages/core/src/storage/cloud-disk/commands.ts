@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { diagnostic, Index } from "../../kernel/fields.ts";
-import { Devices, DiskId, Made, Report } from "./events.ts";
+import { Devices, DiskId, Machine, Made, Report } from "./events.ts";
 
 const member = { roles: ["member"], id: DiskId } as const;
 
@@ -11,6 +11,8 @@ const member = { roles: ["member"], id: DiskId } as const;
 const Outcome = Schema.Union([
   Schema.Struct({ is: Schema.Literal("made"), ...Made.fields }),
   Schema.Struct({ is: Schema.Literal("attached"), round: Index, devices: Devices }),
+  // The attachment failed, because this machine has the disk.
+  Schema.Struct({ is: Schema.Literal("elsewhere"), round: Index, machine: Machine }),
   Schema.Struct({ is: Schema.Literal("detached"), round: Index }),
   Schema.Struct({ is: Schema.Literal("grown"), sizeGiB: Index }),
   Schema.Struct({ is: Schema.Literal("absent") }),

@@ -28,7 +28,7 @@ export function reviewCloudDisk(world: World, id: string, now: number): readonly
   return step === null ? [] : [step];
 }
 
-const generationOf = (world: World): number => currentGeneration(world)?.generation ?? 1;
+export const generationOf = (world: World): number => currentGeneration(world)?.generation ?? 1;
 
 function reviewDeletion(world: World, { id, row }: CloudDisk): DomainEvent | null {
   if (row.state === "deleting" || listSizesOnDisk(world, id).length > 0) return null;
@@ -109,6 +109,6 @@ export function findDiskCall(world: World, { made, attachment, state, node, size
     return { call: phase === "attaching" ? "attach" : "detach", ref, machine, round: round.index, since };
   }
   // A growth can be refused for hours, so it must not stand before an attachment.
-  const isAtRest = state === "kept" && attachment?.phase === "attached";
-  return isAtRest && sizeGiB > made.sizeGiB ? { call: "grow", ref, sizeGiB } : null;
+  const isInPlace = state === "kept" && attachment?.phase === "attached";
+  return isInPlace && sizeGiB > made.sizeGiB ? { call: "grow", ref, sizeGiB } : null;
 }

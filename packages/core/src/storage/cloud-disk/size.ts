@@ -18,9 +18,12 @@ export function sizeForVolumes(sizesBytes: readonly number[]): number {
   return Math.max(leastGiB, Math.ceil((statedGiB + unsizedGiB) * (1 + spareShare)));
 }
 
+/** The device's size counts and not the file system's, which lags after a growth and would order the next one. */
+export const isNearlyFull = (sizeGiB: number, usage: CloudDiskReport["usage"]): boolean =>
+  usage !== undefined && usage.usedBytes >= fullShare * sizeGiB * gib;
+
 /** The size for a disk of `sizeGiB` that is this full. */
 export function sizeForUsage(sizeGiB: number, usage: CloudDiskReport["usage"]): number {
-  // The device's size counts and not the file system's, which lags after a growth and would order the next one.
-  const isFull = usage !== undefined && usage.usedBytes >= fullShare * sizeGiB * gib;
-  return isFull ? Math.max(sizeGiB, Math.min(grownGiBMax, Math.ceil(sizeGiB * growthFactor))) : sizeGiB;
+  if (sizeGiB >= grownGiBMax || !isNearlyFull(sizeGiB, usage)) return sizeGiB;
+  return Math.min(grownGiBMax, Math.ceil(sizeGiB * growthFactor));
 }

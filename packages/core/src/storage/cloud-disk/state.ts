@@ -41,16 +41,20 @@ export interface Attachment {
 /** A device that has not come after this time is detached and attached again. Vendors report attachments that the guest never sees. */
 export const deviceWaitMs = 90_000;
 
-export const cloudDisks: Table<CloudDiskRow, "view" | "node" | "owner"> = {
+export const cloudDisks: Table<CloudDiskRow, "view" | "node" | "owner" | "is"> = {
   name: "cloud-disk",
   indexes: {
     view: ({ attachment }) => (attachment?.phase === "attached" || attachment?.phase === "releasing" ? [attachment.node] : []),
     // A disk on its way takes an attachment of both machines.
     node: ({ node, attachment }) => [...new Set([node ?? [], attachment?.node ?? []].flat())],
     owner: ({ owner }) => [owner],
+    is: (row) => (isAtRest(row) ? [] : ["changing"]),
   },
   due: ({ attachment }) => (attachment?.phase === "attached" ? reattachAt(attachment) : null),
 };
+
+const isAtRest = ({ made, attachment, sizeGiB }: CloudDiskRow): boolean =>
+  made !== null && made.sizeGiB >= sizeGiB && attachment?.phase === "attached";
 
 /** The node's answer to its present order. */
 export function answerOf({ report, round }: Attachment): CloudDiskReport | undefined {

@@ -25,6 +25,8 @@ import { digestOwnProgram } from "./program-archive.ts";
 import { createdResourceTasks } from "./created-resources.ts";
 import { publicAddressScan } from "./public-addresses.ts";
 import { findWitness } from "@aether/core/internal/maintenance/provisioning/silent-nodes";
+import { DiskCalls } from "./disk-calls.ts";
+import { sizeFactTasks } from "./size-facts.ts";
 import { shareList } from "./shared-list.ts";
 
 export interface ConnectParts extends CloudRequest {
@@ -117,6 +119,8 @@ function createCloud(p: ConnectParts, settings: CloudSettings, provider: CloudPr
     entranceBalancers(ofEntrances),
     ...(certifying === undefined ? [] : [balancerCertificates(certifying), strayCertificates(certifying)]),
   ];
+  const diskCalls =
+    provider.disks && new DiskCalls({ cluster: owner, world, disks: provider.disks, compute: provider.compute, now });
   return {
     settings: { ...places, healAfterMs: settings.healAfterMs, pace },
     specDigest: (who) => specDigest(joins.specOf(who)),
@@ -126,7 +130,9 @@ function createCloud(p: ConnectParts, settings: CloudSettings, provider: CloudPr
       makeOrphanScan({ cluster: owner, world, compute: provider.compute, now }),
       publicAddressScan({ cluster: cluster.name, world, compute: provider.compute, now }),
       ...createdResourceTasks({ world, settings, infrastructure: provider.infrastructure, now }),
+      ...sizeFactTasks(world, settings, provider),
       ...balancer,
     ],
+    listTasks: () => diskCalls?.listTasks() ?? [],
   };
 }

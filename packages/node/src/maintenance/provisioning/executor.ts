@@ -55,6 +55,8 @@ export interface Cloud {
   readonly agentTokenHash: (who: Pick<CloudInstanceRow, "node" | "attempt">) => string;
   readonly call: (call: Call, signal: AbortSignal) => Promise<Outcome>;
   readonly tasks: readonly PeriodicTask[];
+  /** Further tasks, which come and go with rows. Asked in every pass. */
+  readonly listTasks?: () => readonly PeriodicTask[];
 }
 
 export interface ExecutorParts extends ControllerContext {
@@ -125,7 +127,7 @@ export class ProvisioningExecutor {
       else this.#agenda.set(node, at);
       if (act === null && at === Infinity) this.#forget(node);
     }
-    for (const { name, due, nextAt, goal } of cloud.tasks) {
+    for (const { name, due, nextAt, goal } of [...cloud.tasks, ...(cloud.listTasks?.() ?? [])]) {
       if (goal !== undefined && !this.#running.has(name)) this.#noteGoal(name, goal());
       wakeIn(this.#queueWork(name, due(), now) - now);
       if (nextAt() > now) wakeIn(nextAt() - now);

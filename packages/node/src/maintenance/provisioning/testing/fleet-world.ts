@@ -143,6 +143,7 @@ export class FleetWorld {
       offerProgram: (who) => offerProgram(joins, world, this.programDigest, who),
       call: (call, signal) => makeCall(parts, call, signal),
       tasks: this.tasks(client, id),
+      listTasks: this.listTasks(client),
     };
     const submit = (command: Command) => Promise.resolve(this.submit(command, id));
     const caughtUp = (): Promise<boolean> => {
@@ -157,6 +158,7 @@ export class FleetWorld {
   onCaughtUp: () => void = () => undefined;
   /** What the leader does beside the machines; none unless a test says so. */
   tasks: (client: CloudProvider, id: number) => readonly PeriodicTask[] = () => [];
+  listTasks: (client: CloudProvider) => () => readonly PeriodicTask[] = () => () => [];
 
   rowOf(node: string): CloudInstanceRow | undefined {
     return this.world.get(cloudInstances, node)?.row;
