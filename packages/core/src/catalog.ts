@@ -248,6 +248,7 @@ const entries = [
   ["VolumeReplicaRoomReported", { noun: "volume", times: [] }],
   ["VolumeStandbyBegun", { noun: "volume", times: [] }],
   ["VolumePromotedWithoutLoss", { noun: "volume", times: [] }],
+  ["VolumeLost", { noun: "volume", times: [] }],
   ["DrbdConfigured", { noun: "volume", times: [] }],
   ["DrbdCopyAdded", { noun: "volume", times: [] }],
   ["DrbdCopyMarked", { noun: "volume", times: [] }],

@@ -45,7 +45,8 @@ export function usageText({ usedBytes, sizeBytes }: VolumeShown): string | undef
 const prepositions = { reserved: "for", attaching: "to", attached: "to", detaching: "from" };
 const attachmentTones = { reserved: "idle", attaching: "busy", attached: "good", detaching: "busy" } as const;
 
-export function volumeState({ deleting, inUse, replication, standalone }: VolumeShown): readonly [string, Tone] {
+export function volumeState({ deleting, inUse, lost, replication, standalone }: VolumeShown): readonly [string, Tone] {
+  if (lost !== undefined && !deleting && replication?.promoting !== true) return ["lost", "bad"];
   const attachment = standalone?.attachment;
   if (attachment != null) {
     const { state, instance } = attachment;

@@ -6,11 +6,13 @@ import { mkdir, open, readdir, readFile, rm, symlink, writeFile } from "node:fs/
 import { dirname, join } from "node:path";
 import { parseEnv } from "node:util";
 import { make as redact } from "effect/Redacted";
-import { endWorkIn } from "../cluster/configuration/agent-folder.ts";
+import { agentFolder, endWorkIn } from "../cluster/configuration/agent-folder.ts";
 import { bundleMark, paths } from "../cluster/enrollment/start-script.ts";
 import { readUserData } from "../cluster/enrollment/testing/read-user-data.ts";
 import { parseUnit, type UnitFile } from "./unit-file.ts";
 import { asTestUser } from "./workload-user.ts";
+import { TaskStore } from "../agent/workloads/resources/task-store.ts";
+import { Runtimes } from "../agent/workloads/runtime/list.ts";
 
 export interface MachineParts {
   /** A folder that is first in PATH. */
@@ -88,6 +90,7 @@ export class RoomMachine {
     this.#pullThePlug();
     return this.#then(async () => {
       await this.#end("hard");
+      for (const folder of this.#listAgentFolders()) await endWorkIn(folder, "kill");
       await rm(this.root, { recursive: true, force: true, maxRetries: 3 });
     });
   }
@@ -186,11 +189,17 @@ export class RoomMachine {
     this.#isOn = false;
     this.#waking.forEach(clearTimeout);
     await Promise.all([...this.#daemons.values()].map((daemon) => end(daemon, how)));
-    // Workloads and proxies outlive their agent, but not their machine.
+    // Workloads and proxies outlive their agent, but not their machine. Their records are on its disk, and stay.
+    for (const folder of this.#listAgentFolders()) {
+      if (how === "hard") await killTasksIn(folder);
+      await endWorkIn(folder, "halt");
+    }
+  }
+
+  #listAgentFolders(): readonly string[] {
     const ofMembersAgent = join(this.root, "var/lib/aetherd-agent");
-    if (existsSync(ofMembersAgent)) await endWorkIn(ofMembersAgent, "kill");
     const ofOnlyAgent = join(this.root, paths.state);
-    if (existsSync(join(ofOnlyAgent, "agent.json"))) await endWorkIn(ofOnlyAgent, "kill");
+    return [existsSync(ofMembersAgent) ? ofMembersAgent : [], existsSync(join(ofOnlyAgent, "agent.json")) ? ofOnlyAgent : []].flat();
   }
 
   /** A path on the machine as the computer knows it: on its disk if it is there, and otherwise the computer's own program. */
@@ -237,6 +246,15 @@ export class RoomMachine {
   async #appendToLog(line: string): Promise<void> {
     await writeFile(this.logFile, `${line}\n`, { flag: "a" }).catch(() => undefined);
   }
+}
+
+/** Without the grace that a halt gives them. */
+async function killTasksIn(folder: string): Promise<void> {
+  const store = new TaskStore(agentFolder(folder));
+  const { launcher } = new Runtimes(folder);
+  const killTask = (id: string): Promise<void> => launcher.remove(store.placeOf(id));
+  const { records } = await store.load(killTask);
+  await Promise.all(records.map(({ id }) => killTask(id)));
 }
 
 async function end(daemon: ChildProcess, how: "graceful" | "hard"): Promise<void> {

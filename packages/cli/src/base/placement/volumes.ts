@@ -17,8 +17,9 @@ export async function requireVolume(api: Api, id: string): Promise<VolumeShown> 
 
 const prepositions = { reserved: "for", attaching: "to", attached: "to", detaching: "from" };
 
-export function stateText({ deleting, inUse, replication, standalone, workload }: VolumeShown): string {
+export function stateText({ deleting, inUse, lost, replication, standalone, workload }: VolumeShown): string {
   const { attachment = null } = standalone ?? {};
+  if (lost !== undefined && !deleting && replication?.promoting !== true) return "lost";
   if (attachment !== null) return `${attachment.state} ${prepositions[attachment.state]} ${attachment.instance}`;
   if (inUse && standalone !== undefined) return `in use by ${workload}`;
   if (deleting) return "deleting";

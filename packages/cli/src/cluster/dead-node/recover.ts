@@ -5,8 +5,10 @@
 import {
   formatRecovery,
   hasReadyPeerBesides,
+  isAnswering,
   isLostWith,
   planRecovery,
+  selectVolumes,
   warnOfOlderFiles,
   type VolumeRecovery,
 } from "@aether/core/internal/storage/recovery/plan";
@@ -35,20 +37,25 @@ export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
   const row = await readNode(api, await nodeNamed(api, call.arg("node")));
   const node = row.name;
-  const replaces = call.switched("replace") || call.text("host") !== undefined;
+  const { items } = await allItems(api, volumesRoute, {});
+  const { volumes: lost, isNodeBack } = selectVolumes(node, items, isAnswering(await readFence(api, node)));
+  const replaces = !isNodeBack && (call.switched("replace") || call.text("host") !== undefined);
   if (replaces) await requireMachines(api);
 
-  const volumes = await planVolumes(api, node);
-  const plan = formatPlan(node, volumes, replaces ? (call.text("host") ?? "a new machine") : undefined);
+  const volumes = await planVolumes(api, node, lost);
+  const plan = formatPlan(node, isNodeBack, volumes, replaces ? (call.text("host") ?? "a new machine") : undefined);
   if (call.switched("dry-run")) return printResult(call, shell, { node, dryRun: true, volumes }, `${plan}nothing was changed`);
   shell.err(plan);
-  await confirmByName(shell, `this takes your word that the host of ${node} is off, and stays off`, node, call.switched("yes"));
+  const act = isNodeBack ? `brings back the lost volumes of ${node}` : `takes your word that the host of ${node} is off, and stays off`;
+  await confirmByName(shell, `this ${act}`, node, call.switched("yes"));
 
   const before = (await orNull(listOtherOutages(api, volumes))) ?? [];
   // The results of the steps are this command's progress.
   const stepShell = { ...shell, out: (text: string) => shell.err(text) };
   const stepCall = withFlags(call, { yes: true, wiped: false, reason: call.text("reason") ?? "its host is dead" });
-  if (row.agent?.joined === true && !row.left) await confirmOff(api, node, stepCall, stepShell);
+  // Healing may have brought the new machine while the person was reading the plan.
+  const answers = isNodeBack || selectVolumes(node, lost, isAnswering(await readFence(api, node))).isNodeBack;
+  if (row.agent?.joined === true && !row.left && !answers) await confirmOff(api, node, stepCall, stepShell);
   let notBack = await bringBack(session, volumes, (id) => isStillLost(api, node, id));
   if (replaces) {
     // The replacement asks about these volumes, and does not know why they are left.
@@ -67,7 +74,7 @@ export const run = withBackups(async (session) => {
 
   const words = `${volumes.length - notBack.length} of ${volumes.length} volumes of ${node} are back${await describeServing(api)}`;
   printResult(call, shell, { node, dryRun: false, volumes, notBack, down, replaced: replaces }, words);
-  if (!replaces && row.member !== 0 && !row.left)
+  if (!replaces && !answers && row.member !== 0 && !row.left)
     shell.err(`note: the cluster lacks a member until ${node} returns, or: aether node replace ${node}\n`);
   requireAllBack(
     notBack,
@@ -80,12 +87,11 @@ async function requireMachines(api: Api): Promise<void> {
   if (provider === "local") throw usage("a cluster on this computer has no hosts to replace", "leave out --host and --replace");
 }
 
-async function planVolumes(api: Api, node: string): Promise<readonly VolumeRecovery[]> {
+async function planVolumes(api: Api, node: string, lost: readonly VolumeShown[]): Promise<readonly VolumeRecovery[]> {
   const others = (await readActiveAgents(api)).filter(({ name, agent }) => name !== node && agent?.contact === "reachable");
   const answeringNodes = others.map(({ name }) => name);
   const plan: VolumeRecovery[] = [];
-  const { items } = await allItems(api, volumesRoute, {});
-  for (const volume of items.filter((each) => isLostWith(node, each))) {
+  for (const volume of lost) {
     const catalog = await readCatalog(api, volume.id);
     plan.push(planRecovery(volume, { ...catalog, answeringNodes, hasReadyPeers: await hasReadyPeers(api, volume) }));
   }
@@ -103,16 +109,16 @@ async function isOnNode(api: Api, node: string, id: string): Promise<boolean> {
   return volume !== undefined && isLostWith(node, volume);
 }
 
-async function isStillLost(api: Api, node: string, volume: string): Promise<boolean> {
-  const isThere = await isOnNode(api, node, volume);
-  if (isThere) await refuseReturnedNode(api, node);
-  return isThere;
+async function isStillLost(api: Api, node: string, id: string): Promise<boolean> {
+  const volume = await readVolume(api, id);
+  if (volume === undefined || !isLostWith(node, volume)) return false;
+  if (volume.lost === undefined) await refuseReturnedNode(api, node);
+  return true;
 }
 
 /** The consent was for a dead node. One that has returned, or has a new host, may have data that is newer than the backup. */
 async function refuseReturnedNode(api: Api, node: string): Promise<void> {
-  const { contact, state } = await readFence(api, node);
-  if (contact === "reachable" && state !== "proven")
+  if (isAnswering(await readFence(api, node)))
     throw new Failure(exit.rejected, `${node} answers, so its data is left as it is`, "see: aether health");
 }
 
@@ -124,9 +130,9 @@ async function listOtherOutages(api: Api, volumes: readonly VolumeRecovery[]): P
   return broken.filter(({ id }) => !related.has(id));
 }
 
-function formatPlan(node: string, volumes: readonly VolumeRecovery[], newHost: string | undefined): string {
+function formatPlan(node: string, isNodeBack: boolean, volumes: readonly VolumeRecovery[], newHost: string | undefined): string {
   const steps = [
-    `${node} counts as off, so its instances start on other nodes`,
+    isNodeBack ? `${node} answers, and keeps its present machine` : `${node} counts as off, so its instances start on other nodes`,
     ...volumes.map((volume) => formatRecovery(volume, Date.now())),
     ...warnOfOlderFiles(volumes),
     ...(newHost === undefined ? [] : [`${node} moves to ${newHost}, and its old disk is given up`]),

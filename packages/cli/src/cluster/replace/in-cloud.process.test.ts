@@ -97,8 +97,12 @@ it("a pool's database outlives a replaced and a deleted machine", { timeout: 420
   edit(/^heal_after.*/m, 'heal_after = "10s"');
   await aether(`cluster apply ${file} --yes`);
   await expect.poll(() => aether("cluster status"), withinMinute).toContain("machines of pool data: 2 enrolled");
-  await expect.poll(() => aether("why db", null), withinMinute).toContain("is missing; if it is lost: aether volume restore");
-  await aether("volume restore db.0.data --yes");
+  await expect.poll(() => aether("why db", null), withinMinute).toContain("is lost: the machine of");
+  await expect.poll(() => aether(`fence show ${node}`), withinMinute).toContain("another host has its name");
+  expect(await aether("volume list")).toMatch(/db\.0\.data .* lost /);
+  expect(await aether("health", null)).toMatch(new RegExp(`critical[^]*is lost[^]*aether node recover ${node}`));
+  expect(await aether(`node recover ${node} --yes`)).toContain(`1 of 1 volumes of ${node} are back`);
+  expect(await aether("volume list")).not.toContain("lost");
   await expectRows();
 });
 

@@ -34,7 +34,7 @@ export const run: Run = (call, shell) =>
       volume: shownName(id, volume.fullName),
       id: shownName(id, volume.fullName) === id ? "" : id,
       state: stateText(volume),
-      fault: volume.fault ?? "",
+      fault: volume.lost ?? volume.fault ?? "",
       waits: volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? "",
       refused: volume.standalone?.refusal ?? "",
       node,

@@ -28,10 +28,10 @@ import type { World } from "../../kernel/world.ts";
 import { hasJoined, members, type NodeRow } from "../member/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { cloudInstances, removedForHealing, removedForReplacement, waits, type CloudInstanceRow } from "./state.ts";
+import { cloudInstances, deletedAtVendor, removedForHealing, removedForReplacement, waits, type CloudInstanceRow } from "./state.ts";
 import { mayLive, stateAfter, type CloudInstanceState } from "./transitions.ts";
 import { carriesAgent, isExpectedAgent, tokenCreated, tokenWithdrawn } from "./agent-machine.ts";
-import { releaseNode } from "./release-node.ts";
+import { recordLostVolumes, releaseNode } from "./release-node.ts";
 
 interface Step {
   readonly event: DomainEvent;
@@ -156,7 +156,9 @@ export function decideGone(world: World, { id, attempt, how }: typeof commands.R
   const failedAttempts = hasAttemptFailed(world, id, row) ? row.fruitless + 1 : 0;
   const event = events.InstanceGone.of(id, { attempt, how, fruitless: failedAttempts });
   const released = row.why === removedForReplacement ? releaseNode(world, row) : [];
-  return decideStep(row, { event, doneIn: ["gone"], followedBy: [...tokenWithdrawn(world, row), ...released] });
+  // An absence without a witness proves nothing: the credentials may be those of another project.
+  const lost = how === deletedAtVendor || row.state === "removing" ? recordLostVolumes(world, id) : [];
+  return decideStep(row, { event, doneIn: ["gone"], followedBy: [...tokenWithdrawn(world, row), ...lost, ...released] });
 }
 
 /** An attempt has failed if the cluster still waits for its node to join. */

@@ -10,12 +10,25 @@ import { isProvided } from "../fence-levels/effective-levels.ts";
 import { NodeDrainCancelled } from "../member/events.ts";
 import { members } from "../member/state.ts";
 import type { CloudInstanceRow } from "./state.ts";
+import { VolumeLost } from "../../storage/volume/events.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { supports } from "../cluster/state.ts";
 
 /** Volumes stay bound to the name. A node never makes a used volume again, so no instance starts on an empty one. */
 export function releaseNode(world: World, machine: CloudInstanceRow): readonly DomainEvent[] {
   const { node } = machine;
   const expected = machine.agent === undefined ? expectMember(world, node) : expectAgent(world, node);
   return [...endWork(world, node), ...expected];
+}
+
+/** For the entry that proves the node's machine deleted. A cloud disk outlives it, and synchronous copies record their own hosts. */
+export function recordLostVolumes(world: World, node: string): readonly DomainEvent[] {
+  if (!supports(world, "lostVolumes") || !isProvided(world, node)) return [];
+  return world
+    .by(volumes, "kept", node)
+    .filter(({ row }) => row.used && row.lost === undefined && row.drbd === undefined && !isOnCloudDisk(row.driver))
+    .map(({ id }) => VolumeLost.of(id, {}));
 }
 
 /** The placements must end now: no fence can prove anything about this host once another has its name. */

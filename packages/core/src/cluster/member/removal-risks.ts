@@ -14,7 +14,7 @@ export function volumesOn(world: World, node: string): readonly string[] {
     const primary = world.get(agents, row.node)?.row;
     return primary?.contact !== "reachable" || primary.left || isLastCurrent(row, node);
   });
-  return [...world.by(volumes, "kept", node), ...orphans].map(({ id }) => id);
+  return [...world.by(volumes, "kept", node).filter(({ row }) => row.lost === undefined), ...orphans].map(({ id }) => id);
 }
 
 /** The volumes that have failed over from this node. Only its disk has their last writes before that. */

@@ -9,7 +9,7 @@ const member = { roles: ["member"], id: NodeName } as const;
 
 export const RequestPower = defineCommand({
   type: "RequestPower",
-  roles: ["operator"],
+  roles: ["operator", "member"],
   id: NodeName,
   fields: { action: Action },
 });

@@ -28,6 +28,7 @@ import { mayHealDeletedAgent, nextHealingStep } from "../../fencing/fence/healin
 import { lostSince, isStaying, nextToHeal } from "./replace-lost-member.ts";
 import { silentAgentPollMs, silentPollMs } from "./silent-nodes.ts";
 import { machinePoolOf } from "../../cluster/agent/machine-pool.ts";
+import { RequestPower } from "../../fencing/power/commands.ts";
 
 export interface ProvisioningSettings extends Places {
   /** Null: lost nodes are not replaced. */
@@ -254,6 +255,7 @@ class Planner {
       ? "replace"
       : nextHealingStep(this.#world, this.#guards, node);
     if (step === "fence") return submit(RequestHealingFence.of(node, { because: "it has been lost for longer than heal_after" }));
+    if (step === "start") return submit(RequestPower.of(node, { action: "on" }));
     if (step === "replace") return submit(ReplaceFencedMachine.of(node, { attempt }));
     // Guards, placements and volumes change without a change of this node's rows.
     this.#reached(this.#now + this.#windowMs);

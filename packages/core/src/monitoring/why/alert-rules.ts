@@ -28,7 +28,7 @@ import { stoppedOperation } from "./operation-rules.ts";
 import { explainCertificate, failingEntrance, noEntrance } from "./route-rules.ts";
 import { explainService, explainTakenBack } from "./service-rules.ts";
 import { sourceRules } from "./source-rules.ts";
-import { absentNode, blockedJob, failedJob, fullVolume, lackingCopy } from "./volume-rules.ts";
+import { absentNode, blockedJob, failedJob, fullVolume, lackingCopy, lostVolume } from "./volume-rules.ts";
 import { explainInstances, explainLongRun } from "./workload-rules.ts";
 
 const ofWorkload: Rule<string> = (id, inquiry) => {
@@ -106,7 +106,7 @@ export const causes: Readonly<Record<string, Rule<string>>> = {
   "network-path-broken": ofNetwork,
   "network-unavailable": ofNetwork,
   "volume-full": ofVolume(fullVolume),
-  "volume-waits": ofVolume(absentNode),
+  "volume-waits": ofVolume((volume, inquiry) => lostVolume(volume, inquiry) ?? absentNode(volume, inquiry)),
   "volume-degraded": ofVolume(lackingCopy),
   "standby-missing": ofVolume(lackingCopy),
   "replica-failing": ofVolume(lackingCopy),

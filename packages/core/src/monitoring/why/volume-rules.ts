@@ -11,12 +11,13 @@ import { fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
-import { because, change, fault, link, startOfStreak, type Inquiry, type Rule } from "./chain.ts";
+import { askOperator, because, change, fault, isTenant, link, startOfStreak, type Inquiry, type Rule } from "./chain.ts";
 import { nodeTopic } from "./history.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { isInNodeFolder } from "../../workloads/spec/drivers.ts";
 import { explainMissingStandby } from "../../storage/failover/standby-status.ts";
 import { wantsStandby } from "../../storage/failover/with-standby.ts";
+import { describeLostVolume } from "../../storage/backup/unavailable.ts";
 
 export const volumeName = ({ world }: Inquiry, id: string): string => fullNameOfPart(world, id) ?? id;
 
@@ -24,6 +25,13 @@ const deleted: Rule<Volume> = ({ id, row }, inquiry) => {
   if (row.wanted !== "deleted") return undefined;
   const [order] = inquiry.history.of(`volume/${id}`, VolumeDeletionOrdered);
   return change(inquiry, link(`volume/${id}`, `volume ${volumeName(inquiry, id)} is being deleted`, order), order);
+};
+
+export const lostVolume: Rule<Volume> = (volume, inquiry) => {
+  const finding = describeLostVolume(inquiry.world, volume);
+  if (finding === undefined) return undefined;
+  const next = isTenant(inquiry) ? askOperator : `${finding.next.when}: ${finding.next.command}`;
+  return fault(link(`volume/${volume.id}`, finding.summary, volume.row.lost), next);
 };
 
 export const absentNode: Rule<Volume> = ({ id, row }, inquiry) => {
@@ -114,7 +122,7 @@ export const blockedJob: Rule<Volume> = ({ id }, inquiry) => {
 
 export const volumeRules: readonly Rule<Volume>[] = [
   deleted,
-  absentNode,
+  (volume, inquiry) => lostVolume(volume, inquiry) ?? absentNode(volume, inquiry),
   fullVolume,
   fullNode,
   waiting,

@@ -26,6 +26,7 @@ import { homePlacement, isProvenFor } from "./home.ts";
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
 import { isFailoverAllowed, placementFailsOver } from "../../storage/failover/automatic.ts";
 import { listFileHolders, listKeptRootDisks } from "../../workloads/placement/own-files.ts";
+import { isLostWithoutCopy } from "../../storage/volume/loss.ts";
 
 /** So many ended placements of each instance are kept, so that their logs can be read. */
 const endedKept = 3;
@@ -52,7 +53,8 @@ export function cleanUp(
   for (const volume of data) {
     if (volume.row.wanted === "kept" && isPurged && live.length === 0)
       events.push(VolumeDeletionOrdered.of(volume.id, {}), ...keepBackupsOfRenamed(world, volume));
-    if (volume.row.wanted === "deleted" && findCandidate(world, volume.row.node) === undefined)
+    if (volume.row.wanted !== "deleted") continue;
+    if (findCandidate(world, volume.row.node) === undefined || isLostWithoutCopy(world, volume.row))
       events.push(VolumeReleased.of(volume.id, {}));
   }
   for (const volume of isPurged && live.length === 0 ? world.by(volumes, "user", id) : [])

@@ -12,12 +12,13 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { isDataGone } from "./gone-data.ts";
 import { catalogOf } from "./state.ts";
-import { volumes } from "../volume/state.ts";
+import { volumes, type Volume } from "../volume/state.ts";
 import { isPreview } from "../../delivery/application/state.ts";
+import { describeLoss, isVolumeLost } from "../volume/loss.ts";
 
 export const volumeUnavailable: Condition = {
   name: "volume-unavailable",
-  about: "the only copy of a volume in use is on a lost node, or its data is missing",
+  about: "the only copy of a volume in use is on a lost node, or its data is lost or missing",
   severity: "critical",
   effect: "data",
   forMs: 5_000,
@@ -27,22 +28,39 @@ export const volumeUnavailable: Condition = {
     if (volume === undefined) return null;
     const { row } = volume;
     if (row.wanted !== "kept" || !row.used || isShared(row.driver)) return null;
-    const isStranded = row.drbd === undefined && row.replica?.copy == null && isLost(world, row.node);
+    const hasLostData = isVolumeLost(world, row);
+    if (hasLostData && row.replica?.copy) return null;
+    const isStranded = !hasLostData && row.drbd === undefined && row.replica?.copy == null && isLost(world, row.node);
     if (!isStranded && !isDataGone(world, volume)) return null;
     const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name) ?? []);
     const user = users.find((each) => wantsInstances(each.row));
     if (user === undefined) return null;
     if (isStranded) return describeStranded(world, id, row.node, user);
-    return { ...describeMissingData(world, id), origin: `service/${user.row.spec.service ?? user.id}` };
+    const origin = isLost(world, row.node) ? nodeOrigin(row.node) : `service/${user.row.spec.service ?? user.id}`;
+    return { ...describeMissingData(world, id), origin };
   },
 };
 
 export function describeMissingData(world: World, id: string): Finding {
+  const volume = world.get(volumes, id);
+  const loss = volume && describeLostVolume(world, volume);
+  if (loss !== undefined) return loss;
   const next =
     catalogOf(world, id).backups.length > 0
       ? { when: "to bring it back from its last backup", command: `aether volume restore ${id}` }
       : { when: "it has no known backup; to see what is left", command: `aether volume show ${id}` };
   return { summary: `the data of volume ${id} is missing`, next, needsPerson: true };
+}
+
+/** One recovery brings back all lost volumes of a node, so that they come to one node again. */
+export function describeLostVolume(world: World, { id, row }: Volume): Finding | undefined {
+  const cause = describeLoss(world, row);
+  if (cause === undefined) return undefined;
+  const canComeBack = row.replica?.copy != null || catalogOf(world, id).backups.length > 0;
+  const next = canComeBack
+    ? { when: "to bring it back from its newest copy or backup", command: `aether node recover ${row.node}` }
+    : { when: "it has no copy and no backup; to start empty", command: `aether volume remove ${id}` };
+  return { summary: `volume ${id} is lost: ${cause}`, next, needsPerson: true };
 }
 
 /** A drained node may be switched off. */

@@ -17,6 +17,8 @@ import { listPlannedSecrets } from "../backup/sets/plan-text.ts";
 import type { CatalogShown, JobShown, RestorePlan } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import type { FenceShown } from "../../fencing/fence/shapes.ts";
 
 export type RecoverySource =
   | { readonly kind: "copy"; readonly node: string }
@@ -56,9 +58,23 @@ export interface Survivors {
 
 type LostVolume = Pick<VolumeShown, "id" | "fullName" | "replication" | "copies">;
 
-/** Shared storage outlives a node. */
-export const isLostWith = (node: string, volume: VolumeShown): boolean =>
-  volume.node === node && !volume.deleting && !isShared(volume.driver);
+/** Shared storage and cloud disks outlive a node. */
+export function isLostWith(node: string, { node: holder, deleting, lost, driver }: VolumeShown): boolean {
+  return holder === node && !deleting && (lost !== undefined || !(isShared(driver) || isOnCloudDisk(driver)));
+}
+
+export const isAnswering = ({ contact, state }: Pick<FenceShown, "contact" | "state">): boolean =>
+  contact === "reachable" && state !== "proven";
+
+/**
+ * What a recovery of the node brings back. A node that answers and has lost volumes has got a new machine, or has lost one cloud disk.
+ * Its other volumes then stay as they are, and nobody has to say that it is off.
+ */
+export function selectVolumes(node: string, all: readonly VolumeShown[], answers: boolean) {
+  const volumes = all.filter((volume) => isLostWith(node, volume));
+  const lost = volumes.filter((volume) => volume.lost !== undefined);
+  return answers && lost.length > 0 ? { volumes: lost, isNodeBack: true } : { volumes, isNodeBack: false };
+}
 
 export const hasReadyPeerBesides = (node: string, workload: WorkloadShown | null): boolean =>
   workload?.spec.template.peers !== undefined && workload.instances.some((each) => each.ready && each.node !== node);

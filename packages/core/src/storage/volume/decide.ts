@@ -51,6 +51,7 @@ import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/p
 import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
 import { roomBytesOf } from "./usage.ts";
 import { beginStandby, databasesOfSet, findServer, findTerms, wantsStandby } from "../failover/with-standby.ts";
+import { isLostWithoutCopy } from "./loss.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -117,10 +118,10 @@ function orderDeletion(world: World, volume: Volume): Decision {
       `${user.id} may be using volume ${id}`,
       `stop it first: aether workload stop ${stopTargetOf(world, user)}`,
     );
-  if (row.wanted === "deleted") return nothing;
-  return (
-    readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {}), ...keepCatalogForOwner(world, volume)] }
-  );
+  const released = isLostWithoutCopy(world, row) ? [events.VolumeReleased.of(id, {})] : [];
+  if (row.wanted === "deleted") return { events: released };
+  const ordered = [events.VolumeDeletionOrdered.of(id, {}), ...keepCatalogForOwner(world, volume)];
+  return readerRefusal(world, [volume]) ?? { events: [...ordered, ...released] };
 }
 
 /** The replica finds its order to delete in the row, so the row stays until a replica that responds has deleted its copy too. */

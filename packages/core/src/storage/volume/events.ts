@@ -25,6 +25,8 @@ export const VolumeDated = defineEvent({
 });
 /** An instance has run with it. From now on a node that lacks its data does not make it again. */
 export const VolumeUsed = defineEvent({ type: "VolumeUsed", fields: {} });
+/** The vendor has deleted the machine whose own disk held its data. The row keeps the node, whose name may get another machine. */
+export const VolumeLost = defineEvent({ type: "VolumeLost", level: levelFor("lostVolumes"), fields: {} });
 export const VolumeDeletionOrdered = defineEvent({ type: "VolumeDeletionOrdered", fields: {} });
 export const VolumeDeleted = defineEvent({ type: "VolumeDeleted", fields: {} });
 /** The row goes and no data is touched: it was never used, or was to be deleted and its node is gone. */
@@ -235,6 +237,7 @@ export const volumeEvents = [
   VolumeReplicaRoomReported,
   VolumeStandbyBegun,
   VolumePromotedWithoutLoss,
+  VolumeLost,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

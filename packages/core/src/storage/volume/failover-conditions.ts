@@ -51,7 +51,7 @@ function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row"
     // A silent host of one's own has its alerts. In a cloud the operator must learn why healing leaves the machine.
     if (world.get(cloudInstances, node)?.row.state !== "enrolled") return null;
     return {
-      summary: `volume ${id} has failed over; the machine of ${node} has the last writes before that, and is not replaced by itself`,
+      summary: `volume ${id} has failed over; the machine of ${node} has the last writes before that, so it is kept and billed`,
       next: { when: "start that machine to get them; or, to give them up", command: `aether node replace ${node}` },
     };
   }

@@ -44,6 +44,8 @@ export interface VolumeRow
   readonly leftByDrain?: { readonly order: number; readonly why: string };
   /** An instance has run with it. From then on a node that lacks its data does not make it again. */
   readonly used: boolean;
+  /** The entry that recorded the deletion of its node's machine, until it has data again. Level 9. Ask loss.ts, which knows cloud disks too. */
+  readonly lost?: { readonly index: number; readonly at: number };
   readonly processPaths?: ProcessPaths;
   readonly replica: {
     readonly node: string;

@@ -26,6 +26,7 @@ import { faultField } from "./fault.ts";
 import { showStandby } from "../failover/standby-status.ts";
 import { databasesOfSet } from "../failover/with-standby.ts";
 import { besideStandbyLossMs } from "../../workloads/spec/failover.ts";
+import { describeLoss } from "./loss.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -33,6 +34,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   const wholeWorld = world.confinement?.whole ?? world;
   const { node, driver, sizeBytes, tenant, wanted, replica, promoted } = row;
   const rival = findRival(world, volume);
+  const lost = describeLoss(world, row);
   const usedBytes = usedBytesOf(world, volume);
   const declared = replicationOf(world, id);
   const failed = replica === null ? undefined : findFailedDisk(world, volume);
@@ -63,6 +65,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     ...(usedBytes !== null && { usedBytes }),
     tenant,
     deleting: wanted === "deleted",
+    ...(lost !== undefined && { lost }),
     ...faultField(world, volume),
     ...findingsField(world, [
       ["volume", id],

@@ -142,6 +142,14 @@ export const asMigrated = <V extends Storage>(entry: V, row: VolumeRow | undefin
   row?.formerly?.some((each) => isSamePlace(each, entry)) === true ? withStorage(entry, row) : entry;
 
 export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, context: EventContext): VolumeRow | undefined {
+  const next = applyEvent(row, event, context);
+  if (next?.lost === undefined) return next;
+  // A loss ends when another node's data takes over, a restore fills the volume, or an instance has found its data after all.
+  const { lost: _lost, ...found } = next;
+  return next.node !== row?.node || event.type === "VolumeRestored" || event.type === "VolumeUsed" ? found : next;
+}
+
+function applyEvent(row: VolumeRow | undefined, event: VolumeEvent, context: EventContext): VolumeRow | undefined {
   const { index } = context;
   if (event.type === "VolumeBound") {
     const { node, driver, sizeBytes, tenant } = event;
@@ -160,6 +168,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return withBegunAt(row, event.begunAt);
     case "VolumeUsed":
       return { ...row, used: true };
+    case "VolumeLost":
+      return { ...row, lost: { index, at: context.at } };
     case "VolumePathsRecorded":
       return { ...row, processPaths: { path: event.path, folder: event.folder } };
     case "VolumeDeletionOrdered":

@@ -90,14 +90,17 @@ export function templateOf(world: World, row: PlacementRow) {
 function volumeEvents(world: World, row: PlacementRow, phase: Phase): readonly DomainEvent[] {
   if (row.exclusive !== true) return [];
   const entries = (templateOf(world, row)?.volumes ?? []).filter((entry) => !isPlugged(entry));
-  const unused = volumesOf(world, row.workload, row.slot, entries).filter((volume) => !volume.row.used);
+  const mounted = volumesOf(world, row.workload, row.slot, entries);
+  const unused = mounted.filter((volume) => !volume.row.used);
   if (phase === "refused")
     return unused
       .filter(({ id, index }) =>
         isApplicationVolume(world, id) ? isOnlyUnrefusedUser(world, id) : index === row.placed.index && !isStandalone(id),
       )
       .map(({ id }) => VolumeReleased.of(id, {}));
-  return phase === "running" || phase === "succeeded" ? unused.map(({ id }) => VolumeUsed.of(id, {})) : [];
+  // A person may have given a new machine the disk of the old one.
+  const found = mounted.filter((volume) => volume.row.lost !== undefined && volume.row.lost.index < row.placed.index);
+  return phase === "running" || phase === "succeeded" ? [...unused, ...found].map(({ id }) => VolumeUsed.of(id, {})) : [];
 }
 
 /** A user that has failed may have written to the volume without ever being reported as running. */

@@ -5,9 +5,11 @@ import type { Stakes } from "@aether/core/internal/cluster/consent/shapes";
 import {
   formatRecovery,
   hasReadyPeerBesides,
+  isAnswering,
   isLostWith,
   isUnplaceable,
   planRecovery,
+  selectVolumes,
   warnOfOlderFiles,
   type VolumeRecovery,
 } from "@aether/core/internal/storage/recovery/plan";
@@ -34,7 +36,7 @@ export const RecoverNode = ({ node }: { readonly node: string }) => (
   >
     {(plan) => (
       <>
-        <p>This takes your word that the host of {node} is off, and stays off. Its instances start on other nodes.</p>
+        <p>Unless {node} answers from a new machine, this takes your word that its host is off, and stays off.</p>
         <PlanLines lines={[...plan.map((volume) => formatRecovery(volume, shown().now)), ...warnOfOlderFiles(plan)]} />
         <TypedName name={node} />
       </>
@@ -52,27 +54,32 @@ function nullIfNotFound(error: unknown): null {
   throw error;
 }
 
+async function readLostVolumes(node: string) {
+  const stakes = await call<Stakes>(apiPaths.stakes.node(node));
+  const volumes = await Promise.all(stakes.volumes.map(({ volume }) => readVolume(volume)));
+  return selectVolumes(node, volumes, isAnswering(await call<FenceShown>(apiPaths.fences.get(node))));
+}
+
 async function readPlan(node: string): Promise<readonly VolumeRecovery[]> {
   const answering = shown().nodes.filter(
     ([name, , , , health]) => name !== node && !["suspected", "lost", "fenced"].includes(health),
   );
   const answeringNodes = answering.map(([name]) => name);
   const plan: VolumeRecovery[] = [];
-  for (const { volume: id } of (await call<Stakes>(apiPaths.stakes.node(node))).volumes) {
-    const volume = await readVolume(id);
-    if (!isLostWith(node, volume)) continue;
+  for (const volume of (await readLostVolumes(node)).volumes) {
     const workload = volume.workload
       ? await call<WorkloadShown>(apiPaths.workloads.get(volume.workload)).catch(nullIfNotFound)
       : null;
     const hasReadyPeers = hasReadyPeerBesides(node, workload);
-    plan.push(planRecovery(volume, { ...(await readCatalog(id)), answeringNodes, hasReadyPeers }));
+    plan.push(planRecovery(volume, { ...(await readCatalog(volume.id)), answeringNodes, hasReadyPeers }));
   }
   return plan;
 }
 
 async function recover(node: string, plan: readonly VolumeRecovery[], { report }: Running): Promise<void> {
   const fence = await call<FenceShown>(apiPaths.fences.get(node));
-  if (fence.state !== "proven") await post(apiPaths.fences.confirm(node), { because: "its host is dead" });
+  const { isNodeBack } = await readLostVolumes(node);
+  if (fence.state !== "proven" && !isNodeBack) await post(apiPaths.fences.confirm(node), { because: "its host is dead" });
   const reportWait = (why: string): void => report({ text: `${why}. Keep this tab open.` });
   const client: RecoveryClient = {
     readVolume,
@@ -90,10 +97,11 @@ async function recover(node: string, plan: readonly VolumeRecovery[], { report }
 }
 
 /** The consent was for a dead node. One that has returned may have data that is newer than the backup. */
-async function isStillLost(node: string, volume: string): Promise<boolean> {
-  if (!isLostWith(node, await readVolume(volume))) return false;
-  const { contact, state } = await call<FenceShown>(apiPaths.fences.get(node));
-  if (contact === "reachable" && state !== "proven") throw failure(`${node} answers, so its data is left as it is`, "");
+async function isStillLost(node: string, id: string): Promise<boolean> {
+  const volume = await readVolume(id);
+  if (!isLostWith(node, volume)) return false;
+  const fence = await call<FenceShown>(apiPaths.fences.get(node));
+  if (volume.lost === undefined && isAnswering(fence)) throw failure(`${node} answers, so its data is left as it is`, "");
   return true;
 }
 

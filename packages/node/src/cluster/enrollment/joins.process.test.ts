@@ -1,5 +1,5 @@
 /** From user data to a daemon that answers: real processes, started by nothing but what a vendor gives its machines. */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { make as redact, value as reveal } from "effect/Redacted";
@@ -11,6 +11,8 @@ import { openMachineRoom, type MachineRoom } from "../../testing/machine-room.ts
 import { makeTestClient } from "../../testing/test-client.ts";
 import { makeJoins } from "./joins.ts";
 import { enroll } from "./provisioner.ts";
+import { TaskStore } from "../../agent/workloads/resources/task-store.ts";
+import { agentFolder } from "../configuration/agent-folder.ts";
 
 const cluster = { id: "00112233445566778899aabbccddeeff", name: "prod" };
 const secret = "the-cluster-secret-planted-here";
@@ -26,6 +28,19 @@ describe("a machine of a vendor", () => {
   afterEach(async () => {
     await room.close();
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  it.each(["graceful", "hard"] as const)("keeps the records of its agent's tasks over a %s stop", async (how) => {
+    room.boot({ id: "srv-1", name: "prod-a1", userData: "" });
+    await room.settled();
+    const records = new TaskStore(agentFolder(join(folder, "srv-1/var/lib/aetherd-agent"))).path;
+    mkdirSync(records, { recursive: true });
+    room.stop("srv-1", how);
+    await room.settled();
+    expect(existsSync(records)).toBe(true);
+    room.destroy("srv-1");
+    await room.settled();
+    expect(existsSync(records)).toBe(false);
   });
 
   it("becomes a node by its user data and its provisioner, whatever kills it meanwhile, and stays one", async () => {

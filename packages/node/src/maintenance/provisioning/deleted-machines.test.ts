@@ -3,13 +3,16 @@ import { conditionsOf } from "@aether/core/internal/cluster/cloud-instance-condi
 import { describeDeletedMachine } from "@aether/core/internal/cluster/member/deleted-machine";
 import { showFence } from "@aether/core/internal/fencing/fence/show";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
-import { VolumeCopied, VolumeReplicaAssigned } from "@aether/core/internal/storage/volume/events";
+import { VolumeCopied, VolumePromoted, VolumeReplicaAssigned } from "@aether/core/internal/storage/volume/events";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import { fail } from "effect/Effect";
 import { describe, expect, it } from "vitest";
 import { cluster, type FleetWorld } from "./testing/fleet-world.ts";
 import { servedFleet } from "./testing/served-fleet.ts";
 import { nodesAt, settle, vendors } from "./testing/vendors.ts";
+import { runFences } from "./testing/fleet-fences.ts";
+import { PowerObserved } from "@aether/core/internal/fencing/power/events";
+import { powers } from "@aether/core/internal/fencing/power/state";
 
 const context = { provider: "hetzner", op: "get", message: "no" } as const;
 const notFound: CloudError = { ...context, _tag: "NotFound", eventual: false };
@@ -119,4 +122,25 @@ it("among twenty lost agents, a deletion is found within a minute, without a loo
   fleet.vendor.destroy("a7");
   await pass(60, counting);
   expect(names.filter((name) => fleet.rowOf(name)?.state === "gone")).toEqual(["a7"]);
+});
+
+it("healing starts a machine again that has the last writes before a failover, once, and never deletes it", async () => {
+  const { fleet, leader, recordContact, addVolume, write, healAfter } = await servedFleet();
+  addVolume("a1");
+  write(VolumeReplicaAssigned.of("db.0.data", { node: "n2", incarnation: 1 }), VolumePromoted.of("db.0.data", { isFailover: true }));
+  recordContact("a1", "lost");
+  healAfter(10_000);
+  const heal = async (): Promise<void> => {
+    for (let look = 0; look < 12; look++) {
+      await settle(fleet, leader, 1);
+      await runFences(fleet);
+    }
+  };
+  await heal();
+  const request = fleet.world.get(powers, "a1")?.row;
+  expect(request).toMatchObject({ action: "on", state: "requested" });
+  write(PowerObserved.of("a1", { level: "provider", evidence: "it runs" }));
+  await heal();
+  expect(fleet.world.get(powers, "a1")?.row.requested).toEqual(request?.requested);
+  expect(fleet.rowOf("a1")).toMatchObject({ attempt: 1, state: "enrolled" });
 });

@@ -29,6 +29,7 @@ export const samples = [
   events.VolumePromotionAbandoned.of(id, { fault: null }),
   events.VolumeLeftoversReported.of(id, { node: "a3", folders: ["/var/lib/aether-agent/volumes/db.0.data@replica"] }),
   events.VolumeReplicaDropped.of(id, { unwanted: false }),
+  events.VolumeLost.of(id, {}),
   events.VolumeRestored.of(id, { node: "a1" }),
   events.VolumeDeletionOrdered.of(id, {}),
   events.VolumeKeptFor.of(id, { application: "shop" }),

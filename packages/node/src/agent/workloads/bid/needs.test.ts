@@ -13,7 +13,7 @@ it("a node bids for a volume's instance only with its data, and for its migratio
   ];
   expect(await Promise.all(needs.map((need) => probeNeed(need, runtimes, () => "", [])))).toEqual([
     null,
-    "the data of volume db.1.data is missing; if it is lost: aether volume restore db.1.data",
+    "the data of volume db.1.data is missing",
     "it has other data of the volume db.0.data; delete that there",
     null,
   ]);

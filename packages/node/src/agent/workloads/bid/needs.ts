@@ -149,8 +149,7 @@ async function probeWithoutTrial(
     case "no-volume": {
       const [, key = "", id = ""] = /^(.*):(.*)$/s.exec(what) ?? [];
       const hasData = isId(id) && (await (await runtimes.driver(parseStorageKey(key))).has(id));
-      if (kind === "volume")
-        return hasData ? null : `the data of volume ${id} is missing; if it is lost: aether volume restore ${id}`;
+      if (kind === "volume") return hasData ? null : `the data of volume ${id} is missing`;
       return hasData ? `it has other data of the volume ${id}; delete that there` : null;
     }
     case "folder":
