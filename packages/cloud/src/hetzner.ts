@@ -8,6 +8,7 @@ import { makeHetznerApi } from "./hetzner/api.ts";
 import { fetchPrices } from "./hetzner/catalogue.ts";
 import { makeCertificates } from "./hetzner/certificates.ts";
 import { defaultTimes, makeCompute, type HetznerTimes } from "./hetzner/compute.ts";
+import { describeSize, makeDisks } from "./hetzner/disks.ts";
 import { classifyHetzner, remainingCalls } from "./hetzner/errors.ts";
 import { makeInfrastructure } from "./hetzner/infrastructure.ts";
 import { makeLoadBalancers } from "./hetzner/load-balancers.ts";
@@ -85,6 +86,8 @@ export function makeHetznerProvider(options: HetznerOptions, seams: HetznerSeams
       ...makeServiceCertificates(api, actions),
     },
     infrastructure: makeInfrastructure({ ...parts, locations, range: options.range }),
+    disks: makeDisks(parts),
+    describeSize: (size) => asEffect((signal) => describeSize(parts, size, signal)),
     prices: asEffect((signal) => fetchPrices(client, signal)),
     openTunnelPort: (port) => asEffect((signal) => openTunnelPort({ client, actions }, options.machine, port, signal)),
     preflight: asEffect((signal) => preflight(api, options.region, options.machine, signal, options, clock.now)),

@@ -17,6 +17,7 @@ import { checkRequest } from "./testing/openapi-check.ts";
 import { actionOf, serviceOf, signingNames } from "./testing/aws/front.ts";
 import { awsSpec, makeAwsWorld } from "./testing/aws/world.ts";
 import { conformance, type CloudWorld } from "./testing/conformance.ts";
+import { diskLifeCycle } from "./testing/disk-conformance.ts";
 import { edgeConformance, type EdgeWorld } from "./testing/edge-conformance.ts";
 import { checkGcpRequest, seenRequest } from "./testing/gcp/model.ts";
 import { preflightCases, gcpSpec, makeGcpWorld, placeOf, tamperWithInfrastructure } from "./testing/gcp/world.ts";
@@ -80,6 +81,7 @@ describe("Hetzner's token", () => {
     await runPromise(makeHetznerWorld().client(recorder.plan, { machine: { ...networked, image: "114690387" } }).preflight);
     await openPort(makeHetznerWorld().client(recorder.plan, { machine: { ...networked, networks: [] } }));
     await infrastructureLifeCycle(makeHetznerWorld().client(recorder.plan), hetznerSpec("n1"));
+    await diskLifeCycle(makeHetznerWorld().client(recorder.plan), hetznerSpec("n1"));
     await runPromise(makeHetznerWorld().client(recorder.plan).prices!);
     const page = pageOf("hetzner");
     expect(sorted(recorder.calls)).toEqual(sorted(blockOf(page, "calls").split("\n")));

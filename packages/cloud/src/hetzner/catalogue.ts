@@ -68,6 +68,9 @@ const readBalancerTypes = jsonReader(
   Schema.Struct({ load_balancer_types: optional(Schema.Array(Schema.Struct({ prices: Prices }))) }),
 );
 
+const VolumePrice = Schema.Struct({ price_per_gb_month: optional(Schema.Struct({ net: Text })) });
+const readPricing = jsonReader(Schema.Struct({ pricing: optional(Schema.Struct({ volume: optional(VolumePrice) })) }));
+
 const locationPage = pageReader(readLocations, ({ locations }) => locations);
 const typePage = pageReader(readServerTypes, ({ server_types }) => server_types);
 const imagePage = pageReader(readImages, ({ images }) => images);
@@ -89,11 +92,17 @@ export function extractPrices(types: readonly ServerType[]): MachinePrices {
 
 export async function fetchPrices(client: ApiClient, signal: AbortSignal): Promise<MachinePrices> {
   const call = { op: "read the load balancer's price", method: "GET", path: "/load_balancer_types", idempotent: true } as const;
-  const [types, balancers] = await Promise.all([
+  const [types, balancers, { pricing }] = await Promise.all([
     makeCatalogue(client).serverTypes(signal),
     client.call({ ...call, query: [["name", balancerType]], read: readBalancerTypes }, signal),
+    client.call({ ...call, op: "read the price of volumes", path: "/pricing", read: readPricing }, signal),
   ]);
-  return { ...extractPrices(types), loadBalancerHourly: (zone) => hourlyPrice(balancers.load_balancer_types?.[0]?.prices, zone) };
+  const volumePrice = Number(pricing?.volume?.price_per_gb_month?.net);
+  return {
+    ...extractPrices(types),
+    loadBalancerHourly: (zone) => hourlyPrice(balancers.load_balancer_types?.[0]?.prices, zone),
+    volumeGiBMonthly: () => (Number.isNaN(volumePrice) ? null : volumePrice),
+  };
 }
 
 /** A thing that is asked for by id and is not there is a NotFound. */

@@ -1,4 +1,4 @@
-/** Networks, firewalls and load balancers, which Hetzner lists, makes, changes and deletes by the same pattern of calls. */
+/** Networks, firewalls, load balancers, placement groups and volumes, which Hetzner lists, makes, changes and deletes by the same pattern of calls. */
 import * as Schema from "effect/Schema";
 import { absentAsNull } from "../contract/failure.ts";
 import { foreignResource, isOwnedBy, resourceName } from "../contract/owned-resources.ts";
@@ -42,11 +42,14 @@ export class Collection<A extends Labelled> {
     return this.#search([["label_selector", selectorOf(selector)]], signal);
   }
 
+  async find(name: string, signal: AbortSignal): Promise<A | null> {
+    return (await this.#search([["name", name]], signal))[0] ?? null;
+  }
+
   /** Fails as a Conflict if the object of that name is somebody else's. */
   async findOwn(name: string, owner: Labels, signal: AbortSignal): Promise<A | null> {
-    const [found] = await this.#search([["name", name]], signal);
-    if (found === undefined) return null;
-    if (isOwnedBy(found.labels, owner)) return found;
+    const found = await this.find(name, signal);
+    if (found === null || isOwnedBy(found.labels, owner)) return found;
     throw fault(foreignResource(`${this.#noun} ${name}`));
   }
 
@@ -67,9 +70,9 @@ export class Collection<A extends Labelled> {
   }
 
   /** Runs one of Hetzner's actions on the object, to its end. */
-  act({ id, name }: Labelled, verb: string, body: object, signal: AbortSignal): Promise<void> {
+  act({ id, name }: Labelled, verb: string, body: object, signal: AbortSignal, { isSentOnce = false } = {}): Promise<void> {
     const path = `${this.#path}/${id}/actions/${verb}`;
-    return this.#post({ op: `${verb} of ${this.#noun} ${name}`, path, idempotent: verb === "set_rules" }, body, signal);
+    return this.#post({ op: `${verb} of ${this.#noun} ${name}`, path, idempotent: verb === "set_rules", isSentOnce }, body, signal);
   }
 
   /** The client repeats the call while Hetzner answers that the object is in use. */
@@ -85,7 +88,7 @@ export class Collection<A extends Labelled> {
     return allPages(this.#parts.api.client, this.#path, `list ${this.#noun}s`, query, this.#readPage, perPage, signal);
   }
 
-  async #post(call: Pick<ApiCall<A>, "op" | "path" | "idempotent">, body: object, signal: AbortSignal): Promise<void> {
+  async #post(call: Pick<ApiCall<A>, "op" | "path" | "idempotent" | "isSentOnce">, body: object, signal: AbortSignal): Promise<void> {
     const { api, actions } = this.#parts;
     const answer = await api.client.call({ ...call, method: "POST", body: jsonBody(body), read: readActions }, signal);
     const started = answer.action === undefined ? (answer.actions ?? []) : [answer.action];

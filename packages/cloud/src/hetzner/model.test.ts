@@ -3,6 +3,7 @@ import { runPromise } from "effect/Effect";
 import { seconds } from "effect/Duration";
 import { make as redact } from "effect/Redacted";
 import { beforeAll, describe, expect, it } from "vitest";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { infrastructureLifeCycle } from "../testing/infrastructure-conformance.ts";
 import { openPort } from "../testing/open-port.ts";
 import type { HttpRequest } from "../http/transport.ts";
@@ -62,6 +63,7 @@ async function allRequests(): Promise<readonly ModelRequest[]> {
   }
   await runPromise(compute.delete(instance.id));
   await infrastructureLifeCycle(world.client(listen), hetznerSpec("n2"));
+  await diskLifeCycle(world.client(listen), hetznerSpec("n3"));
   await runPromise(world.client(listen).prices!);
   await world.close();
   return seen;

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { HttpRequest, HttpResponse } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
 import { conformance } from "../testing/conformance.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { FakeHetzner } from "../testing/hetzner/fake.ts";
 import { hetznerModel } from "../testing/hetzner/model.ts";
 import { fakeDefaults } from "../testing/hetzner/options.ts";
@@ -94,6 +95,7 @@ describe("Prism", () => {
     await runPromise(certificates.detach!(ref, "edge"));
     await runPromise(certificates.delete(ref));
     await infrastructureLifeCycle(world.provider, hetznerSpec("n2"));
+    await diskLifeCycle(world.provider, hetznerSpec("n3"));
     await runPromise(world.provider.prices!);
     await world.close();
     // Only servers without a private network need a rule in their firewall.

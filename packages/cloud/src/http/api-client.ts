@@ -26,6 +26,8 @@ export interface ApiCall<A> {
   readonly headers?: Readonly<Record<string, string>>;
   /** May it happen twice without harm? */
   readonly idempotent: boolean;
+  /** Not repeated even after a refusal, because the caller must read something again before each try. */
+  readonly isSentOnce?: boolean;
   /** Secrets of this call that must be redacted from errors, besides the credentials: user data, a private key. */
   readonly confidential?: readonly Redacted[];
   /** Parses a response with status 2xx. Throws a {@link CloudFailure} when it is malformed. */
@@ -67,7 +69,8 @@ export function makeApiClient(parts: ApiClientParts): ApiClient {
     call: (call, signal) => {
       // The secrets are collected only when an error is redacted, because a token may be fetched during the call.
       const redactSecrets: Redactor = (text) => redactor([...parts.signer.confidential, ...(call.confidential ?? [])])(text);
-      return withRetries(pacing, call.idempotent, signal, () => attempt(parts, call, redactSecrets, signal));
+      const send = () => attempt(parts, call, redactSecrets, signal);
+      return call.isSentOnce === true ? send() : withRetries(pacing, call.idempotent, signal, send);
     },
   };
 }

@@ -61,16 +61,34 @@ function disksOf({ disks }: CloudProvider): Disks {
   return disks;
 }
 
+export async function startMachine({ compute }: CloudProvider, spec: InstanceSpec): Promise<Instance> {
+  const { instance } = await run(compute.ensure(spec));
+  return run(compute.awaitState(instance.id, ["running"], seconds(120)));
+}
+
+/** Every call of disks once, on a machine of its own, for tests that listen to the requests. It leaves nothing behind. */
+export async function diskLifeCycle(provider: CloudProvider, spec: InstanceSpec): Promise<void> {
+  const disks = disksOf(provider);
+  const labels = clusterLabels(spec.key.cluster);
+  const { id } = await startMachine(provider, spec);
+  await run(provider.describeSize?.(spec.machine?.size ?? "") ?? expect.unreachable());
+  const { ref } = await run(disks.ensure({ name: "data-1", beside: id, sizeGiB: 20, labels }));
+  await run(disks.attach(ref, id));
+  await run(disks.grow(ref, 40));
+  await run(disks.relabel(ref, { "aether-cluster-id": "new" }));
+  await run(disks.list(labels));
+  await run(disks.detach(ref, id));
+  await run(disks.delete(ref));
+  await run(provider.compute.delete(id));
+}
+
 export function diskConformance(name: string, makeWorld: (machines: Machines) => DiskWorld | Promise<DiskWorld>): void {
   describe(`disks of ${name}`, () => {
     let world: DiskWorld;
     let devices: RecordedDevices;
     let disks: Disks;
     let one: Instance;
-    const start = async (spec: Promise<InstanceSpec>): Promise<Instance> => {
-      const { instance } = await run(world.provider.compute.ensure(await spec));
-      return run(world.provider.compute.awaitState(instance.id, ["running"], seconds(120)));
-    };
+    const start = async (spec: Promise<InstanceSpec>): Promise<Instance> => startMachine(world.provider, await spec);
     beforeEach(async () => {
       devices = new RecordedDevices();
       world = await makeWorld({ ...noMachines, devices });

@@ -124,6 +124,12 @@ export const balancerTypeJson = (locations: readonly string[]) => ({
   })),
 });
 
+export const pricingJson = {
+  currency: "EUR",
+  vat_rate: "19.00",
+  volume: { price_per_gb_month: { net: "0.0440000000", gross: "0.0523600000" } },
+};
+
 export interface FakeImage {
   readonly id: number;
   /** Snapshots have none. */

@@ -7,7 +7,7 @@ import type { HttpRequest, HttpResponse } from "../../http/transport.ts";
 import type { VendorFake } from "../http-fake.ts";
 import type { Traffic } from "../machines.ts";
 import { checkRequest, checkResponse } from "../openapi-check.ts";
-import { firewallJson, type FakeRule } from "./catalogue.ts";
+import { firewallJson, pricingJson, type FakeRule } from "./catalogue.ts";
 import { changeTarget, refuseIfInUse, updateService, uploaded } from "./edge.ts";
 import { carrying, pageOf } from "./lists.ts";
 import { hetznerModel } from "./model.ts";
@@ -17,6 +17,7 @@ import { FakeProject } from "./project.ts";
 import * as resources from "./resources.ts";
 import * as rows from "./rows.ts";
 import type { FakeAction, FakeBalancer, FakeCertificate, FakeServer } from "./rows.ts";
+import { FakeVolumes } from "./volumes.ts";
 
 /** Told in the document's prose, for all lists. */
 export const pagingNames: readonly string[] = ["page", "per_page"];
@@ -35,6 +36,7 @@ export class FakeHetzner implements VendorFake {
   readonly balancers = new Map<number, FakeBalancer>();
   readonly certificates = new Map<number, FakeCertificate>();
   readonly project: FakeProject;
+  readonly volumes: FakeVolumes;
   readonly violations: string[] = [];
   /** "POST /servers", in the order they came. */
   readonly calls: string[] = [];
@@ -56,6 +58,13 @@ export class FakeHetzner implements VendorFake {
   constructor(options: Pick<FakeHetznerOptions, "now"> & Partial<FakeHetznerOptions>) {
     this.#options = { ...fakeDefaults, ...options };
     this.project = new FakeProject(Object.keys(this.#options.room));
+    this.volumes = new FakeVolumes({
+      options: this.#options,
+      server: (id) => this.#server(id),
+      isLocked: (server) => this.#isLocked(server),
+      newId: () => this.#newId(),
+      start: (command, id, ms) => ({ succeeds: this.failNextAction === null, action: this.#start(command, id, ms, "volume") }),
+    });
     this.#left = this.#options.callsPerHour;
     this.#countedAt = this.#options.now();
   }
@@ -111,7 +120,9 @@ export class FakeHetzner implements VendorFake {
   /** Every object that was made through the API and still exists. */
   leftovers(): string[] {
     this.#pass();
-    return [...resources.listLeftovers(this), ...[...this.certificates.values()].map(({ name }) => `certificate ${name}`)];
+    const certificates = [...this.certificates.values()].map(({ name }) => `certificate ${name}`);
+    const volumes = [...this.volumes.all.values()].map(({ name }) => `disk ${name}`);
+    return [...resources.listLeftovers(this), ...certificates, ...volumes];
   }
 
   addBalancer(name: string, networks: readonly number[] = []): FakeBalancer {
@@ -201,8 +212,14 @@ export class FakeHetzner implements VendorFake {
         return search("networks", resources.listNetworks(this));
       case "GET /firewalls":
         return search("firewalls", this.project.firewalls.map(firewallJson));
+      case "GET /volumes":
+        return search("volumes", this.volumes.listed());
+      case "GET /volumes/{id}/actions":
+        return [200, this.#page(call, "actions", this.#runningOn("volume", call.id).flatMap(({ id }) => this.#actionJson(id)))];
+      case "GET /pricing":
+        return [200, { pricing: pricingJson }];
       default:
-        return this.#routeDeeper(route, call);
+        return this.volumes.answer(route, call.id, call.body) ?? this.#routeDeeper(route, call);
     }
   }
 
@@ -302,6 +319,7 @@ export class FakeHetzner implements VendorFake {
   #deleteServer(id: number): Reply {
     const server = this.#server(id);
     if (server.status !== "deleting") {
+      this.volumes.releaseAllOf(id);
       this.#options.machines.destroy(String(id));
       server.status = "deleting";
       server.next = [{ at: this.#options.now() + this.#options.deleteMs, status: "gone" }];
@@ -312,12 +330,18 @@ export class FakeHetzner implements VendorFake {
     return [200, { action: this.#start("delete_server", id, this.#options.deleteMs) }];
   }
 
+  #runningOn(type: string, id: number): readonly FakeAction[] {
+    const now = this.#options.now();
+    return [...this.#actions.values()].filter(({ resource, endsAt }) => resource.type === type && resource.id === id && endsAt > now);
+  }
+
+  #isLocked(server: FakeServer): boolean {
+    return server.status === "deleting" || this.#runningOn("server", server.id).length > 0;
+  }
+
   #power(server: FakeServer, command: string): Reply {
     const { now, actionMs } = this.#options;
-    const isLocked = [...this.#actions.values()].some(
-      ({ resource, endsAt }) => resource.type === "server" && resource.id === server.id && endsAt > now(),
-    );
-    if (isLocked || server.status === "deleting") throw new Refused(423, "locked", "an action is running on this server");
+    if (this.#isLocked(server)) throw new Refused(423, "locked", "an action is running on this server");
     const error = this.failNextAction;
     const action = this.#start(`${command}_server`, server.id, actionMs);
     const at = now() + actionMs;
@@ -423,6 +447,7 @@ export class FakeHetzner implements VendorFake {
   /** Lets happen what is due. */
   #pass(): void {
     const now = this.#options.now();
+    this.volumes.pass();
     for (const server of this.servers.values()) {
       for (let [next] = server.next; next !== undefined && next.at <= now; [next] = server.next) {
         server.next.shift();

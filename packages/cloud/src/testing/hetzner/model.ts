@@ -196,6 +196,19 @@ const balancer = object({
   targets: listOf(target({ ...targetState, targets: listOf(target(targetState)) })),
 });
 
+const volume = object({
+  ...resource,
+  status: oneOf("creating available"),
+  server: orNull(id),
+  size: number,
+  location,
+  linux_device: text,
+  format: orNull(text),
+  protection,
+});
+const volumeOrder = object({ name: text, size: integer }, { labels, ...all(text, "location format"), server: id, automount: flag });
+const pricing = object({ ...all(text, "currency vat_rate"), volume: object({ price_per_gb_month: object(all(text, "gross net")) }) });
+
 const pagination = object({
   ...all(number, "page per_page"),
   ...all(orNull(number), "previous_page next_page last_page total_entries"),
@@ -213,6 +226,10 @@ const byId = (status: number, answer: JsonSchema | null, body: JsonSchema | null
   body,
   responses: { [status]: answer },
 });
+const listBelowId = (name: string, item: JsonSchema, query: Fields): OperationModel => {
+  const listing = list(name, item, query);
+  return { ...listing, parameters: [...byId(200, null).parameters, ...listing.parameters] };
+};
 const act = (body: JsonSchema | null = null): OperationModel => byId(201, object({ action }), body);
 
 export const hetznerModel: ModelSlice = {
@@ -258,6 +275,7 @@ export const hetznerModel: ModelSlice = {
     "DELETE /networks/{id}": byId(204, null),
     "GET /networks/{id}": byId(200, object({ network })),
     "GET /placement_groups/{id}": byId(200, object({ placement_group: placementGroup })),
+    "GET /pricing": { parameters: [], body: null, responses: { 200: object({ pricing }) } },
     "GET /server_types": list("server_types", serverType, { name: text }),
     "GET /servers": list("servers", server, { ...search, status: serverStatus }),
     "POST /servers": create(serverOrder, object({ server, action, next_actions: listOf(action), root_password: orNull(text) })),
@@ -272,5 +290,14 @@ export const hetznerModel: ModelSlice = {
       ...search,
       fingerprint: text,
     }),
+    "GET /volumes": list("volumes", volume, search),
+    "POST /volumes": create(volumeOrder, object({ volume, action, next_actions: listOf(action) })),
+    "GET /volumes/{id}": byId(200, object({ volume })),
+    "PUT /volumes/{id}": byId(200, object({ volume }), object({}, { name: text, labels })),
+    "DELETE /volumes/{id}": byId(204, null),
+    "GET /volumes/{id}/actions": listBelowId("actions", action, { status: actionStatus }),
+    "POST /volumes/{id}/actions/attach": act(object({ server: id }, { automount: flag })),
+    "POST /volumes/{id}/actions/detach": act(object({})),
+    "POST /volumes/{id}/actions/resize": act(object({ size: number })),
   },
 };
