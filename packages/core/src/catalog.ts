@@ -642,6 +642,8 @@ const entries = [
   ["CloudDiskMade", { noun: "cloud-disk", times: [] }],
   ["CloudDiskAdopted", { noun: "cloud-disk", times: [] }],
   ["CloudDiskAssigned", { noun: "cloud-disk", times: [] }],
+  ["CloudDiskMovePlanned", { noun: "cloud-disk", times: [] }],
+  ["CloudDiskMoveDelayed", { noun: "cloud-disk", times: [] }],
   ["CloudDiskAttachOrdered", { noun: "cloud-disk", times: [] }],
   ["CloudDiskAttached", { noun: "cloud-disk", times: [] }],
   ["CloudDiskFormatted", { noun: "cloud-disk", times: [] }],

@@ -36,6 +36,10 @@ export const CloudDiskMade = defineEvent({ type: "CloudDiskMade", level, fields:
 export const CloudDiskAdopted = defineEvent({ type: "CloudDiskAdopted", level, fields: { ...Made.fields, owner: text(128) } });
 /** The node that is to have the disk. Its volumes move in the same entry. */
 export const CloudDiskAssigned = defineEvent({ type: "CloudDiskAssigned", level, fields: { node: NodeName } });
+/** A node has room for the disk's users. They stop next, and the disk is then assigned to it. */
+export const CloudDiskMovePlanned = defineEvent({ type: "CloudDiskMovePlanned", level, fields: { node: NodeName } });
+/** No node can take the disk, or with null: it no longer looks for one. Either ends a planned move. */
+export const CloudDiskMoveDelayed = defineEvent({ type: "CloudDiskMoveDelayed", level, fields: { why: Schema.NullOr(Fault) } });
 export const CloudDiskAttachOrdered = defineEvent({
   type: "CloudDiskAttachOrdered",
   level,
@@ -62,6 +66,8 @@ export const cloudDiskEvents = [
   CloudDiskMade,
   CloudDiskAdopted,
   CloudDiskAssigned,
+  CloudDiskMovePlanned,
+  CloudDiskMoveDelayed,
   CloudDiskAttachOrdered,
   CloudDiskAttached,
   CloudDiskFormatted,

@@ -19,6 +19,10 @@ export interface CloudDiskRow {
   readonly state: "kept" | "lost" | "deleting";
   /** Why the last call to the vendor failed. */
   readonly fault: string | null;
+  /** The node that gets it once its users have stopped. */
+  readonly target?: string;
+  /** Why no node can take it, while it must leave its own. */
+  readonly delay?: string;
 }
 export type CloudDisk = Stored<CloudDiskRow>;
 
@@ -46,9 +50,9 @@ export const cloudDisks: Table<CloudDiskRow, "view" | "node" | "owner" | "is"> =
   indexes: {
     view: ({ attachment }) => (attachment?.phase === "attached" || attachment?.phase === "releasing" ? [attachment.node] : []),
     // A disk on its way takes an attachment of both machines.
-    node: ({ node, attachment }) => [...new Set([node ?? [], attachment?.node ?? []].flat())],
+    node: ({ node, target, attachment }) => [...new Set([node ?? [], target ?? [], attachment?.node ?? []].flat())],
     owner: ({ owner }) => [owner],
-    is: (row) => (isAtRest(row) ? [] : ["changing"]),
+    is: (row) => [...(isAtRest(row) ? [] : ["changing"]), ...(row.delay === undefined ? [] : ["delayed"])],
   },
   due: ({ attachment }) => (attachment?.phase === "attached" ? reattachAt(attachment) : null),
 };
@@ -93,7 +97,11 @@ export function evolveCloudDisk(
     case "CloudDiskMade":
       return { ...row, made: madeOf(event), fault: null };
     case "CloudDiskAssigned":
-      return { ...row, node: event.node };
+      return { ...withoutMove(row), node: event.node };
+    case "CloudDiskMovePlanned":
+      return { ...withoutMove(row), target: event.node };
+    case "CloudDiskMoveDelayed":
+      return { ...withoutMove(row), ...(event.why !== null && { delay: event.why }) };
     case "CloudDiskAttachOrdered": {
       const { node, incarnation, machine, generation } = event;
       const round = { generation, index };
@@ -121,14 +129,16 @@ export function evolveCloudDisk(
     case "CloudDiskCallFailed":
       return { ...row, fault: event.fault };
     case "CloudDiskLost":
-      return { ...row, state: "lost", attachment: null, fault: null };
+      return { ...withoutMove(row), state: "lost", attachment: null, fault: null };
     case "CloudDiskDeletionOrdered":
-      return { ...row, state: "deleting" };
+      return { ...withoutMove(row), state: "deleting" };
     case "CloudDiskDeleted":
       return undefined;
     default:
       throw foreignEvent("cloud-disk", event);
   }
 }
+
+const withoutMove = ({ target: _target, delay: _delay, ...row }: CloudDiskRow): CloudDiskRow => row;
 
 export const madeOf = ({ ref, zone, kind, sizeGiB, uuid }: Made): Made => ({ ref, zone, kind, sizeGiB, uuid });

@@ -1,9 +1,57 @@
-/** What lies on a cloud disk. */
+/** What lies on a cloud disk, and who uses it. */
 import type { World } from "../../kernel/world.ts";
+import { spareRole, volumeMigrations } from "../../migration/volume/state.ts";
+import { templateOf } from "../../workloads/placement/decide.ts";
+import { placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import type { Storage } from "../../workloads/spec/storage.ts";
+import { replacedBy, volumeJobs } from "../job/state.ts";
 import { volumes, type Volume } from "../volume/state.ts";
+import { diskAtLocation, locationOfDisk } from "./order.ts";
+import { cloudDisks, type CloudDisk } from "./state.ts";
+
+export interface SizedVolume {
+  readonly id: string;
+  readonly sizeBytes: number;
+}
 
 export const volumesOnDisk = (world: World, disk: string): readonly Volume[] => world.by(volumes, "disk", disk);
 
+/** Undefined for any other storage, and for a volume that has no disk yet. */
+export function findDisk(world: World, { driver, location }: Storage): CloudDisk | undefined {
+  const id = isOnCloudDisk(driver) ? diskAtLocation(location) : undefined;
+  return id === undefined ? undefined : world.get(cloudDisks, id);
+}
+
+/** Its volumes, what a restore or a migration is about to put there, and the copies that migrations have left. */
+export function listContents(world: World, disk: string): readonly SizedVolume[] {
+  const node = world.get(cloudDisks, disk)?.row.node ?? "";
+  const location = locationOfDisk(disk);
+  const restored = world.by(volumeJobs, "view", node).flatMap(({ row }) =>
+    replacedBy(row).flatMap((id, position) => {
+      const place = row.order?.disks?.[position] ?? row.order;
+      return place?.location === location ? { id, sizeBytes: place.sizeBytes } : [];
+    }),
+  );
+  const copied = world
+    .by(volumeMigrations, "node", node)
+    .flatMap(({ row }) => row.volumes.filter(({ from, to }) => (spareRole(row) === "source" ? from : to).location === location));
+  const present = volumesOnDisk(world, disk).map(({ id, row }) => ({ id, sizeBytes: row.sizeBytes }));
+  return [...new Map([...restored, ...copied, ...present].map((volume) => [volume.id, volume])).values()];
+}
+
 /** The sizes in bytes of all that the disk holds or is about to get. A disk for which this is empty is deleted once it has no files. */
 export const listSizesOnDisk = (world: World, disk: string): readonly number[] =>
-  volumesOnDisk(world, disk).map(({ row }) => row.sizeBytes);
+  listContents(world, disk).map(({ sizeBytes }) => sizeBytes);
+
+export function disksOfPlacement(world: World, row: PlacementRow): readonly CloudDisk[] {
+  // No spec names a disk, so only these two fields can. This spares most plans the template.
+  if ((row.rebound ?? row.disks) === undefined) return [];
+  return (templateOf(world, row)?.volumes ?? []).flatMap((entry) => findDisk(world, entry) ?? []);
+}
+
+/** The placements that may have a file of the disk open, readers too. One on a silent node counts until that node is fenced. */
+export function placementsOnDisk(world: World, { id, row }: Pick<CloudDisk, "id" | "row">): readonly Placement[] {
+  const onNode = world.by(placements, "node", row.node ?? "");
+  return onNode.filter((placement) => disksOfPlacement(world, placement.row).some((disk) => disk.id === id));
+}

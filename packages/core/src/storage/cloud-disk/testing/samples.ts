@@ -17,6 +17,8 @@ export const samples = [
   }),
   events.CloudDiskGrowOrdered.of(id, { sizeGiB: 15 }),
   events.CloudDiskGrown.of(id, { sizeGiB: 15 }),
+  events.CloudDiskMoveDelayed.of(id, { why: "no other node is in the zone eu-west-1a" }),
+  events.CloudDiskMovePlanned.of(id, { node: "a1" }),
   events.CloudDiskAssigned.of(id, { node: "a1" }),
   events.CloudDiskReleaseOrdered.of(id, { generation: 1 }),
   events.CloudDiskDetachOrdered.of(id, {}),
