@@ -1,6 +1,8 @@
 /** The agents a1 and a2 at a vendor's fake, with the real rules and calls for cloud disks. The agents' answers are played. */
 import type { Disks } from "@aether/cloud/internal/contract/disks";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import { BeginGeneration } from "@aether/core/internal/cluster/generation/commands";
+import { generationId } from "@aether/core/internal/cluster/generation/state";
 import { ReportCloudDisk, ReviewCloudDisk } from "@aether/core/internal/storage/cloud-disk/commands";
 import { CloudDiskAssigned, CloudDiskOrdered } from "@aether/core/internal/storage/cloud-disk/events";
 import { locationOfDisk, type CloudDiskReport } from "@aether/core/internal/storage/cloud-disk/order";
@@ -18,6 +20,7 @@ export const volume = "db.0.data";
 /** `wrap` changes what the leader's calls do. */
 export async function diskFleet(vendor: Vendor, zone: string, wrap: (disks: Disks) => Disks = (disks) => disks) {
   const { fleet, leader: first, write } = await servedFleet(vendor, [zone]);
+  fleet.submitAs(BeginGeneration.of(generationId, {}));
   fleet.submitAs({ type: "ScaleAgents", id: cluster.name, count: 2 });
   await settle(fleet, first, 20);
   fleet.joinAgent("a2");
