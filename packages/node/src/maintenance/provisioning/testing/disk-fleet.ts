@@ -74,12 +74,12 @@ export async function diskFleet(vendor: Vendor, zone: string, wrap: (disks: Disk
     row: (id = disk) => world.get(cloudDisks, id)?.row,
     machineOf: (node: string): string => fleet.rowOf(node)?.id ?? fail(`${node} has no machine`),
     order: (id = disk, volumeId = volume): void =>
-      void write(
+      write(
         CloudDiskOrdered.of(id, { owner: "shop", node: "a1", sizeGiB: 10 }),
         VolumeBound.of(volumeId, { node: "a1", driver: "cloud", sizeBytes: 0, tenant: null }),
         VolumeLocated.of(volumeId, { location: locationOfDisk(id) }),
       ),
-    assign: (node: string): void => void write(CloudDiskAssigned.of(disk, { node })),
+    assign: (node: string): void => write(CloudDiskAssigned.of(disk, { node })),
     changeLeader: async (): Promise<void> => {
       await leader.stop();
       fleet.term += 1;
