@@ -4,7 +4,7 @@ import { exit, Failure } from "../terminal/failure.ts";
 import type { Invocation } from "../terminal/command.ts";
 import type { Shell } from "../terminal/shell.ts";
 import type { Api } from "./api.ts";
-import { chooseContext, readContexts, type Context } from "./contexts.ts";
+import { chooseContext, contextOfCluster, readContexts, type Context } from "./contexts.ts";
 import { readCredentials } from "./credentials.ts";
 import { openHttpsApi } from "./https-api.ts";
 import { withoutWritesToOldCluster } from "./old-cluster-writes.ts";
@@ -101,6 +101,26 @@ export async function connectContext(context: Context): Promise<Connection> {
       for (const api of opened) api.close();
     },
   };
+}
+
+/** Connects, and closes the connection when `use` has ended. */
+export async function withContext<A>(context: Context, use: (connection: Connection) => Promise<A>): Promise<A> {
+  const connection = await connectContext(context);
+  try {
+    return await use(connection);
+  } finally {
+    connection.close();
+  }
+}
+
+/** The same for the cluster of this name. Null if no saved context has an address of it. */
+export async function withClusterNamed<A>(
+  home: string,
+  name: string,
+  use: (connection: Connection) => Promise<A>,
+): Promise<A | null> {
+  const context = contextOfCluster(await readContexts(home), (cluster) => cluster.name === name);
+  return context === undefined || context.endpoints.length === 0 ? null : withContext(context, use);
 }
 
 /** A flag can turn a command that reads into one that writes, as `--refresh` does. */

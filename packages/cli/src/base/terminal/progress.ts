@@ -10,7 +10,7 @@ export interface StepProgress {
   /** Begins step `at` (from 0). The caller ends the step before it first, with `done` or `failed`. */
   begin(at: number): void;
   /** What the running step is at. A log gets it only if the step lasts. */
-  inform(detail: string): void;
+  readonly inform: (detail: string) => void;
   done(detail: string): void;
   failed(detail: string): void;
 }
@@ -123,7 +123,7 @@ function cut(line: string, step: Drawn, columns: number): string {
 
 /** For commands that follow one thing to its end: each new state once, in place on a terminal. */
 export interface Follow {
-  inform(text: string): void;
+  readonly inform: (text: string) => void;
   /** Clears the line in place: what came of it goes to stdout. */
   end(): void;
 }

@@ -6,9 +6,8 @@ import { compareConfigurations, type Difference } from "@aether/core/internal/co
 import { planFor, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../../base/home/journal.ts";
 import { clientOf, type ClusterAnswer } from "../../base/context/api.ts";
-import { connectContext } from "../../base/context/connection.ts";
-import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
-import { Failure } from "../../base/terminal/failure.ts";
+import { withClusterNamed } from "../../base/context/connection.ts";
+import { orNull } from "../../base/placement/read.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { differencesFrom } from "./difference.ts";
 
@@ -21,20 +20,9 @@ export async function findDifferences(plan: ClusterPlan, journal: Journal, shell
     : differencesFrom(cluster, plan);
 }
 
-async function askCluster({ name }: Journal, shell: Shell): Promise<ClusterAnswer | null> {
-  const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
-  if (context === undefined) return null;
-  try {
-    const connection = await connectContext(context);
-    try {
-      return await clientOf(connection.api).cluster.get({ query: { consistency: "stale" }, timeoutMs: askMs });
-    } finally {
-      connection.close();
-    }
-  } catch (error) {
-    if (error instanceof Failure) return null;
-    throw error;
-  }
+function askCluster({ name }: Journal, shell: Shell): Promise<ClusterAnswer | null> {
+  const request = { query: { consistency: "stale" }, timeoutMs: askMs } as const;
+  return orNull(withClusterNamed(shell.home, name, ({ api }) => clientOf(api).cluster.get(request)));
 }
 
 /** `cluster apply` changes all but the size. */

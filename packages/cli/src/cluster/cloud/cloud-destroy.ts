@@ -6,38 +6,112 @@ import type { CloudError, CloudProvider, Instance, Labels, ManagedCertificate } 
 import { sweepInstances } from "@aether/cloud/internal/sweep";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { provider } from "../../base/provider/provider-call.ts";
+import { orNull } from "../../base/placement/read.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { cloudProvider, cloudSeams, consistencyMs } from "../../base/provider/cloud-provider.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { CloudResource } from "@aether/cloud/internal/contract/infrastructure";
-import type { CreatedResources } from "@aether/core/internal/config/created-resources";
+import { createdResourcesIn, type CreatedResources } from "@aether/core/internal/config/created-resources";
+import { clientOf } from "../../base/context/api.ts";
+import { withClusterNamed } from "../../base/context/connection.ts";
+import { journalOwnerId, type Journal } from "../../base/home/journal.ts";
+import type { Destruction, DoomedCluster, Shown } from "../provision/destruction.ts";
+import { resourceText } from "./resource-text.ts";
 import { deleteResources, findResources, unlistedWarning } from "./delete-resources.ts";
 
-export interface Doomed {
+interface Doomed {
   readonly name: string;
   readonly settings: CloudSettings;
   /** Null when no journal tells it: then all instances of that name must be of one cluster. */
   readonly clusterId: string | null;
   /** How many instances there should be at most. */
   readonly expected: number;
-  readonly entranceBalancers?: readonly string[];
+  readonly entranceBalancers: readonly string[];
   /** What the journal says that Aether has created. */
-  readonly created?: CreatedResources | undefined;
+  readonly created: CreatedResources | undefined;
 }
 
 /** What would be deleted, as the vendor shows it now. */
-export interface Doom {
+interface Doom {
   readonly instances: readonly Instance[];
   readonly certificates: readonly ManagedCertificate[];
-  readonly resources?: readonly CloudResource[];
-  /** The balancer that the instances are taken out of; the balancer itself is not Aether's and stays. */
-  readonly loadBalancer: string | null;
+  readonly resources: readonly CloudResource[];
+}
+
+export async function planDestruction(cluster: DoomedCluster, settings: CloudSettings): Promise<Destruction> {
+  const { call, shell, name, journal } = cluster;
+  const atMost = call.integer("at-most");
+  const doomed: Doomed = {
+    name,
+    settings,
+    clusterId: journalOwnerId(journal),
+    expected: atMost ?? cluster.nodeCount,
+    entranceBalancers: await findEntranceBalancers(shell.home, name),
+    created: createdResourcesIn(journal?.configuration),
+  };
+  const doom = await findDoom(doomed, shell);
+  const { instances, resources } = doom;
+  // A resource with the cluster's labels proves that these are the credentials of its account.
+  if (instances.length + resources.length === 0 && atMost === undefined) refuseUnseen(journal, settings.provider);
+  const count = counted(instances.length, "instance");
+  const where = `at ${settings.provider}${resources.map((resource) => `, the ${resourceText(resource)}`).join("")}`;
+  return {
+    nodes: instances.map((instance) => instance.name),
+    erasedPath: "/",
+    dryRun: async () => describeDoom(doomed, doom),
+    question: `deletes ${count} of cluster ${name} ${where}, with all data and keys`,
+    carryOut: (report) => destroyCloud(doomed, shell, report),
+    outcome: { fields: { resources: resources.map(showResource) }, text: `${count} ${where}, and the cluster's keys are gone` },
+    findKeptBackups: async () => [],
+  };
+}
+
+/** Only the cluster's log names them, so there are none if no member answers. */
+async function findEntranceBalancers(home: string, name: string): Promise<readonly string[]> {
+  const request = { query: { consistency: "stale" }, timeoutMs: 5_000 } as const;
+  const listed = await orNull(withClusterNamed(home, name, ({ api }) => clientOf(api).entrances.list(request)));
+  return [...new Set(listed?.entrances.flatMap(({ settings }) => settings.loadBalancers ?? []))].toSorted();
+}
+
+/**
+ * For a vendor that lists no instance: refuses if the journal has some, unless an earlier run has begun to delete them. With credentials of
+ * another account, or for another region, nothing is seen and everything goes on costing money.
+ */
+function refuseUnseen(journal: Journal | null, cloud: string): void {
+  const made = (journal?.identity?.nodes ?? []).filter((node) => node.machine?.instance != null);
+  if (journal === null || journal.state === "destroying" || made.length === 0) return;
+  throw new Failure(
+    exit.rejected,
+    `${cloud} shows no instance of ${journal.name}, and its journal has ${made.length} of them`,
+    "are these the credentials that it was made with? When they are gone indeed: --at-most 0",
+  );
+}
+
+const showResource = ({ kind, name, ref }: CloudResource) => ({ kind, name, ref });
+
+function describeDoom(doomed: Doomed, { instances, certificates, resources }: Doom): Shown {
+  const { provider: vendor, loadBalancer } = doomed.settings;
+  const fields = {
+    provider: vendor,
+    instances: instances.map(({ name, id, rawState, zone }) => ({ name, id, state: rawState, zone: zone ?? null })),
+    certificates: certificates.map(({ name, ref }) => ({ name, ref })),
+    resources: resources.map(showResource),
+    loadBalancer,
+  };
+  const lines = [
+    ...instances.map((instance) => `  instance ${instance.name} (${instance.id}, ${instance.rawState})`),
+    ...certificates.map((certificate) => `  certificate ${certificate.name} (${certificate.ref})`),
+    ...resources.map((resource) => `  ${resourceText(resource)}`),
+    ...balancersOf(doomed).map((balancer) => `  the nodes' places in load balancer ${balancer}, which stays`),
+  ];
+  const text = lines.length === 0 ? `${doomed.name} has nothing at ${vendor}` : `would delete at ${vendor}:\n${lines.join("\n")}`;
+  return { fields, text };
 }
 
 /** Looks and deletes nothing. Fails when instances of several clusters have this name and no journal tells which is meant. */
-export async function planDestruction(doomed: Doomed, shell: Shell): Promise<Doom> {
+async function findDoom(doomed: Doomed, shell: Shell): Promise<Doom> {
   const cloud = cloudProvider(doomed.name, doomed.settings, shell);
   const found = await provider(cloud.compute.list(selectorOf(doomed)));
   const besides = await findResources(cloud, selectorOf(doomed), doomed.created);
@@ -49,7 +123,7 @@ export async function planDestruction(doomed: Doomed, shell: Shell): Promise<Doo
     throw new Failure(exit.rejected, message, "destroy it where its journal is, or delete by hand what is yours");
   }
   const { own } = await findCertificates(cloud, doomed);
-  return { instances: found, certificates: own, resources, loadBalancer: doomed.settings.loadBalancer };
+  return { instances: found, certificates: own, resources };
 }
 
 /**
@@ -67,7 +141,7 @@ export async function findCertificates(
   return hasNamesake ? { own: [], shared: listed } : { own: listed, shared: [] };
 }
 
-export const balancersOf = ({ settings: { loadBalancer }, entranceBalancers = [] }: Doomed): readonly string[] => [
+const balancersOf = ({ settings: { loadBalancer }, entranceBalancers }: Doomed): readonly string[] => [
   ...new Set([...entranceBalancers, ...(loadBalancer === null ? [] : [loadBalancer])]),
 ];
 
@@ -80,7 +154,7 @@ const selectorOf = ({ name, clusterId }: Doomed): Labels => ({
  * Removes the load balancers' targets, then the instances, then what Aether has created for them, then the certificates.
  * The instances count as gone when two lists, `consistencyMs` apart, are empty.
  */
-export async function destroyCloud(doomed: Doomed, shell: Shell, report: (text: string) => void): Promise<void> {
+async function destroyCloud(doomed: Doomed, shell: Shell, report: (text: string) => void): Promise<void> {
   const cloud = cloudProvider(doomed.name, doomed.settings, shell);
   for (const loadBalancer of balancersOf(doomed)) {
     if (cloud.loadBalancers === undefined) break;
@@ -116,7 +190,7 @@ async function deleteCertificates(cloud: CloudProvider, doomed: Doomed, shell: S
   if (own.length > 0) report(`deleting ${counted(own.length, "certificate")}`);
   const { clock } = cloudSeams(shell);
   const remove = async (ref: string): Promise<CloudError | null> => {
-    for (const balancer of doomed.entranceBalancers ?? []) {
+    for (const balancer of doomed.entranceBalancers) {
       const refusal = certificates.detach === undefined ? null : await tryRemoving(certificates.detach(ref, balancer));
       if (refusal !== null) return refusal;
     }

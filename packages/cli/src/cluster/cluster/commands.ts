@@ -277,6 +277,6 @@ export const clusterCommands: readonly CommandSpec[] = [
       texts("lost", "HOST", "on hosts: go on although this one cannot be reached; repeat for each"),
     ],
     outputs: tableAndJson,
-    load: () => import("./destroy.ts"),
+    load: () => import("../destroy/destroy.ts"),
   },
 ];

@@ -11,7 +11,7 @@ import { LocalAgents } from "../provision/local-agents.ts";
 import type { Scaling } from "../provision/scaling.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { refused, usage } from "../../base/terminal/failure.ts";
-import { noteAbandonedMachines } from "./abandoned-machines.ts";
+import { noteAbandonedMachines } from "../provision/abandoned-machines.ts";
 import { unknownPoolRefusal } from "@aether/core/internal/cluster/agent/join";
 import { hasMachinePool } from "@aether/core/internal/config/pool-settings";
 import { defaultProfile } from "@aether/core/internal/kernel/labels";

@@ -9,11 +9,10 @@ import { formatConfirmFlag } from "@aether/core/internal/storage/consent/text";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import type { Api } from "../../base/context/api.ts";
-import { connectContext } from "../../base/context/connection.ts";
-import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
+import { withClusterNamed, type Connection } from "../../base/context/connection.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
-import type { Journal } from "../../base/home/journal.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
+import { orNull } from "../../base/placement/read.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { confirmedVolumes, stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -22,6 +21,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { isExport } from "@aether/core/internal/workloads/spec/drivers";
+import type { Destruction, DoomedCluster } from "../provision/destruction.ts";
 
 export interface DoomedVolumes {
   readonly stakes: Stakes;
@@ -33,41 +33,24 @@ export interface DoomedVolumes {
   readonly withDataSetAside: readonly string[];
 }
 
-export interface Destruction {
-  readonly name: string;
-  readonly journal: Journal | null;
-  /** The number of machines or installations that it deletes. */
-  readonly instanceCount: number;
-  /** The beginning of the path of each folder that it deletes on them. */
-  readonly erasedPath: string;
-  /** The shared volumes of a local cluster lie in its folder. */
-  readonly erasesShared?: true;
-}
-
 const timeoutMs = 5_000;
 const catalogsRoute = listRoute("volumeBackups", "list", "volumes", ({ volume }) => volume);
 const noVolumes: DoomedVolumes = { stakes: noStakes, isComplete: true, doomedRepositories: [], withDataSetAside: [] };
 const unknownVolumes: DoomedVolumes = { ...noVolumes, isComplete: false };
 
-export async function findDoomedVolumes(home: string, destruction: Destruction): Promise<DoomedVolumes> {
-  const { name, journal, instanceCount } = destruction;
+export async function findDoomedVolumes(
+  { shell, name, journal }: DoomedCluster,
+  destruction: Destruction,
+): Promise<DoomedVolumes> {
   // A cluster that was never formed has run nothing, and a destruction that was interrupted has had its consent.
-  if (instanceCount === 0 || journal?.formed === false || journal?.state === "destroying") return noVolumes;
-  const context = contextOfCluster(await readContexts(home), (cluster) => cluster.name === name);
-  if (context === undefined || context.endpoints.length === 0) return unknownVolumes;
+  if (destruction.nodes.length === 0 || journal?.formed === false || journal?.state === "destroying") return noVolumes;
   let found = unknownVolumes;
-  try {
-    const connection = await connectContext(context);
-    try {
-      // One member's own list is better than none, if the quorum then fails to answer.
-      found = await readVolumes(connection.api, destruction, true);
-      found = await readVolumes(connection.api, destruction, false);
-    } finally {
-      connection.close();
-    }
-  } catch (error) {
-    if (!(error instanceof Failure)) throw error;
-  }
+  const read = async ({ api }: Connection): Promise<void> => {
+    // One member's own list is better than none, if the quorum then fails to answer.
+    found = await readVolumes(api, destruction, true);
+    found = await readVolumes(api, destruction, false);
+  };
+  await orNull(withClusterNamed(shell.home, name, read));
   return found;
 }
 

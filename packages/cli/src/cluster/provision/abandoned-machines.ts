@@ -1,5 +1,5 @@
 /** A recovered cluster does not manage the cloud machines of its agents. They cost money until a person deletes them. */
-import { someNames } from "../provision/agents.ts";
+import { someNames } from "./agents.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 export const findMachines = "aether cloud orphans FILE";

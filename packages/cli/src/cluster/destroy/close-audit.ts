@@ -7,6 +7,7 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import type { Journal } from "../../base/home/journal.ts";
+import { orNull } from "../../base/placement/read.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -18,29 +19,23 @@ const deliveryMs = 3_000;
 /** Call it before anything is deleted. The CA is kept unless a member says that the cluster has no sink. */
 export async function closeAudit(shell: Shell, name: string, journal: Journal | null): Promise<void> {
   const id = journal?.identity?.clusterId;
-  const contexts = await readContexts(shell.home).catch(ignoreFailure);
-  const context =
-    contexts && contextOfCluster(contexts, (cluster) => (id === undefined ? cluster.name === name : cluster.id === id));
+  const contexts = await readContexts(shell.home);
+  const context = contextOfCluster(contexts, (cluster) => (id === undefined ? cluster.name === name : cluster.id === id));
   if (context === undefined || context.endpoints.length === 0) return;
-  const connection = await connectContext(context).catch(ignoreFailure);
+  const connection = await orNull(connectContext(context));
   try {
     const query = { consistency: "stale" } as const;
-    const listed =
-      connection && (await clientOf(connection.api).auditSinks.list({ query, timeoutMs: askMs }).catch(ignoreFailure));
+    const listed = connection && (await orNull(clientOf(connection.api).auditSinks.list({ query, timeoutMs: askMs })));
     const ca = await readIfThere(context.ca);
     if (listed?.sinks.length === 0 || ca === null) return;
     const file = join(shell.home, "audit", `${name}-${context.cluster.id.slice(0, 8)}-ca.pem`);
     await writeDurably(file, ca);
-    if (connection === undefined || listed === undefined) return;
+    if (connection === null || listed === null) return;
     shell.err(`note: the CA is kept; to verify a sink's copy: aether cluster audit verify COPY --ca ${file}\n`);
     await awaitCheckpoint(shell, connection.api);
   } finally {
     connection?.close();
   }
-}
-
-function ignoreFailure(error: unknown): undefined {
-  if (!(error instanceof Failure)) throw error;
 }
 
 async function awaitCheckpoint(shell: Shell, api: Api): Promise<void> {
