@@ -5,6 +5,7 @@ import { makeCertificates } from "./azure/certificates.ts";
 import { makeComputeApi } from "./azure/compute-api.ts";
 import { makeCompute } from "./azure/compute.ts";
 import { groupId } from "./azure/create-body.ts";
+import { describeSize, makeDisks } from "./azure/disks.ts";
 import { classifyAzure, remainingCalls } from "./azure/errors.ts";
 import { fault } from "./azure/failure.ts";
 import { makeInfrastructure } from "./azure/infrastructure.ts";
@@ -43,7 +44,9 @@ export function makeAzureProvider(options: AzureOptions, seams: AzureSeams): Clo
   const account = `azure ${base.origin} ${subscription}`;
   const rest = createRest(base, signerOf(parts, tokens), account, managementLimits, seams, times);
   const api = makeComputeApi(rest, subscription, resourceGroup);
-  const compute = makeCompute({ place: options, rest, api, clock, times });
+  const computing = { place: options, rest, api, clock, times };
+  const compute = makeCompute(computing);
+  const objects = { rest, api: makeCatalogApi(rest, options), options, clock, times };
   const group = groupId(options);
   return {
     name: "azure",
@@ -53,14 +56,11 @@ export function makeAzureProvider(options: AzureOptions, seams: AzureSeams): Clo
     },
     ...(options.vault === null ? {} : vaultParts(options, options.vault, seams, times)),
     loadBalancers: makeLoadBalancers({ cluster, rest, api, group, withinMs: times.powerMs }),
-    infrastructure: makeInfrastructure({ rest, api: makeCatalogApi(rest, options), options, clock, times }),
-    openTunnelPort: (port) =>
-      asEffect((signal) =>
-        openTunnelPort({ rest, api: makeCatalogApi(rest, options), options, withinMs: times.powerMs }, port, signal),
-      ),
-    preflight: asEffect((signal) =>
-      preflight({ rest, api: makeCatalogApi(rest, options), clock, claims: () => readClaims(tokens), options }, signal),
-    ),
+    infrastructure: makeInfrastructure(objects),
+    disks: makeDisks({ ...objects, compute: computing }),
+    describeSize: (size) => asEffect((signal) => describeSize(objects, size, signal)),
+    openTunnelPort: (port) => asEffect((signal) => openTunnelPort({ ...objects, withinMs: times.powerMs }, port, signal)),
+    preflight: asEffect((signal) => preflight({ ...objects, claims: () => readClaims(tokens) }, signal)),
   };
 }
 

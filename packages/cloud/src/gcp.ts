@@ -8,6 +8,7 @@ import { makeCertificates } from "./gcp/certificates.ts";
 import { makeComputeApi } from "./gcp/compute-api.ts";
 import { makeCompute } from "./gcp/compute.ts";
 import type { ReadFile } from "./gcp/credentials.ts";
+import { describeSize, makeDisks } from "./gcp/disks.ts";
 import { fault } from "./gcp/failure.ts";
 import { makeInfrastructure } from "./gcp/infrastructure.ts";
 import { makeLoadBalancers } from "./gcp/load-balancers.ts";
@@ -77,7 +78,8 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
   const api = makeComputeApi({ client: session.compute, project, region, ...sized });
   const operations = makeOperationWaiter(api, clock, times);
   const catalog = makeCatalogApi({ ...session, ...sized });
-  const compute = makeCompute({ cluster, catalog, region, zones, project, api, operations, clock, random, times });
+  const computing = { cluster, catalog, region, zones, project, api, operations, clock, random, times };
+  const compute = makeCompute(computing);
   const client = session.certificatemanager;
   const certifying = { api: makeCertificateApi({ client, project, ...sized }), clock, times };
   const findParts = async (signal: AbortSignal) => {
@@ -91,6 +93,8 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
     discovery: {
       peers: (wanted) => map(compute.list(clusterLabels(wanted)), (instances) => instances.map(asPeer)),
     },
+    disks: makeDisks(computing),
+    describeSize: (size) => asEffect((signal) => describeSize(catalog, region, size, signal)),
     secrets: makeSecrets({ client: session.secretmanager, project }),
     loadBalancers: makeLoadBalancers({ cluster, api, operations, random }),
     certificates: { ...makeCertificates(certifying), ...makeMapEntries({ ...certifying, cluster, client, project }) },

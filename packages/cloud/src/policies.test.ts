@@ -11,6 +11,7 @@ import { leaderActions, makingActions, neededActions } from "./azure/permissions
 import type { HttpRequest } from "./http/transport.ts";
 import type { CloudProvider, InstanceSpec, MachineSpec } from "./contract/provider.ts";
 import { actionsOf } from "./testing/azure/actions.ts";
+import { operationOf } from "./testing/azure/call-name.ts";
 import { azureModel, pagingNames } from "./testing/azure/fake.ts";
 import { azureSpec, preflightCases as azurePreflightCases, makeAzureWorld } from "./testing/azure/world.ts";
 import { checkRequest } from "./testing/openapi-check.ts";
@@ -165,6 +166,7 @@ describe("the role for GCP", () => {
     const extra = { identity: "aether-node@fleet-production.iam.gserviceaccount.com", spot: true, firewalls: ["aether"] };
     await richLifecycle(world.client(recorder.plan), gcpSpec("n1"), extra);
     for (const options of preflightCases) await runPromise(world.client(recorder.plan, options).preflight);
+    await diskLifeCycle(world.client(recorder.plan), gcpSpec("n3"));
     // A person has suspended it, and Aether starts it.
     const { compute } = world.client(recorder.plan);
     const { instance: asleep } = await runPromise(compute.ensure(gcpSpec("n2")));
@@ -203,8 +205,8 @@ describe("the role for GCP", () => {
 describe("the role for Azure", () => {
   const recorder = new Recorder(({ method, url }) => {
     if (url.pathname.endsWith("/token")) return "a token";
-    const [, service] = /\/providers\/([\w.]+)\/locations\/\w+\/operations\//.exec(url.pathname) ?? [];
-    if (service !== undefined) return `GET operation of ${service}`;
+    const polled = operationOf(url.pathname);
+    if (polled !== null) return polled;
     const seen = { method, path: url.pathname, query: [...url.searchParams], body: undefined };
     return checkRequest(azureModel, seen, pagingNames).operation ?? `${method} ${url.pathname}`;
   });
@@ -219,6 +221,7 @@ describe("the role for Azure", () => {
     const world = makeAzureWorld();
     for (const options of azurePreflightCases) await runPromise(world.client(recorder.plan, options).preflight);
     await richLifecycle(world.client(recorder.plan), azureSpec("n1"), { zone: "2", spot: true, identity: "aether-node" });
+    await diskLifeCycle(world.client(recorder.plan), azureSpec("n2"));
     const unseen = makeAzureWorld({ showsMaking: false });
     await richLifecycle(unseen.client(recorder.plan), azureSpec("n1"), {});
     const needed = new Set([...recorder.calls].flatMap(actionsOf));

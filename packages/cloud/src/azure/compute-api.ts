@@ -34,7 +34,9 @@ export interface ComputeApi {
   readonly machine: (name: string, signal: AbortSignal) => Promise<Machine>;
   /** Fails as a Conflict of kind "exists" if a machine has that name. */
   readonly create: (name: string, body: CreateMachine, userData: Redacted, signal: AbortSignal) => Promise<Pending>;
-  readonly delete: (name: string, signal: AbortSignal) => Promise<Pending>;
+  readonly delete: (name: string, isForced: boolean, signal: AbortSignal) => Promise<Pending>;
+  /** It is not repeated after a lost answer. */
+  readonly changeDataDisks: (op: string, name: string, body: object, signal: AbortSignal) => Promise<Pending>;
   /** `isHard` skips the shutdown of the operating system, and counts only for "powerOff". */
   readonly power: (name: string, verb: PowerVerb, isHard: boolean, signal: AbortSignal) => Promise<Pending>;
   /** Resolves to all tags after the change. Azure does the merging. "Delete" needs the tags' values as well as their keys. */
@@ -73,9 +75,9 @@ export function makeComputeApi(rest: Rest, subscription: string, resourceGroup: 
         ["$expand", "instanceView"],
       ]),
     create: (name, body, userData, signal) => create(rest, `${machines}/${name}`, name, body, userData, signal),
-    delete: async (name, signal) => {
+    delete: async (name, isForced, signal) => {
       const op = `delete virtual machine ${name}`;
-      const query = [["forceDeletion", "true"]] as const;
+      const query = [["forceDeletion", String(isForced)]] as const;
       const call = {
         op,
         method: "DELETE",
@@ -85,6 +87,10 @@ export function makeComputeApi(rest: Rest, subscription: string, resourceGroup: 
         read: nothing,
       } as const;
       return (await rest.change({ ...call, idempotent: true }, signal)).pending;
+    },
+    changeDataDisks: async (op, name, body, signal) => {
+      const call = { op, method: "POST", path: `${machines}/${name}/attachDetachDataDisks`, version: versions.compute } as const;
+      return (await rest.change({ ...call, body, idempotent: false, read: nothing }, signal)).pending;
     },
     power: (name, verb, isHard, signal) => {
       const query = verb === "powerOff" ? [["skipShutdown", String(isHard)] as const] : [];

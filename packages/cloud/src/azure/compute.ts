@@ -177,7 +177,7 @@ async function fetchMachine({ api }: ComputeParts, op: string, id: InstanceId, s
 }
 
 /** Reads a machine that is about to be changed. Fails as Invalid unless it has this cluster's labels. */
-async function ownMachine(parts: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Machine> {
+export async function ownMachine(parts: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Machine> {
   const machine = await fetchMachine(parts, op, id, signal);
   if (belongsToCluster(machine, parts.place.cluster)) return machine;
   const message = `virtual machine ${machine.name} does not carry the labels of cluster ${parts.place.cluster}: it is not ours`;
@@ -191,7 +191,7 @@ async function remove(parts: ComputeParts, id: InstanceId, signal: AbortSignal):
   return "deleted";
 }
 
-/** Deletes the machine, and waits until its NICs, disk and public addresses are gone too. The last two would go on costing money. */
+/** Deletes the machine, and waits until its NICs, boot disk and public addresses are gone too. The last two would go on costing money. */
 async function dismantle(parts: ComputeParts, machine: Machine, signal: AbortSignal): Promise<void> {
   const { api, rest, clock, times } = parts;
   const op = `delete ${machine.name}`;
@@ -199,7 +199,9 @@ async function dismantle(parts: ComputeParts, machine: Machine, signal: AbortSig
   const publicIds = (await fetchNics(parts, machine, signal))
     .flatMap(configurationsOf)
     .flatMap(({ publicIPAddress: address }) => address?.id ?? []);
-  const pending = await api.delete(machine.name, signal).catch(absentAsNull);
+  // Azure's manual advises against force where a disk is to be used again.
+  const isForced = (machine.properties.storageProfile?.dataDisks ?? []).length === 0;
+  const pending = await api.delete(machine.name, isForced, signal).catch(absentAsNull);
   const operationError = await rest.finish(op, pending, times.deleteMs, signal);
   if (operationError !== null) throw fault({ ...operationError, op });
   let left: readonly string[] = [machine.id, ...nicIds(machine), ...publicIds, ...(disk === undefined ? [] : [disk])];

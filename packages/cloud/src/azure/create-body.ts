@@ -14,7 +14,7 @@ export interface CreateMachine {
   readonly properties: {
     readonly hardwareProfile: { readonly vmSize: string };
     readonly priority?: "Spot";
-    readonly evictionPolicy?: "Delete";
+    readonly evictionPolicy?: "Deallocate";
     readonly billingProfile?: { readonly maxPrice: number };
     readonly storageProfile: { readonly imageReference: ImageReference; readonly osDisk: object };
     readonly osProfile: { readonly computerName: string; readonly adminUsername: string; readonly linuxConfiguration: object };
@@ -67,8 +67,8 @@ export function createBody(
     ...identityPart(place, machine),
     properties: {
       hardwareProfile: { vmSize: machine.size },
-      // A `maxPrice` of -1 accepts any spot price up to the regular one.
-      ...(machine.spot === true ? { priority: "Spot", evictionPolicy: "Delete", billingProfile: { maxPrice: -1 } } : {}),
+      // A `maxPrice` of -1 accepts any spot price up to the regular one. The policy `Delete` may delete data disks too.
+      ...(machine.spot === true ? { priority: "Spot", evictionPolicy: "Deallocate", billingProfile: { maxPrice: -1 } } : {}),
       storageProfile: {
         imageReference: image,
         osDisk: { ...diskOfImage, diskSizeGB: machine.diskGiB ?? diskDefaultGiB },

@@ -5,6 +5,7 @@ import { labelKeys } from "../contract/labels.ts";
 import type { CloudProvider } from "../contract/provider.ts";
 import { group, type FakeAzureOptions } from "../testing/azure/fake.ts";
 import { azureMachine, azureSpec, makeAzureWorld, noFaults, unregistered, type AzureWorld } from "../testing/azure/world.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import {
   changePorts,
   deleteAll,
@@ -17,6 +18,7 @@ import {
 import { noMachines, type Boot } from "../testing/machines.ts";
 import { objectTypes } from "./objects.ts";
 import type { AzureOptions } from "./options.ts";
+import { leaderActions } from "./permissions.ts";
 
 for (const isNew of [true, false]) {
   infrastructureConformance(isNew ? "Azure, in a new subscription" : "Azure, in a shared resource group", () => {
@@ -47,6 +49,10 @@ function withoutIdentity(provider: CloudProvider): CloudProvider {
 let world: AzureWorld;
 const newGroup = { resourceGroup: "aether-conform" };
 const unnamed = { machine: { ...azureMachine, networks: ["aether/default"] }, makes: resourceKinds };
+const asLeader = {
+  credentials: { kind: "managed", client: null },
+  env: { AETHER_AZURE_METADATA_ENDPOINT: "http://127.0.0.1:1" },
+} as const;
 
 function open(options: Partial<AzureOptions> = {}, fake: Partial<FakeAzureOptions> = {}): CloudProvider {
   world = makeAzureWorld(fake);
@@ -101,10 +107,6 @@ describe("Azure's infrastructure", () => {
 
   it("lets the leader do its work under the made identity, and no more", async () => {
     const made = await ensureAll(open());
-    const asLeader = {
-      credentials: { kind: "managed", client: null },
-      env: { AETHER_AZURE_METADATA_ENDPOINT: "http://127.0.0.1:1" },
-    } as const;
     const leader = world.client(noFaults, asLeader);
     const { id } = await startTarget(leader, azureSpec("n1"), made);
     const { ref } = await changePorts(leader, made);
@@ -119,6 +121,18 @@ describe("Azure's infrastructure", () => {
     expect(await runPromise(flip(leader.compute.ensure(withOtherIdentity)))).toMatchObject(forbidden);
     await expect(ensureAll(leader)).rejects.toMatchObject(forbidden);
     await expect(deleteAll(leader)).rejects.toMatchObject(forbidden);
+  });
+
+  it("gives the calls of disks to an identity whose role lacks them", async () => {
+    const provider = open();
+    await ensureAll(provider);
+    const leader = world.client(noFaults, asLeader);
+    const actions = leaderActions.filter((action) => !action.includes("attachDetach"));
+    for (const role of world.fake.objects.ofType("roleDefinitions"))
+      Object.assign(role.properties, { permissions: [{ actions }] });
+    await expect(diskLifeCycle(leader, azureSpec("n1"))).rejects.toMatchObject({ _tag: "Auth", kind: "forbidden" });
+    await ensureAll(provider);
+    await diskLifeCycle(leader, azureSpec("n1"));
   });
 
   it("warns a Contributor, and makes no identity that would get no role", async () => {

@@ -61,13 +61,17 @@ function toInstanceState(machine: Machine): InstanceState {
     case "deallocating":
       return "stopping";
     case "deallocated":
-      return "stopped";
+      return isEvicted(machine) ? "failed" : "stopped";
     case "stopped":
       return "failed";
     default:
       return "pending";
   }
 }
+
+/** An eviction deallocates a spot machine just as Aether's stop does, so only the power label tells them apart. */
+export const hasPowerLabel = ({ properties }: Machine): boolean => properties.evictionPolicy === "Deallocate";
+const isEvicted = (machine: Machine): boolean => hasPowerLabel(machine) && machine.tags?.[bookKeys.power] !== "off";
 
 export const isDeleting = ({ properties }: Machine): boolean => properties.provisioningState === "Deleting";
 export const isFailed = ({ properties }: Machine): boolean => properties.provisioningState === "Failed";

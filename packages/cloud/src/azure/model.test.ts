@@ -11,6 +11,7 @@ import { azureModel, pagingNames } from "../testing/azure/fake.ts";
 import { converter, operationModel, type Mapper } from "../testing/azure/model.ts";
 import { azureOperations } from "../testing/azure/operations.ts";
 import { azureSpec, cluster, preflightCases, makeAzureWorld, unregistered } from "../testing/azure/world.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import { checkRequest, checkResponse, type JsonSchema, type ModelRequest } from "../testing/openapi-check.ts";
 
@@ -20,7 +21,7 @@ const asModelRequest = ({ method, url, body }: HttpRequest): ModelRequest => ({
   query: [...url.searchParams],
   body: body === null ? undefined : (JSON.parse(Buffer.from(body).toString()) as unknown),
 });
-const isModelled = ({ url }: HttpRequest): boolean => !/\/token$|\/operations\//.test(url.pathname);
+const isModelled = ({ url }: HttpRequest): boolean => !/\/token$|\/(Disk)?operations\//i.test(url.pathname);
 
 const machine = {
   size: "Standard_B2s_v2",
@@ -58,6 +59,7 @@ async function allRequests(): Promise<readonly ModelRequest[]> {
   await runPromise(compute.list(clusterLabels(cluster.name)));
   await edgeRequests(world.fake, client, instance.id);
   await runPromise(compute.delete(instance.id));
+  await diskLifeCycle(client, azureSpec("n2"));
   await infrastructureLifeCycle(makeAzureWorld({ unregistered }).client(plan, { resourceGroup: "new" }), azureSpec("n1"));
   await world.close();
   return seen;

@@ -19,6 +19,7 @@ const actionsOn = (type: string, ...verbs: readonly string[]): readonly string[]
 export const leaderActions: readonly string[] = [
   ...neededActions,
   ...actionsOn("Compute", "images/read", "galleries/images/read", "galleries/images/versions/read", "locations/operations/read"),
+  ...actionsOn("Compute", "virtualMachines/attachDetachDataDisks/action", "locations/diskOperations/read", "skus/read"),
   ...actionsOn("Network", "locations/operations/read"),
   ...actionsOn("Network/virtualNetworks", "read", "subnets/join/action", "joinLoadBalancer/action"),
   ...actionsOn("Network/networkSecurityGroups", "read", "write", "join/action"),

@@ -2,11 +2,12 @@
  * Power of a machine. The vendor's own "stopped" keeps the host and bills for it, so a stop of ours goes on to give the host back.
  * Interrupted in between it shows as failed, and doing it again finishes it.
  */
+import { bookKeys } from "../contract/derivation.ts";
 import type { PowerAction } from "../contract/provider.ts";
 import type { PowerVerb } from "./compute-api.ts";
 import type { ComputeParts } from "./compute.ts";
 import { fault } from "./failure.ts";
-import { isDeallocated, isDeleting, isOff, isRunning } from "./machine.ts";
+import { hasPowerLabel, isDeallocated, isDeleting, isOff, isRunning } from "./machine.ts";
 import type { Machine } from "./shapes.ts";
 
 export async function powerMachine(
@@ -23,6 +24,10 @@ export async function powerMachine(
     const end = await parts.rest.finish(op, pending, parts.times.powerMs, signal);
     if (end !== null) throw fault({ ...end, op });
   };
+  if (hasPowerLabel(machine)) {
+    const power = action === "stop-graceful" || action === "stop-hard" ? "off" : "on";
+    await parts.api.changeTags(machine.id, "Merge", { [bookKeys.power]: power }, signal);
+  }
   switch (action) {
     case "start":
       return isRunning(machine) ? undefined : press("start");

@@ -132,10 +132,10 @@ function sizeCheck(
   return passed(check, about);
 }
 
-const capability = ({ capabilities = [] }: Sku, wanted: string): string | undefined =>
+export const capability = ({ capabilities = [] }: Sku, wanted: string): string | undefined =>
   capabilities.find(({ name }) => name === wanted)?.value;
 
-const measuresOf = (sku: Sku) => ({
+export const measuresOf = (sku: Sku) => ({
   cpus: Number(capability(sku, "vCPUs") ?? "1"),
   memoryMb: Number(capability(sku, "MemoryGB") ?? "1") * 1024,
 });

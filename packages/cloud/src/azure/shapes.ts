@@ -6,6 +6,13 @@ const Tags = Schema.Record(Schema.String, Schema.String);
 const Ref = Schema.Struct({ id: Schema.String });
 const Status = Schema.Struct({ code: optional(Schema.String), message: optional(Schema.String) });
 export const StatusesShape = Schema.Struct({ statuses: optional(Schema.Array(Status)) });
+const DiskViewShape = Schema.Struct({ ...StatusesShape.fields, name: optional(Schema.String) });
+const DataDiskShape = Schema.Struct({
+  lun: Schema.Number,
+  managedDisk: optional(Ref),
+  toBeDetached: optional(Schema.Boolean),
+  deleteOption: optional(Schema.String),
+});
 
 export const MachineShape = Schema.Struct({
   id: Schema.String,
@@ -18,12 +25,36 @@ export const MachineShape = Schema.Struct({
     provisioningState: Schema.String,
     timeCreated: Schema.String,
     hardwareProfile: optional(Schema.Struct({ vmSize: optional(Schema.String) })),
-    storageProfile: optional(Schema.Struct({ osDisk: optional(Schema.Struct({ managedDisk: optional(Ref) })) })),
+    /** Only a spot machine has one. */
+    evictionPolicy: optional(Schema.String),
+    storageProfile: optional(
+      Schema.Struct({
+        osDisk: optional(Schema.Struct({ managedDisk: optional(Ref) })),
+        dataDisks: optional(Schema.Array(DataDiskShape)),
+      }),
+    ),
     networkProfile: optional(Schema.Struct({ networkInterfaces: optional(Schema.Array(Ref)) })),
-    instanceView: optional(StatusesShape),
+    instanceView: optional(Schema.Struct({ ...StatusesShape.fields, disks: optional(Schema.Array(DiskViewShape)) })),
   }),
 });
 export type Machine = typeof MachineShape.Type;
+
+export const DiskShape = Schema.Struct({
+  name: Schema.String,
+  location: Schema.String,
+  zones: optional(Schema.Array(Schema.String)),
+  tags: optional(Tags),
+  sku: optional(Schema.Struct({ name: optional(Schema.String) })),
+  /** The id of the machine that has it. */
+  managedBy: optional(Schema.String),
+  properties: Schema.Struct({
+    provisioningState: optional(Schema.String),
+    diskSizeGB: optional(Schema.Number),
+    osType: optional(Schema.String),
+    LastOwnershipUpdateTime: optional(Schema.String),
+  }),
+});
+export type ManagedDisk = typeof DiskShape.Type;
 
 /** A machine in a list that is asked for with `statusOnly`: its ids and its power state, without tags. */
 export const MachineStatusShape = Schema.Struct({

@@ -6,6 +6,7 @@ import { isOwnedBy } from "../contract/owned-resources.ts";
 import type { Labels } from "../contract/provider.ts";
 import { versions } from "./compute-api.ts";
 import { groupId } from "./create-body.ts";
+import { listDataDisks } from "./disks.ts";
 import { changeObject, deleteObject, ObjectShape, readSettled, waitFor, type ObjectParts, type ObjectPath } from "./objects.ts";
 
 /** A registration is free, and stays. Credentials that may not read it are expected to find it done. */
@@ -49,10 +50,10 @@ export async function findForeignObject(parts: ObjectParts, owner: Labels, signa
   return foreign === undefined ? null : (foreign.name ?? "another object");
 }
 
-/** The tags of the group, if they match the selector and the group holds nothing of anybody else. */
+/** The tags of the group, if they match the selector and the group holds neither a disk that was kept nor anything of anybody else. */
 export async function findOwnGroup(parts: ObjectParts, selector: Labels, signal: AbortSignal): Promise<Labels | null> {
   const { tags = {} } = (await readSettled(parts, groupPath(parts), signal)) ?? {};
-  if (!isOwnedBy(tags, selector)) return null;
+  if (!isOwnedBy(tags, selector) || (await listDataDisks(parts, signal)).length > 0) return null;
   const contents = await listContents(parts, signal);
   return contents.every((one) => one.tags?.[labelKeys.clusterId] === tags[labelKeys.clusterId]) ? tags : null;
 }
@@ -64,6 +65,8 @@ export async function findOwnGroup(parts: ObjectParts, selector: Labels, signal:
 export async function deleteEmptyGroup(parts: ObjectParts, owner: Labels, signal: AbortSignal): Promise<boolean> {
   const group = await readSettled(parts, groupPath(parts), signal);
   if (!carries(group?.tags ?? {}, clusterLabels(owner[labelKeys.cluster] ?? ""))) return false;
+  // The disks are asked for by themselves, because the list of the group's contents lags in both directions.
+  if ((await listDataDisks(parts, signal)).length > 0) return false;
   const contents = await waitFor(parts, `empty resource group ${parts.options.resourceGroup}`, signal, async () => {
     const listed = await listContents(parts, signal);
     // The list shows the cluster's deleted objects for a while.

@@ -71,7 +71,7 @@ interface Creation<Found, Made> {
   readonly fault: StateWait["fault"];
   find(): Promise<Found | null>;
   /** Null if it is being created or deleted, and must be waited for. Throws if it is not the one that was asked for. */
-  adopt(found: Found): Promise<Made> | Made | null;
+  adopt(found: Found): Promise<Made | null> | Made | null;
   create(): Promise<Made>;
   /** Describes the state for the timeout's message: "n1 is still being deleted". */
   stuck(found: Found | null): string;

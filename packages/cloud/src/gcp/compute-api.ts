@@ -1,5 +1,5 @@
 /**
- * Compute Engine's API: one function for each call that manages instances and load balancer targets. Preflight's calls are in
+ * Compute Engine's API: one function for each call that manages instances, disks and load balancer targets. Preflight's calls are in
  * `catalog-api.ts`. Paths and fields follow Google's published model (fixtures/cloud-models).
  */
 import type { Redacted } from "effect/Redacted";
@@ -11,7 +11,7 @@ import type { Labels } from "../contract/provider.ts";
 import { fault } from "./failure.ts";
 import { allPages, wholeScopes } from "./paging.ts";
 import * as shapes from "./shapes.ts";
-import type { Endpoint, EndpointGroup, EndpointRow, GcpInstance, Operation } from "./shapes.ts";
+import type { Endpoint, EndpointGroup, EndpointRow, GcpDisk, GcpInstance, Operation } from "./shapes.ts";
 
 /** Body of instances.insert, as the vendor names it. */
 export interface InsertInstance {
@@ -36,11 +36,16 @@ export interface InsertInstance {
   }[];
   readonly tags?: { readonly items: readonly string[] };
   readonly serviceAccounts?: readonly { readonly email: string; readonly scopes: readonly string[] }[];
-  readonly scheduling?: { readonly provisioningModel: "SPOT"; readonly instanceTerminationAction: "STOP" };
+  readonly scheduling?: {
+    readonly provisioningModel?: "SPOT";
+    readonly instanceTerminationAction?: "STOP";
+    readonly onHostMaintenance?: "TERMINATE";
+  };
   readonly resourcePolicies?: readonly string[];
 }
 
 export type PowerCall = "start" | "stop" | "reset" | "resume";
+export type DiskVerb = "resize" | "setLabels" | "delete";
 
 /** How Google addresses an instance or another zonal resource. */
 export interface Place {
@@ -73,6 +78,19 @@ export interface ComputeApi {
     signal: AbortSignal,
   ) => Promise<Operation>;
   readonly operation: (zone: string, name: string, signal: AbortSignal) => Promise<Operation>;
+  /** Those that match the filter, in every zone. Fails rather than give a part of our region. */
+  readonly disks: (filter: string, signal: AbortSignal) => Promise<readonly GcpDisk[]>;
+  readonly disk: (at: Place, signal: AbortSignal) => Promise<GcpDisk>;
+  readonly insertDisk: (
+    zone: string,
+    body: { readonly name: string },
+    requestId: string,
+    signal: AbortSignal,
+  ) => Promise<Operation>;
+  readonly changeDisk: (at: Place, verb: DiskVerb, body: unknown, requestId: string, signal: AbortSignal) => Promise<Operation>;
+  readonly attachDisk: (machine: Place, body: object, requestId: string, signal: AbortSignal) => Promise<Operation>;
+  /** It is not repeated after a lost answer. */
+  readonly detachDisk: (machine: Place, deviceName: string, requestId: string, signal: AbortSignal) => Promise<Operation>;
   /** Zonal network endpoint groups of that name, in every zone. */
   readonly groups: (name: string, signal: AbortSignal) => Promise<readonly EndpointGroup[]>;
   readonly endpoints: (at: Place, signal: AbortSignal) => Promise<readonly EndpointRow[]>;
@@ -93,6 +111,8 @@ const read = {
   instances: jsonReader(shapes.InstancePage),
   instance: jsonReader(shapes.InstanceShape),
   operation: jsonReader(shapes.OperationShape),
+  disks: jsonReader(shapes.DiskPage),
+  disk: jsonReader(shapes.DiskShape),
   groups: jsonReader(shapes.GroupPage),
   endpoints: jsonReader(shapes.EndpointPage),
 };
@@ -120,6 +140,8 @@ interface Change {
   readonly path: string;
   readonly requestId: string;
   readonly body?: unknown;
+  readonly query?: Query;
+  readonly idempotent?: boolean;
   readonly confidential?: readonly Redacted[];
 }
 
@@ -129,16 +151,15 @@ export function makeComputeApi(parts: ComputeApiParts): ComputeApi {
   const get = async <A>(op: string, path: string, reader: ApiCall<A>["read"], signal: AbortSignal, query: Query = []) =>
     client.call({ op, method: "GET", path: `${await root(signal)}${path}`, query, idempotent: true, read: reader }, signal);
   /** Sends a change. Its requestId makes it safe to retry. */
-  const change = async ({ op, method = "POST", path, requestId, body, confidential = [] }: Change, signal: AbortSignal) =>
+  const change = async ({ path, requestId, body, query = [], ...call }: Change, signal: AbortSignal) =>
     client.call(
       {
-        op,
-        method,
-        path: `${await root(signal)}${path}`,
-        query: [["requestId", requestId]],
-        ...(body === undefined ? {} : { body: jsonBody(body) }),
+        method: "POST",
         idempotent: true,
-        confidential,
+        ...call,
+        path: `${await root(signal)}${path}`,
+        query: [...query, ["requestId", requestId]],
+        ...(body === undefined ? {} : { body: jsonBody(body) }),
         read: read.operation,
       },
       signal,
@@ -177,8 +198,32 @@ export function makeComputeApi(parts: ComputeApiParts): ComputeApi {
         signal,
       ),
     operation: (zone, name, signal) => get(`read operation ${name}`, `/zones/${zone}/operations/${name}`, read.operation, signal),
+    disk: (at, signal) => get(`read disk ${at.name}`, diskPath(at), read.disk, signal),
+    ...diskCalls({ change, aggregated, region }),
     ...groupCalls({ change, aggregated, root, client, region, pageSize }),
   };
+}
+
+function diskCalls({ change, aggregated, region }: Pick<GroupParts, "change" | "aggregated" | "region">) {
+  return {
+    disks: async (filter, signal) => {
+      const pages = await aggregated("list disks", "disks", filter, read.disks, signal);
+      return wholeScopes("list disks", region, pages).flatMap(({ disks = [] }) => disks);
+    },
+    insertDisk: (zone, body, requestId, signal) =>
+      change({ op: `create disk ${body.name}`, path: `/zones/${zone}/disks`, requestId, body }, signal),
+    changeDisk: (at, verb, body, requestId, signal) => {
+      const op = `${verb} disk ${at.name}`;
+      if (verb === "delete") return change({ op, method: "DELETE", path: diskPath(at), requestId }, signal);
+      return change({ op, path: `${diskPath(at)}/${verb}`, requestId, body }, signal);
+    },
+    attachDisk: (at, body, requestId, signal) =>
+      change({ op: `attach a disk to ${at.name}`, path: `${instancePath(at)}/attachDisk`, requestId, body }, signal),
+    detachDisk: (at, deviceName, requestId, signal) => {
+      const call = { op: `detach a disk from ${at.name}`, path: `${instancePath(at)}/detachDisk`, idempotent: false };
+      return change({ ...call, query: [["deviceName", deviceName]], requestId }, signal);
+    },
+  } satisfies Partial<ComputeApi>;
 }
 
 interface GroupParts {
@@ -234,6 +279,7 @@ function groupCalls({ change, aggregated, root, client, region, pageSize }: Grou
 }
 
 const instancePath = ({ zone, name }: Place): string => `/zones/${zone}/instances/${name}`;
+const diskPath = ({ zone, name }: Place): string => `/zones/${zone}/disks/${name}`;
 
 const paging = (pageSize: number, token: string | null): Query => [
   ["maxResults", String(pageSize)],
@@ -244,7 +290,7 @@ const paging = (pageSize: number, token: string | null): Query => [
 const partial = ["returnPartialSuccess", "true"] as const;
 
 /** A filter that demands all of the labels. Values need no escaping, because the grammar of labels allows no special characters. */
-const formatLabelFilter = (labels: Labels): string =>
+export const formatLabelFilter = (labels: Labels): string =>
   Object.entries(labels)
     .map(([key, value]) => `(labels.${key} = "${value}")`)
     .join(" ");

@@ -149,7 +149,7 @@ async function list({ api }: ComputeParts, selector: Labels, signal: AbortSignal
   return found.map(describeInstance).toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Billing stops when the instance is gone, so that is waited for. Its disk and its own public address go with it. */
+/** Billing stops when the instance is gone, so that is waited for. Its boot disk and its own public address go with it. */
 async function remove(parts: ComputeParts, id: InstanceId, signal: AbortSignal): Promise<"deleted" | "absent"> {
   const { api, operations, clock, random, times } = parts;
   const instance = await own(parts, "delete", id, signal).catch(absentAsNull);

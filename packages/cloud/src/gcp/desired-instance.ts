@@ -4,8 +4,8 @@ import { bookedLabels, cloudSpecFault, instanceName } from "../contract/derivati
 import type { CloudFailure } from "../contract/failure.ts";
 import type { InstanceSpec, MachineSpec } from "../contract/provider.ts";
 import type { InsertInstance } from "./compute-api.ts";
-import { diskTypeFor } from "./disks.ts";
 import { fault } from "./failure.ts";
+import { canMigrate, diskTypeFor } from "./series.ts";
 import { regionOf } from "./zones.ts";
 
 /** The vendor's limit of one value in an instance's metadata. */
@@ -61,10 +61,16 @@ export function buildDesiredInstance(place: InstancePlace, project: string, spec
       networkInterfaces: [buildNetworkInterface(machine, place.region)],
       ...(tags.length === 0 ? {} : { tags: { items: tags } }),
       ...(identity === undefined ? {} : { serviceAccounts: [{ email: identity, scopes: [fullScope] }] }),
-      ...(machine.spot === true ? { scheduling: { provisioningModel: "SPOT", instanceTerminationAction: "STOP" } } : {}),
+      ...buildScheduling(machine),
       ...(machine.placementGroup === undefined ? {} : { resourcePolicies: [policyPath(machine.placementGroup, place.region)] }),
     },
   };
+}
+
+function buildScheduling({ size, spot }: MachineSpec): Pick<InsertInstance, "scheduling"> {
+  const maintenance = canMigrate(size) ? undefined : ({ onHostMaintenance: "TERMINATE" } as const);
+  if (spot === true) return { scheduling: { ...maintenance, provisioningModel: "SPOT", instanceTerminationAction: "STOP" } };
+  return maintenance === undefined ? {} : { scheduling: maintenance };
 }
 
 /** The widest access scope, so that the service account's roles alone decide what the machine may do. */

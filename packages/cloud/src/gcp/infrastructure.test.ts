@@ -10,6 +10,7 @@ import {
   startTarget,
   testOwner,
 } from "../testing/infrastructure-conformance.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { directTransport } from "../testing/http-fake.ts";
 import { noMachines, type Boot } from "../testing/machines.ts";
 import { largeImage } from "../testing/gcp/project.ts";
@@ -91,6 +92,25 @@ describe("the identity that Aether makes", () => {
     for (const action of ["reboot", "stop-hard", "start"] as const) await runPromise(leader.compute.power(id, action));
     await runPromise(leader.compute.label(id, { set: { "aether-ring": "blue" } }));
     expect(await runPromise(leader.compute.delete(id))).toBe("deleted");
+  });
+
+  it("gets the calls of disks when a role without them is corrected, for the cluster's own disks alone", async () => {
+    const { leader, made } = await startLeader();
+    const identity = made.find(({ kind }) => kind === "identity")?.ref ?? "";
+    const spec = gcpSpec("n2", { machine: { ...machine, identity } });
+    for (const role of world.fake.iam.roles.values())
+      Object.assign(role, { includedPermissions: role.includedPermissions.filter((one) => !one.endsWith("attachDisk")) });
+    await expect(diskLifeCycle(leader, spec)).rejects.toMatchObject(forbidden);
+    await ensureAll(world.provider);
+    await diskLifeCycle(leader, spec);
+
+    const staging = world.client(noFaults, { cluster: "conform-staging" });
+    const labels = { ...spec.labels, "aether-cluster": "conform-staging" };
+    const { instance } = await runPromise(
+      staging.compute.ensure(gcpSpec("n2", { key: { ...spec.key, cluster: "conform-staging" }, labels })),
+    );
+    const { ref } = await runPromise(staging.disks!.ensure({ name: "theirs", beside: instance.id, sizeGiB: 10, labels }));
+    expect(await runPromise(flip(leader.disks!.delete(ref)))).toMatchObject(forbidden);
   });
 
   it("cannot touch a machine of a cluster whose name begins with its own", async () => {

@@ -5,14 +5,16 @@ import type { Labels } from "../contract/provider.ts";
 
 const verbsByKind: Readonly<Record<string, readonly string[]>> = {
   addresses: ["get", "use"],
-  disks: ["create", "setLabels"],
+  disks: ["create", "delete", "get", "list", "resize", "setLabels", "use"],
   firewalls: ["create", "delete", "get", "list", "update"],
   forwardingRules: ["create", "delete", "get", "list"],
   globalOperations: ["get"],
   images: ["get", "getFromFamily", "useReadOnly"],
   instances: [
+    "attachDisk",
     "create",
     "delete",
+    "detachDisk",
     "get",
     "list",
     "reset",
@@ -25,6 +27,7 @@ const verbsByKind: Readonly<Record<string, readonly string[]>> = {
     "stop",
     "use",
   ],
+  machineTypes: ["get"],
   networkEndpointGroups: ["attachNetworkEndpoints", "create", "detachNetworkEndpoints", "get", "list", "use"],
   networks: ["updatePolicy", "use"],
   regionBackendServices: ["create", "delete", "get", "list", "update", "use"],

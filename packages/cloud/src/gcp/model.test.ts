@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { openPort } from "../testing/open-port.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import { checkGcpRequest, checkGcpResponse, gcpModel, gcpSlice, seenRequest, type SeenRequest } from "../testing/gcp/model.ts";
 import { gcpOperations } from "../testing/gcp/operations.ts";
@@ -61,6 +62,7 @@ async function allRequests(): Promise<readonly SeenRequest[]> {
   await runPromise(secrets.resolve({ path: "conform/one" }));
   await runPromise(compute.delete(instance.id));
   const provider = world.client(listen);
+  await diskLifeCycle(provider, gcpSpec("n3"));
   await infrastructureLifeCycle(provider, gcpSpec("n2"));
   await ensureAll(provider);
   tamperWithInfrastructure(world.fake);

@@ -8,7 +8,7 @@ import { nearestNames, nearestOffers, sizeText } from "../contract/nearest-offer
 import { withProcessors, distinct, passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
 import { asked, seen, type Asked } from "../contract/asked.ts";
-import { diskTypeFor, refusesDisk } from "./disks.ts";
+import { diskTypeFor, refusesDisk, seriesOf } from "./series.ts";
 import { roleHint, type Place, type WantedMachine } from "./preflight-parts.ts";
 import { lastPart, type GcpImage, type MachineType, type RegionShape } from "./shapes.ts";
 import { imagePath } from "./desired-instance.ts";
@@ -213,7 +213,7 @@ function quotaChecks(
   const sizes = distinct(offers, ({ type }) => (type.kind === "found" ? type.value.name : undefined)).flatMap((size) => {
     const type = offers.find((offer) => offer.size === size)?.type;
     const cpus = type?.kind === "found" ? type.value.guestCpus : 1;
-    const series = `${size.split("-")[0]?.toUpperCase() ?? ""}_CPUS`;
+    const series = `${seriesOf(size).toUpperCase()}_CPUS`;
     return measure(limitOf(series) === undefined ? "CPUS" : series, cpus * count) ?? [];
   });
   const isPublic = machines.some(({ publicIp }) => publicIp);

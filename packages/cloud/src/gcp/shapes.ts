@@ -26,8 +26,25 @@ export const InstanceShape = Schema.Struct({
   labels: Schema.optional(Schema.Record(Schema.String, Schema.String)),
   labelFingerprint: Optional,
   networkInterfaces: list(Interface),
+  disks: list(Schema.Struct({ source: TextOrEmpty, deviceName: TextOrEmpty, autoDelete: Schema.optional(Schema.Boolean) })),
 });
 export type GcpInstance = typeof InstanceShape.Type;
+
+/** `zone`, `type` and `users`, which are the machines that have it, are URLs. */
+export const DiskShape = Schema.Struct({
+  name: Text,
+  description: Optional,
+  selfLink: Text,
+  zone: Text,
+  type: Text,
+  sizeGb: Text,
+  status: Text,
+  sourceImage: Optional,
+  users: list(Text),
+  labels: Schema.optional(Schema.Record(Schema.String, Schema.String)),
+  labelFingerprint: Optional,
+});
+export type GcpDisk = typeof DiskShape.Type;
 
 const OperationErrors = Schema.Struct({ errors: list(Schema.Struct({ code: Optional, message: Optional })) });
 
@@ -49,6 +66,7 @@ const aggregated = <S extends Schema.Top>(scoped: S) =>
   Schema.Struct({ ...page, items: Schema.optional(Schema.Record(Schema.String, scoped)), unreachables: list(Text) });
 
 export const InstancePage = aggregated(Schema.Struct({ instances: list(InstanceShape), warning: Schema.optional(Warning) }));
+export const DiskPage = aggregated(Schema.Struct({ disks: list(DiskShape), warning: Schema.optional(Warning) }));
 
 /** A network endpoint group: a load balancer's list of targets in one zone. */
 export const GroupShape = Schema.Struct({ name: Text, zone: Optional, networkEndpointType: Optional });
@@ -74,6 +92,8 @@ export const MachineTypeShape = Schema.Struct({
   name: TextOrEmpty,
   guestCpus: IntOrZero,
   memoryMb: IntOrZero,
+  /** With the boot disk. */
+  maximumPersistentDisks: OptionalInt,
   /** "X86_64" or "ARM64". */
   architecture: Optional,
   accelerators: list(Schema.Struct({ guestAcceleratorType: Optional })),

@@ -4,6 +4,7 @@ const ends: Readonly<Record<string, string>> = { GET: "read", PUT: "write", PATC
 const special: readonly (readonly [call: RegExp, actions: readonly string[]])[] = [
   [/^a token$/, []],
   [/^GET operation of Microsoft.Compute$/, ["Microsoft.Compute/locations/operations/read"]],
+  [/^GET operation of a disk$/, ["Microsoft.Compute/locations/diskOperations/read"]],
   [/^GET operation of Microsoft.Network$/, ["Microsoft.Network/locations/operations/read"]],
   [/^GET \/subscriptions\/\{[^}]+\}$/, ["Microsoft.Resources/subscriptions/read"]],
   [/^GET \/subscriptions\/\{[^}]+\}\/resource[gG]roups\/\{[^}]+\}$/, ["Microsoft.Resources/subscriptions/resourceGroups/read"]],
@@ -35,6 +36,7 @@ const implied: readonly (readonly [call: RegExp, actions: readonly string[]])[] 
       "Microsoft.ManagedIdentity/userAssignedIdentities/assign/action",
     ],
   ],
+  [/\/attachDetachDataDisks$/, ["Microsoft.Compute/disks/write"]],
   // What was made with the machine goes with it.
   [
     /^DELETE .*\/virtualMachines\/\{[^}]+\}$/,

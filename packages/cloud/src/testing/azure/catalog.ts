@@ -6,18 +6,19 @@ interface FakeSize {
   readonly architecture: "x64" | "Arm64";
   readonly zones: readonly string[];
   readonly controllers: string;
+  readonly disksMax: number;
   /** Not for new subscriptions: it retires. */
   readonly isBarred?: boolean;
 }
 
-const usual = { architecture: "x64", controllers: "SCSI", zones: ["1", "2"] } as const;
+const usual = { architecture: "x64", controllers: "SCSI", zones: ["1", "2"], disksMax: 4 } as const;
 
 export const sizes: Readonly<Record<string, FakeSize>> = {
   Standard_B2s: { ...usual, family: "standardBSFamily", cpus: 2, gb: 4, isBarred: true },
   Standard_B2ls_v2: { ...usual, family: "standardBsv2Family", cpus: 2, gb: 4 },
   Standard_B2s_v2: { ...usual, family: "standardBsv2Family", cpus: 2, gb: 8 },
   Standard_D2s_v5: { ...usual, family: "standardDSv5Family", cpus: 2, gb: 8, zones: ["1", "2", "3"] },
-  Standard_D2s_v6: { ...usual, family: "standardDSv6Family", cpus: 2, gb: 8, zones: ["1"], controllers: "NVMe" },
+  Standard_D2s_v6: { ...usual, family: "standardDSv6Family", cpus: 2, gb: 8, zones: ["1"], controllers: "NVMe", disksMax: 8 },
   Standard_D2ps_v5: { ...usual, family: "standardDPSv5Family", cpus: 2, gb: 8, architecture: "Arm64" },
 };
 
@@ -28,7 +29,7 @@ export function isSold(name: string, zone: string): boolean {
 }
 
 export const skusOf = (region: string): readonly object[] =>
-  Object.entries(sizes).map(([name, { family, cpus, gb, architecture, zones, controllers, isBarred = false }]) => ({
+  Object.entries(sizes).map(([name, { family, cpus, gb, architecture, zones, controllers, disksMax, isBarred = false }]) => ({
     resourceType: "virtualMachines",
     name,
     family,
@@ -37,6 +38,7 @@ export const skusOf = (region: string): readonly object[] =>
     capabilities: Object.entries({
       vCPUs: String(cpus),
       MemoryGB: String(gb),
+      MaxDataDiskCount: String(disksMax),
       CpuArchitectureType: architecture,
       HyperVGenerations: controllers === "NVMe" ? "V2" : "V1,V2",
       DiskControllerTypes: controllers,

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type { MachineAddresses, Machines } from "../machines.ts";
 import { isSold } from "./catalog.ts";
+import type { FakeAttachment } from "./fake-disks.ts";
 import { orderOf, requestFault } from "./machine-request.ts";
 import { byId, groupOf, isBelow, pageOf, Refused, type Call, type Reply } from "./answers.ts";
 
@@ -33,6 +34,7 @@ export interface FakeMachine {
   readonly userData: string;
   readonly request: Record<string, unknown>;
   tags: Record<string, string>;
+  dataDisks: readonly FakeAttachment[];
   privateIp?: string;
   provisioning: string;
   power: string | null;
@@ -58,6 +60,8 @@ export class FakeMachines {
   readonly made: string[] = [];
   /** What the next power operation ends in. */
   failNext: { readonly code: string; readonly message: string } | null = null;
+  /** Called before a machine is destroyed. */
+  onDelete: (machine: FakeMachine, takesAllDisks: boolean) => void = () => undefined;
   readonly #options: MachinesOptions;
   /** By their paths. */
   readonly #operations = new Map<string, Operation>();
@@ -71,16 +75,16 @@ export class FakeMachines {
   handle(call: Call, name: string, verb: string): Reply {
     switch (`${call.method} ${verb}`) {
       case "GET ":
-        return { status: 200, body: this.#json(this.#machine(name), call.query.get("$expand") === "instanceView") };
+        return { status: 200, body: this.#json(this.get(name), call.query.get("$expand") === "instanceView") };
       case "PUT ":
         return this.#create(call, name);
       case "DELETE ":
         return this.#delete(call, name);
       case "PATCH tags":
-        return this.#tag(call, this.#machine(name));
+        return this.#tag(call, this.get(name));
       default:
         if (call.method !== "POST") throw new Refused(405, "MethodNotAllowed", `no ${call.method} ${verb}`);
-        return this.#power(call, this.#machine(name), verb);
+        return this.#power(call, this.get(name), verb);
     }
   }
 
@@ -128,13 +132,14 @@ export class FakeMachines {
     const id = createHash("md5").update(`operation ${this.#count}`).digest("hex");
     // Each service tells of its own, at a place of its own.
     const [, service = ""] = /\/providers\/(Microsoft\.\w+)\//.exec(call.path) ?? [];
-    const path = `/subscriptions/${call.path.split("/")[2] ?? ""}/providers/${service}/locations/westeurope/operations/${id}`;
+    const kind = call.path.includes("/disks/") ? "DiskOperations" : "operations";
+    const path = `/subscriptions/${call.path.split("/")[2] ?? ""}/providers/${service}/locations/westeurope/${kind}/${id}`;
     this.#operations.set(path, { endsAt: this.#options.now() + ms, error });
     return { "azure-asyncoperation": `${call.origin}${path}?api-version=2024-11-01&s=a%2Bb`, "retry-after": seconds(ms / 2) };
   }
 
   crash(name: string): void {
-    const machine = this.#machine(name);
+    const machine = this.get(name);
     this.#options.machines.stop(machine.vmId, "hard");
     machine.power = "stopped";
     machine.next = [];
@@ -142,8 +147,17 @@ export class FakeMachines {
 
   /** A person deletes the machine in the portal. */
   vanish(name: string): void {
-    this.#dismantle(this.#machine(name), this.#options.now());
+    this.#dismantle(this.get(name), this.#options.now());
     this.pass();
+  }
+
+  /** Azure takes a spot machine back. Under the policy `Delete` its disks go too, as Azure's manual says without an exception. */
+  evict(name: string): void {
+    const machine = this.get(name);
+    if ((machine.request["properties"] as { evictionPolicy?: string }).evictionPolicy === "Delete")
+      return this.#dismantle(machine, this.#options.now(), true);
+    this.crash(name);
+    machine.power = "deallocated";
   }
 
   isRunning(name: string): boolean {
@@ -171,7 +185,7 @@ export class FakeMachines {
     return items.filter(({ createdAt }) => this.#options.now() - createdAt >= this.#options.lagMs);
   }
 
-  #machine(name: string): FakeMachine {
+  get(name: string): FakeMachine {
     const machine = this.machines.get(name.toLowerCase());
     if (machine === undefined)
       throw new Refused(404, "ResourceNotFound", `The Resource 'Microsoft.Compute/virtualMachines/${name}' was not found.`);
@@ -209,6 +223,7 @@ export class FakeMachines {
       userData,
       request: call.body,
       tags: { ...(call.body["tags"] as Record<string, string>) },
+      dataDisks: [],
       provisioning: "Creating",
       power: null,
       busyUntil: now() + bootMs,
@@ -270,7 +285,8 @@ export class FakeMachines {
         id: diskId,
         name: diskName,
         location: "westeurope",
-        properties: { creationData: { createOption: "FromImage" } },
+        tags: machine.tags,
+        properties: { osType: "Linux", creationData: { createOption: "FromImage" } },
       })),
     );
     if (address === undefined) return;
@@ -309,7 +325,8 @@ export class FakeMachines {
     return { status: 202, headers: { ...headers, "azure-asyncoperation": location, location: `${location}&monitor=true` } };
   }
 
-  #dismantle(machine: FakeMachine, goneAt: number): void {
+  #dismantle(machine: FakeMachine, goneAt: number, takesAllDisks = false): void {
+    this.onDelete(machine, takesAllDisks);
     this.#options.machines.destroy(machine.vmId);
     machine.provisioning = "Deleting";
     machine.next = [{ at: goneAt, provisioning: "gone" }];
@@ -378,6 +395,7 @@ export class FakeMachines {
         timeCreated: new Date(createdAt).toISOString(),
         storageProfile: {
           ...storage,
+          dataDisks: machine.dataDisks.map(dataDiskJson),
           osDisk: {
             ...storage.osDisk,
             ...(disk === undefined ? {} : { managedDisk: { id: disk.id, storageAccountType: "StandardSSD_LRS" } }),
@@ -387,11 +405,25 @@ export class FakeMachines {
           ...network,
           ...(nic === undefined ? {} : { networkInterfaces: [{ id: nic.id, properties: { primary: true } }] }),
         },
-        ...(isExpanded ? { instanceView: { statuses } } : {}),
+        ...(isExpanded ? { instanceView: { statuses, disks: machine.dataDisks.map(diskViewJson) } } : {}),
       },
     };
   }
 }
+
+const dataDiskJson = ({ disk, lun, caching, deleteOption }: FakeAttachment) => ({
+  name: disk.name,
+  lun,
+  caching,
+  deleteOption,
+  createOption: "Attach",
+  managedDisk: { id: disk.id.toLowerCase() },
+});
+
+const diskViewJson = ({ disk, state }: FakeAttachment) => ({
+  name: disk.name,
+  statuses: [{ code: `ProvisioningState/${state}` }],
+});
 
 interface ShownConfiguration {
   readonly publicIPAddress?: { readonly id: string };

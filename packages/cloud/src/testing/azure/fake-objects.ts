@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type { Machines } from "../machines.ts";
 import { groupOf, isBelow, Refused, type Call, type Reply } from "./answers.ts";
+import type { FakeDisks } from "./fake-disks.ts";
 import { defaultSecurityRules, type FakeRule } from "./fake-group.ts";
 import type { FakeMachines } from "./fake-machines.ts";
 import type { FakePool, FakePools } from "./fake-pools.ts";
@@ -23,6 +24,7 @@ interface Parts {
   readonly lagMs: number;
   readonly machines: Machines;
   readonly compute: FakeMachines;
+  readonly disks: FakeDisks;
   readonly pools: FakePools;
 }
 
@@ -76,11 +78,12 @@ export class FakeObjects {
     return object === undefined ? null : { status: 200, body: this.#json(object) };
   }
 
-  /** The actions that the principal's roles allow on the object with this id. */
-  actionsOf(principalId: string, id: string): readonly string[] {
+  /** The actions that the principal's roles allow on the object with this id, or for null anywhere. */
+  actionsOf(principalId: string, id: string | null): readonly string[] {
     return this.ofType("roleAssignments").flatMap(({ id: assignment, properties }) => {
       const [scope = ""] = assignment.split("/providers/Microsoft.Authorization/");
-      return properties["principalId"] === principalId && isBelow(id, scope) ? (this.#roleActions(properties) ?? []) : [];
+      const isInScope = id === null || isBelow(id, scope);
+      return properties["principalId"] === principalId && isInScope ? (this.#roleActions(properties) ?? []) : [];
     });
   }
 
@@ -98,7 +101,8 @@ export class FakeObjects {
   #contents(group: string): Reply {
     const lagging = this.#deleted.filter(({ listedUntil }) => listedUntil > this.#parts.now()).map(({ object }) => object);
     const objects = [...this.all.values(), ...lagging].filter(({ type }) => type !== "resourcegroups" && !isGrant(type));
-    const contents = [...objects, ...this.#parts.compute.machines.values()].filter(({ id }) => isBelow(id, group));
+    const { compute, disks } = this.#parts;
+    const contents = [...objects, ...compute.machines.values(), ...disks.all.values()].filter(({ id }) => isBelow(id, group));
     return { status: 200, body: { value: contents.map(({ id, name, tags }) => ({ id, name, tags })) } };
   }
 
@@ -168,7 +172,7 @@ export class FakeObjects {
   }
 
   #delete(call: Call, object: FakeObject): Reply {
-    const { now, lagMs, powerMs, compute, pools } = this.#parts;
+    const { now, lagMs, powerMs, compute, disks, pools } = this.#parts;
     const { id, type, name } = object;
     const others = [...this.all.values()].filter((other) => other !== object).map(({ properties }) => properties);
     const references = JSON.stringify([others, [...compute.machines.values()].map(({ request }) => request)]);
@@ -176,6 +180,7 @@ export class FakeObjects {
     if (code != null && references.includes(`/${type}/${name}`)) throw new Refused(400, code, `${name} is in use.`);
     // A group takes its contents with it. Roles outlive their scope.
     for (const [key, other] of this.all) if (other === object || (isBelow(key, id) && !isGrant(other.type))) this.all.delete(key);
+    for (const disk of disks.all.values()) if (isBelow(disk.id, id)) disks.destroy(disk);
     if (type === "loadBalancers") pools.balancers.delete(name);
     this.#deleted.push({ object, listedUntil: now() + lagMs + powerMs * 2 });
     if (isGrant(type)) return { status: 200, body: this.#json(object) };

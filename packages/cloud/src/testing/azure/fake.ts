@@ -11,9 +11,10 @@ import { noMachines, type Machines, type Traffic } from "../machines.ts";
 import { checkRequest, checkResponse, type ModelSlice } from "../openapi-check.ts";
 import { actionsOf } from "./actions.ts";
 import { groupOf, isBelow, Refused, type Call, type Reply } from "./answers.ts";
-import { callName } from "./call-name.ts";
+import { callName, operationOf } from "./call-name.ts";
 import { imageGiB, images, skusOf } from "./catalog.ts";
 import { FakeDirectory, type FakePrincipal } from "./directory.ts";
+import { FakeDisks } from "./fake-disks.ts";
 import { FakeGroup } from "./fake-group.ts";
 import { FakeMachines } from "./fake-machines.ts";
 import { FakeObjects } from "./fake-objects.ts";
@@ -101,6 +102,7 @@ export class FakeAzure implements VendorFake {
   readonly calls: string[] = [];
   readonly directory: FakeDirectory;
   readonly compute: FakeMachines;
+  readonly disks: FakeDisks;
   readonly pools: FakePools;
   readonly group: FakeGroup;
   readonly vault: FakeVault;
@@ -114,9 +116,10 @@ export class FakeAzure implements VendorFake {
     const { now, aheadMs } = this.#options;
     this.directory = new FakeDirectory({ ...this.#options, now: () => now() + aheadMs, tenant: place.tenant });
     this.compute = new FakeMachines(this.#options);
+    this.disks = new FakeDisks(this.#options, this.compute);
     this.pools = new FakePools(group);
     this.group = new FakeGroup(group);
-    this.objects = new FakeObjects({ ...this.#options, compute: this.compute, pools: this.pools });
+    this.objects = new FakeObjects({ ...this.#options, compute: this.compute, disks: this.disks, pools: this.pools });
     this.vault = new FakeVault(this.#options);
   }
 
@@ -131,14 +134,13 @@ export class FakeAzure implements VendorFake {
       return this.#response(
         this.directory.machineToken(request, this.#principalOf(this.objects.ofType("userAssignedIdentities").at(-1)?.id ?? "")),
       );
-    const isOperation = call.path.includes("/operations/");
+    const polled = operationOf(call.path);
     const query = [...call.query];
     const body = request.body === null ? undefined : call.body;
-    const checked = isOperation
-      ? null
-      : checkRequest(azureModel, { method: call.method, path: call.path, query, body }, pagingNames);
+    const checked =
+      polled !== null ? null : checkRequest(azureModel, { method: call.method, path: call.path, query, body }, pagingNames);
     for (const violation of checked?.violations ?? []) this.violations.push(`${call.method} ${call.path}: ${violation}`);
-    const reply = this.#replyTo(call, checked?.operation ?? null);
+    const reply = this.#replyTo(call, checked?.operation ?? polled);
     if (checked?.operation != null) {
       this.violations.push(...checkResponse(azureModel, checked.operation, reply.status, reply.body, "nextLink"));
     }
@@ -163,7 +165,7 @@ export class FakeAzure implements VendorFake {
   leftovers(): string[] {
     this.compute.pass();
     const { machines, cards, disks, addresses } = this.compute;
-    const ids = [machines, cards, disks, addresses, this.objects.all].flatMap((objects) =>
+    const ids = [machines, cards, disks, this.disks.all, addresses, this.objects.all].flatMap((objects) =>
       [...objects.values()].map(({ id }) => id),
     );
     return ids.map((id) => id.split("/").slice(-2).join(" "));
@@ -189,10 +191,17 @@ export class FakeAzure implements VendorFake {
 
   #refuseUnpermitted(call: Call, operation: string, { client, needsRoles = false }: FakePrincipal): void {
     for (const action of actionsOf(operation)) {
-      const scope = action.endsWith("/assign/action") ? orderOf(call.body).identity : call.path;
+      // Operations and the list of sizes lie outside of every group. Azure's Karpenter reads both with roles on one group alone.
+      const path =
+        /\/(operations|diskOperations|skus)\/read$/.test(action) && !action.includes("/publishers/") ? null : call.path;
+      const scope = action.endsWith("/assign/action") ? orderOf(call.body).identity : path;
       if (scope === undefined) continue;
       if (this.#options.forbidden.includes(action) || (needsRoles && !this.objects.actionsOf(client, scope).includes(action)))
-        throw new Refused(403, "AuthorizationFailed", `The client '${client}' may not perform '${action}' over '${scope}'.`);
+        throw new Refused(
+          403,
+          "AuthorizationFailed",
+          `The client '${client}' may not perform '${action}' over '${scope ?? call.path}'.`,
+        );
     }
   }
 
@@ -285,9 +294,12 @@ export class FakeAzure implements VendorFake {
     switch (`${provider ?? ""}/${type}`) {
       case "Microsoft.Compute/virtualMachines":
         if (call.method === "PUT") this.#refuseMissingReferences(call);
+        if (verb === "attachDetachDataDisks") return this.disks.change(call, compute.get(name));
+        if (call.query.get("forceDeletion") === "true" && compute.machines.get(name)?.dataDisks[0] !== undefined)
+          this.violations.push(`${name} is deleted by force, which is not for a machine whose disks are to be used again`);
         return name === "" ? compute.list(call, false) : compute.handle(call, name, verb);
       case "Microsoft.Compute/disks":
-        return compute.part(call, compute.disks, name);
+        return this.disks.handle(call, name);
       case "Microsoft.Compute/images":
       case "Microsoft.Compute/galleries":
         return name === "golden" || name === "ours"
@@ -328,7 +340,7 @@ export class FakeAzure implements VendorFake {
       const isHere = call.query.get("$filter") === `location eq '${place.region}'`;
       return { status: 200, body: { value: isHere ? skusOf(place.region) : [] } };
     }
-    if (kind === "operations") return this.compute.operation(call);
+    if (operationOf(call.path) !== null) return this.compute.operation(call);
     if (kind === "usages") return { status: 200, body: { value: usages(this.compute.machines.size, this.#options.machinesMax) } };
     if (kind !== "publishers") return notFound(kind);
     const [, , , publisher, , , , offer, , sku, , version] = path;

@@ -9,6 +9,7 @@ import type { HttpRequest, Transport } from "../../http/transport.ts";
 import { defaultTransportLimits, makeHttpTransport } from "../../http/http-transport.ts";
 import { nodeLabels } from "../../contract/labels.ts";
 import type { CloudProvider, Instance, InstanceSpec } from "../../contract/provider.ts";
+import type { DiskWorld } from "../disk-conformance.ts";
 import type { EdgePlace, EdgeWorld } from "../edge-conformance.ts";
 import { directTransport, serveFake, type FaultPlan } from "../http-fake.ts";
 import { seededRandom, VirtualClock } from "../virtual-clock.ts";
@@ -63,7 +64,7 @@ export const secretOf = ({ client, secret = "" }: { readonly client: string; rea
   secret: redact(secret),
 });
 
-export interface AzureWorld extends EdgeWorld {
+export interface AzureWorld extends EdgeWorld, Pick<DiskWorld, "specInOtherZone" | "cause" | "diskNames"> {
   readonly fake: FakeAzure;
   readonly clock: VirtualClock;
   /** Files that a client may read. */
@@ -92,6 +93,9 @@ export function makeAzureWorld(options: Partial<FakeAzureOptions> = {}, seed = 1
     provider: client(),
     another: client(),
     spec: (name) => Promise.resolve(azureSpec(name)),
+    specInOtherZone: (name) => Promise.resolve(azureSpec(name, { machine: { ...azureMachine, zone: "2" } })),
+    cause: (failure) => fake.disks.cause(failure),
+    diskNames: () => fake.disks.names(),
     answers: (instance) => Promise.resolve(fake.compute.isRunning(nameOf(instance))),
     crash: (instance) => Promise.resolve(fake.compute.crash(nameOf(instance))),
     edge: edgePlace(fake, clock),

@@ -6,6 +6,7 @@
 import type { HttpRequest, HttpResponse } from "../../http/transport.ts";
 import type { VendorFake } from "../http-fake.ts";
 import { noMachines, type Traffic } from "../machines.ts";
+import { FakeDisks } from "./disks.ts";
 import { FakeEdge } from "./edge.ts";
 import { FakeGroups } from "./groups.ts";
 import { FakeMachines, type Ending, type MachineOptions } from "./machines.ts";
@@ -53,6 +54,7 @@ export const fakeDefaults = {
 
 export class FakeGcp implements VendorFake {
   readonly machines: FakeMachines;
+  readonly disks: FakeDisks;
   readonly groups: FakeGroups;
   readonly edge: FakeEdge;
   readonly project: FakeProject;
@@ -76,6 +78,7 @@ export class FakeGcp implements VendorFake {
     this.iam = new FakeIam(all.now, all.lagMs);
     const hasAccount = (email: string): boolean => this.iam.hasAccount(email);
     this.machines = new FakeMachines(all, hasAccount);
+    this.disks = new FakeDisks(all, this.machines);
     this.groups = new FakeGroups(this.machines, () => all.now() + all.operationMs);
     this.project = new FakeProject({ region, zones: Object.keys(all.room), lacking: all.lacking, hasAccount });
     this.objects = new FakeObjects(this.project.firewalls, this.groups, () => all.machines.reserveAddress?.());
@@ -131,7 +134,8 @@ export class FakeGcp implements VendorFake {
   /** Everything that was made through the API and still exists. Boot disks and the machines' addresses end with their machines. */
   leftovers(): string[] {
     this.machines.pass();
-    return [...this.machines.all.keys(), ...this.objects.made.keys(), ...this.iam.leftovers()];
+    const disks = this.disks.names().map((name) => `disk ${name}`);
+    return [...this.machines.all.keys(), ...disks, ...this.objects.made.keys(), ...this.iam.leftovers()];
   }
 
   /** Somebody deletes the machine in the vendor's console. `id` is its number. */
@@ -151,9 +155,14 @@ export class FakeGcp implements VendorFake {
   #authorize({ method, path, body }: Call, operation: string, email: string): void {
     const target = method === "POST" && typeof body["name"] === "string" ? `${path}/${body["name"]}` : path;
     const [attached] = (body["serviceAccounts"] ?? []) as readonly { readonly email: string }[];
+    const [, zone, name] = /\/zones\/([^/]+)\/instances\/([^/]+)/.exec(target) ?? [];
+    const account = attached?.email ?? this.machines.all.get(`${zone}/${name}`)?.account ?? undefined;
+    // A machine's boot disk has the machine's name.
+    const disk = (body["source"] as string | undefined) ?? target.replace("/instances/", "/disks/");
     for (const permission of callPermissions[operation] ?? []) {
       if (permission === "compute.resourcePolicies.use" && body["resourcePolicies"] === undefined) continue;
-      const resource = permission === "iam.serviceAccounts.actAs" ? attached?.email : target;
+      const object = permission.startsWith("compute.disks.") ? disk : target;
+      const resource = permission === "iam.serviceAccounts.actAs" ? account : object;
       if (resource === undefined) continue;
       if (this.#options.lacking.includes(permission) || !this.iam.allows(email, permission, resource))
         throw new Refused(403, "forbidden", `Required '${permission}' permission for '${resource}'`);
@@ -233,11 +242,14 @@ export class FakeGcp implements VendorFake {
       case "DELETE instances/x":
         return this.#begin(call, zone, () => this.machines.remove(zone, at.name));
       case "POST instances/x/verb":
-        return this.#begin(call, zone, () =>
-          verb === "setLabels"
-            ? this.machines.setLabels(zone, at.name, call.body)
-            : this.machines.power(zone, at.name, verb ?? ""),
-        );
+        return this.#begin(call, zone, () => this.#changeMachine(zone, at.name, verb ?? "", call));
+      case "GET disks/x":
+        return [200, this.disks.read(zone, at.name)];
+      case "POST disks":
+        return this.#begin(call, zone, () => this.disks.insert(zone, call.body));
+      case "POST disks/x/verb":
+      case "DELETE disks/x":
+        return this.#begin(call, zone, () => this.disks.change(zone, at.name, verb ?? "delete", call.body));
       case "POST networkEndpointGroups/x/verb": {
         const key = `${zone}/${at.name}`;
         if (verb === "listNetworkEndpoints") return [200, this.groups.list(key, call.query)];
@@ -246,6 +258,13 @@ export class FakeGcp implements VendorFake {
       default:
         throw new Refused(404, "notFound", `no route ${call.method} ${path}`);
     }
+  }
+
+  #changeMachine(zone: string, name: string, verb: string, { body, query }: Call): Ending {
+    if (verb === "setLabels") return this.machines.setLabels(zone, name, body);
+    if (verb === "attachDisk") return this.disks.attach(this.machines.get(zone, name), body);
+    if (verb === "detachDisk") return this.disks.detach(this.machines.get(zone, name), query.get("deviceName"));
+    return this.machines.power(zone, name, verb);
   }
 
   /** The same requestId for the same thing is answered with the operation that it has begun, however that has ended. */
@@ -280,28 +299,16 @@ export class FakeGcp implements VendorFake {
   }
 
   #aggregated(kind: string, query: URLSearchParams): Reply {
-    const { now, lagMs, pageMax, room } = this.#options;
-    const filter = query.get("filter") ?? "";
-    const field = kind === "instances" ? "instances" : "networkEndpointGroups";
-    const found =
-      kind === "instances"
-        ? this.#filtered(filter)
-            .filter((vm) => now() - vm.createdAt >= lagMs)
-            .map((vm) => ({ zone: vm.zone, json: rows.vmJson(vm) as object }))
-        : [...this.groups.all.keys()]
-            .map((key) => key.split("/"))
-            .filter(([, name]) => filter === `name = "${name ?? ""}"`)
-            .map(([zone = "", name]) => ({
-              zone,
-              json: { name, zone: `x/zones/${zone}`, networkEndpointType: "GCE_VM_IP_PORT" },
-            }));
+    const { pageMax, room } = this.#options;
+    const matches = parseFilter(query.get("filter") ?? "");
+    const found = this.#listed(kind).filter(({ json }) => matches(json));
     const from = Number(query.get("pageToken") ?? "0");
     const next = from + Math.min(Number(query.get("maxResults") ?? "500"), pageMax);
     const shown = found.slice(from, next).filter(({ zone }) => !this.unreachable.has(zone));
     const scopes = Object.keys(room).map((zone) => {
       const items = shown.filter((one) => one.zone === zone).map(({ json }) => json);
       const code = this.unreachable.has(zone) ? "UNREACHABLE" : "NO_RESULTS_ON_PAGE";
-      const part = items.length > 0 ? { [field]: items } : { warning: { code, message: `zones/${zone}: ${code}` } };
+      const part = items.length > 0 ? { [kind]: items } : { warning: { code, message: `zones/${zone}: ${code}` } };
       return [`zones/${zone}`, part] as const;
     });
     const missing = [...this.unreachable].map((zone) => `projects/${project}/zones/${zone}`);
@@ -316,14 +323,34 @@ export class FakeGcp implements VendorFake {
     ];
   }
 
-  /** `(labels.k = "v") (labels.l = "w")`, ANDed. */
-  #filtered(filter: string): readonly rows.FakeVm[] {
-    const parts = [...filter.matchAll(/\(labels\.([a-z0-9_-]+) = "([a-z0-9_-]+)"\)( |$)/g)];
-    if (parts.map(([whole]) => whole).join("") !== filter) {
-      throw new Refused(400, "invalid", `Invalid value for field 'filter': '${filter}'.`);
+  #listed(kind: string): readonly { readonly zone: string; readonly json: Listed }[] {
+    const { now, lagMs } = this.#options;
+    if (kind === "disks") return this.disks.list();
+    if (kind === "instances") {
+      const shown = [...this.machines.all.values()].filter((vm) => now() - vm.createdAt >= lagMs);
+      return shown.map((vm) => ({ zone: vm.zone, json: rows.vmJson(vm) }));
     }
-    return [...this.machines.all.values()].filter(({ labels }) => parts.every(([, key = "", value]) => labels[key] === value));
+    return [...this.groups.all.keys()].map((key) => {
+      const [zone = "", name = ""] = key.split("/");
+      return { zone, json: { name, zone: `x/zones/${zone}`, networkEndpointType: "GCE_VM_IP_PORT" } };
+    });
   }
+}
+
+interface Listed {
+  readonly name: string;
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+/** `name = "n"`, or `(labels.k = "v") (labels.l = "w")`, ANDed. */
+function parseFilter(filter: string): (item: Listed) => boolean {
+  const [, wanted] = /^name = "(.*)"$/.exec(filter) ?? [];
+  if (wanted !== undefined) return ({ name }) => name === wanted;
+  const parts = [...filter.matchAll(/\(labels\.([a-z0-9_-]+) = "([a-z0-9_-]+)"\)( |$)/g)];
+  if (parts.map(([whole]) => whole).join("") !== filter) {
+    throw new Refused(400, "invalid", `Invalid value for field 'filter': '${filter}'.`);
+  }
+  return ({ labels = {} }) => parts.every(([, key = "", value]) => labels[key] === value);
 }
 
 /** What kind of call a request is: its path without the names. */

@@ -1,7 +1,7 @@
 /** The fake's virtual machines: names unique in a zone, things that take time, finite room, labels with versions. */
 import { noMachines, type Machines } from "../machines.ts";
 import { Refused, type Call } from "./refused.ts";
-import { machineTypeIn } from "./catalog.ts";
+import { machineTypeIn, type FakeMachineType } from "./catalog.ts";
 import { imageSizeGiB } from "./project.ts";
 import { bootBehindNat } from "../nat-machine.ts";
 import { fingerprint, type FakeOperation, type FakeVm } from "./rows.ts";
@@ -28,6 +28,8 @@ export class FakeMachines {
   readonly all = new Map<string, FakeVm>();
   /** Ids of all that ever came to run. */
   readonly made: string[] = [];
+  /** Called before a machine is destroyed. */
+  onDelete: (vm: FakeVm) => void = () => undefined;
   readonly #options: MachineOptions;
   readonly #hasAccount: (email: string) => boolean;
   #lastId = 7_000_000_000_000_000_000n;
@@ -104,6 +106,7 @@ export class FakeMachines {
       labels: { ...(body["labels"] as Record<string, string> | undefined) },
       version: 1,
       status: "PROVISIONING",
+      disks: [],
       isBeingDeleted: false,
       // For want of room it is there for a moment, and then not.
       next: full
@@ -127,6 +130,7 @@ export class FakeMachines {
     const { now, deleteMs, machines } = this.#options;
     const vm = this.get(zone, name);
     if (vm.isBeingDeleted) throw new Refused(400, "resourceNotReady", `The resource '${name}' is not ready`);
+    this.onDelete(vm);
     machines.destroy(vm.id);
     vm.isBeingDeleted = true;
     vm.status = "STOPPING";
@@ -180,10 +184,22 @@ export class FakeMachines {
   }
 }
 
+/** A spot machine always stops for the host's maintenance. Any other is moved, unless its request says otherwise. */
+function refuseScheduling(size: string, { isFixedBy }: FakeMachineType, body: Call["body"]): void {
+  const { provisioningModel, onHostMaintenance } = (body["scheduling"] ?? {}) as Readonly<Record<string, string>>;
+  const isSpot = provisioningModel === "SPOT";
+  const maintenance = onHostMaintenance ?? (isSpot ? "TERMINATE" : "MIGRATE");
+  if (maintenance === "MIGRATE" && (isFixedBy !== undefined || isSpot))
+    throw new Refused(400, "badRequest", "Instances of this kind do not support live migration.");
+  if (maintenance === "TERMINATE" && size.startsWith("e2-") && !isSpot)
+    throw new Refused(400, "badRequest", "e2 instances do not support onHostMaintenance=TERMINATE unless they are preemptible.");
+}
+
 function orderedDiskGiB(zone: string, body: Call["body"], invalid: (field: string) => Refused): number {
   const size = /^zones\/([^/]+)\/machineTypes\/([^/]+)$/.exec(String(body["machineType"]));
   const type = size?.[1] === zone ? machineTypeIn(zone, size[2] ?? "") : undefined;
   if (type === undefined) throw invalid("machineType");
+  refuseScheduling(size?.[2] ?? "", type, body);
   const [disk] = body["disks"] as readonly {
     readonly autoDelete?: boolean;
     readonly initializeParams: { readonly sourceImage: string; readonly diskType?: string; readonly diskSizeGb?: string };

@@ -28,6 +28,12 @@ const objectCalls: readonly string[] = [
   "PATCH global/firewalls/{firewall}",
   "PATCH regions/{region}/backendServices/{backendService}",
   "GET regions/{region}/operations/{operation}",
+  "GET aggregated/disks",
+  ...changesOf("zones/{zone}/disks", "disk"),
+  "POST zones/{zone}/disks/{disk}/resize",
+  "POST zones/{zone}/disks/{resource}/setLabels",
+  "POST zones/{zone}/instances/{instance}/attachDisk",
+  "POST zones/{zone}/instances/{instance}/detachDisk",
 ];
 
 const iamCalls: readonly string[] = [

@@ -1,5 +1,6 @@
 /** The permissions that Google demands for each call. */
 const machine = "/compute/v1/projects/{project}/zones/{zone}/instances";
+const disks = "/compute/v1/projects/{project}/zones/{zone}/disks";
 const group = "/compute/v1/projects/{project}/zones/{zone}/networkEndpointGroups/{networkEndpointGroup}";
 const certificates = "/v1/projects/{project}/locations/{location}";
 const entries = `${certificates}/certificateMaps/{map}/certificateMapEntries`;
@@ -39,6 +40,15 @@ export const machinePermissions: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(
     ["setLabels", "start", "stop", "reset", "resume"].map((verb) => [`POST ${machine}/{instance}/${verb}`, instance(verb)]),
   ),
+  // Google's CSI driver must be able to act as a machine's service account to change its disks (docs/kubernetes/user-guides).
+  [`POST ${machine}/{instance}/attachDisk`]: [...instance("attachDisk"), "compute.disks.use", "iam.serviceAccounts.actAs"],
+  [`POST ${machine}/{instance}/detachDisk`]: [...instance("detachDisk"), "iam.serviceAccounts.actAs"],
+  "GET /compute/v1/projects/{project}/aggregated/disks": ["compute.disks.list"],
+  [`POST ${disks}`]: ["compute.disks.create", "compute.disks.setLabels"],
+  [`GET ${disks}/{disk}`]: ["compute.disks.get"],
+  [`DELETE ${disks}/{disk}`]: ["compute.disks.delete"],
+  [`POST ${disks}/{disk}/resize`]: ["compute.disks.resize"],
+  [`POST ${disks}/{resource}/setLabels`]: ["compute.disks.setLabels"],
   [`POST ${group}/attachNetworkEndpoints`]: [...groupOf("attachNetworkEndpoints"), ...instance("use")],
   [`POST ${group}/detachNetworkEndpoints`]: groupOf("detachNetworkEndpoints"),
   [`POST ${group}/listNetworkEndpoints`]: groupOf("get"),
@@ -86,6 +96,7 @@ export const callPermissions: Readonly<Record<string, readonly string[]>> = {
   ]),
   ...collection(`${compute}/zones/{zone}/networkEndpointGroups`, "networkEndpointGroup", "compute.networkEndpointGroups", [
     "compute.networks.use",
+    "compute.subnetworks.use",
   ]),
   ...collection(roles, "role", "iam.roles"),
   ...collection(accounts, "account", "iam.serviceAccounts"),

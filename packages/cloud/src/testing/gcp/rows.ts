@@ -17,9 +17,27 @@ export interface FakeVm {
   /** Counts the changes of the labels. */
   version: number;
   status: string;
+  /** Beside the boot disk. */
+  disks: readonly { readonly disk: FakeDisk; readonly deviceName: string; autoDelete: boolean }[];
   isBeingDeleted: boolean;
   /** What it becomes, and when; "gone" removes it. */
   next: readonly { readonly at: number; readonly status: string }[];
+}
+
+export interface FakeDisk {
+  readonly id: string;
+  readonly name: string;
+  readonly description: string;
+  readonly zone: string;
+  readonly type: string;
+  readonly status: "READY" | "FAILED";
+  /** Reads do not show it before. */
+  readonly shownAt: number;
+  sizeGiB: number;
+  resizedAt: number;
+  labels: Readonly<Record<string, string>>;
+  /** Counts the changes of the labels. */
+  version: number;
 }
 
 export interface FakeOperation {
@@ -37,7 +55,7 @@ export interface FakeOperation {
 }
 
 const base = "https://www.googleapis.com/compute/v1/projects/fleet-production";
-export const fingerprint = ({ version }: FakeVm): string => Buffer.from(`labels ${version}`).toString("base64");
+export const fingerprint = ({ version }: FakeVm | FakeDisk): string => Buffer.from(`labels ${version}`).toString("base64");
 
 export const privateIpOf = (vm: FakeVm): string => vm.addresses.privateIp ?? `10.132.0.${BigInt(vm.id) % 250n}`;
 
@@ -62,8 +80,37 @@ export function vmJson(vm: FakeVm) {
         ...(vm.isPublic ? { accessConfigs: [{ name: "External NAT", type: "ONE_TO_ONE_NAT", ...natIP }] } : {}),
       },
     ],
-    selfLink: `${base}/zones/${vm.zone}/instances/${vm.name}`,
+    disks: [
+      { boot: true, source: diskUrl(vm), deviceName: "persistent-disk-0", autoDelete: true },
+      ...vm.disks.map(({ disk, deviceName, autoDelete }) => ({ source: diskUrl(disk), deviceName, autoDelete })),
+    ],
+    selfLink: vmUrl(vm),
   };
+}
+
+const vmUrl = ({ zone, name }: FakeVm): string => `${base}/zones/${zone}/instances/${name}`;
+const diskUrl = ({ zone, name }: FakeVm | FakeDisk): string => `${base}/zones/${zone}/disks/${name}`;
+
+export const diskJson = (disk: FakeDisk, user: FakeVm | undefined) => ({
+  kind: "compute#disk",
+  id: disk.id,
+  name: disk.name,
+  description: disk.description,
+  status: disk.status,
+  zone: `${base}/zones/${disk.zone}`,
+  type: `${base}/zones/${disk.zone}/diskTypes/${disk.type}`,
+  sizeGb: String(disk.sizeGiB),
+  labels: disk.labels,
+  labelFingerprint: fingerprint(disk),
+  selfLink: diskUrl(disk),
+  ...(user !== undefined && { users: [vmUrl(user)] }),
+});
+
+export function bootDiskJson(vm: FakeVm) {
+  const [{ initializeParams }] = vm.body["disks"] as [{ initializeParams: { sourceImage: string; labels: FakeDisk["labels"] } }];
+  const { sourceImage, labels } = initializeParams;
+  const rest = { description: "", type: "pd-balanced", status: "READY", shownAt: 0, resizedAt: 0 } as const;
+  return { ...diskJson({ ...vm, ...rest, labels, sizeGiB: vm.diskGiB }, vm), sourceImage };
 }
 
 export function operationJson(operation: FakeOperation, now: number) {
@@ -90,14 +137,17 @@ export function operationJson(operation: FakeOperation, now: number) {
 
 const stamp = "2026-01-01T00:00:00.000-00:00";
 
-export const machineTypeJson = (name: string, zone: string, { cpus, memoryMb, architecture }: FakeMachineType) => ({
+export const machineTypeJson = (name: string, zone: string, type: FakeMachineType) => ({
   kind: "compute#machineType",
   id: "1001",
   name,
   zone,
-  guestCpus: cpus,
-  memoryMb,
-  architecture,
+  guestCpus: type.cpus,
+  memoryMb: type.memoryMb,
+  architecture: type.architecture,
+  // It is not the limit of a series that takes Hyperdisk.
+  maximumPersistentDisks: type.disks.includes("pd-balanced") ? type.attachmentsMax : 128,
+  ...(type.isFixedBy === "gpu" && { accelerators: [{ guestAcceleratorType: "nvidia-l4", guestAcceleratorCount: 1 }] }),
   creationTimestamp: stamp,
 });
 

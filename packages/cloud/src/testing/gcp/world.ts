@@ -6,6 +6,7 @@ import type { Transport } from "../../http/transport.ts";
 import { defaultTransportLimits, makeHttpTransport } from "../../http/http-transport.ts";
 import { nodeLabels } from "../../contract/labels.ts";
 import type { CloudProvider, Instance, InstanceSpec } from "../../contract/provider.ts";
+import type { DiskWorld } from "../disk-conformance.ts";
 import type { EdgeWorld } from "../edge-conformance.ts";
 import { directTransport, serveFake, type FaultPlan } from "../http-fake.ts";
 import { seededRandom, VirtualClock } from "../virtual-clock.ts";
@@ -56,7 +57,7 @@ export const preflightCases: readonly GcpClientOptions[] = [
   { region: "mars1" },
 ];
 
-export interface GcpWorld extends EdgeWorld {
+export interface GcpWorld extends EdgeWorld, Pick<DiskWorld, "specInOtherZone" | "cause" | "diskNames"> {
   readonly fake: FakeGcp;
   readonly clock: VirtualClock;
   /** A client as a process of its own would be: nothing shared but the vendor. */
@@ -79,6 +80,9 @@ export function makeGcpWorld(options: Partial<FakeGcpOptions> = {}, seed = 1): G
     provider: client(),
     another: client(),
     spec: (name) => Promise.resolve(gcpSpec(name)),
+    specInOtherZone: (name) => Promise.resolve(gcpSpec(name, { machine: { ...machine, zone: `${region}-c` } })),
+    cause: (failure) => fake.disks.cause(failure),
+    diskNames: () => fake.disks.names(),
     answers: (instance) => Promise.resolve(fake.isRunning(instance.id)),
     crash: (instance: Instance) => {
       fake.machines.crash(...placeOf(instance));
