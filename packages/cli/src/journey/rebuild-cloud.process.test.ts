@@ -17,7 +17,7 @@ import {
   repositoryPassword,
   restoreNotes,
 } from "./testing/lost-cluster.ts";
-import { declineDefaults } from "../testing/decline-defaults.ts";
+import { declineDefaults, useLocalVolumes } from "../testing/decline-defaults.ts";
 
 /** The entrances listen on port 80, each at its machine's address of 127.0.0.0/8. */
 const canRun = process.getuid?.() === 0 && spawnSync("restic", ["version"]).status === 0;
@@ -33,6 +33,7 @@ it.skipIf(!canRun)("a lost cluster serves its rows again at another vendor", { t
   const useVendor = ({ env, vendor }: CloudStage<Vendor>): void => {
     Object.assign(operator.env, env);
     writeFileSync(operator.file, `[cluster]\nname = "shop"\nsize = 3\n[security]\n[members]\n${declineDefaults(vendor.toml)}`);
+    useLocalVolumes(operator.file);
   };
   const repository = join(operator.folder, "restic");
   makeQuickRepository(repository, repositoryPassword);

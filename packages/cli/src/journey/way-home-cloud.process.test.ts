@@ -10,6 +10,7 @@ import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git
 import { afterAll, beforeAll, describe, expect } from "vitest";
 import { CloudStage } from "../testing/cloud-stage.ts";
 import { hetzner } from "../testing/cloud-vendors.ts";
+import { useLocalVolumes } from "../testing/decline-defaults.ts";
 import { itLeadsHome } from "./testing/bad-states.ts";
 import { deployNotes, repositoryPassword } from "./testing/lost-cluster.ts";
 
@@ -53,6 +54,7 @@ async function openSite(): Promise<void> {
   operator.runMs = 300_000;
   rmSync(operator.file);
   await operator.succeed("cluster", "init", operator.file, "--provider", "hetzner", "--name", "shop");
+  useLocalVolumes(operator.file);
   const { stdout } = await operator.succeed("cluster", "bootstrap", operator.file);
   const repository = join(operator.folder, "restic");
   makeQuickRepository(repository, repositoryPassword);

@@ -7,6 +7,7 @@ import { readContexts, saveContext } from "../../base/context/contexts.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
 import { hetzner } from "../../testing/cloud-vendors.ts";
+import { useLocalVolumes } from "../../testing/decline-defaults.ts";
 
 const long = { timeout: 400_000 };
 const patiently = { timeout: 40_000, interval: 1_000 };
@@ -45,6 +46,7 @@ beforeAll(async () => {
   stage = await CloudStage.open("prod", 3, hetzner);
   rmSync(stage.operator.file);
   await aether("cluster init --provider hetzner --name prod");
+  useLocalVolumes(stage.operator.file);
   await aether("cluster bootstrap");
   write("password", "a password for the test");
   await aether("secret set backup/password @password");

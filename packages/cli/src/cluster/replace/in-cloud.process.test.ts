@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CloudStage } from "../../testing/cloud-stage.ts";
 import { aws, hetzner } from "../../testing/cloud-vendors.ts";
-import { declineDefaults } from "../../testing/decline-defaults.ts";
+import { declineDefaults, useLocalVolumes } from "../../testing/decline-defaults.ts";
 
 const withinMinute = { timeout: 60_000, interval: 2_000 };
 
@@ -16,6 +16,7 @@ async function openStage(size: number) {
   const edit = (from: RegExp, to: string) => writeFileSync(file, readFileSync(file, "utf8").replace(from, to));
   edit(/^heal_after.*/m, 'heal_after = "off"');
   writeFileSync(file, `${declineDefaults(readFileSync(file, "utf8"))}\n[members]\nagents = true\nentrances = false\n`);
+  useLocalVolumes(file);
   /** All output, in one line. With `code` null, any exit code will do. */
   const aether = async (line: string, code: number | null = 0): Promise<string> => {
     const ended = await stage.run(...line.split(" "));

@@ -1,5 +1,5 @@
 #!/bin/sh
-# machine.sh NAME on|soft|off|status|run COMMAND: the power switch and console of one machine of the lab. Runs in the lab's namespaces.
+# machine.sh NAME on|soft|off|status|cut DEVICES|run COMMAND: the power switch and console of one machine of the lab. Runs in the lab's namespaces.
 set -eu
 lab=$(cat /run/lab-folder)
 name=$1
@@ -8,6 +8,11 @@ group=$(cat /run/lab-cgroup)/$name
 
 is_on() { grep -qs 'populated 1' "$group/cgroup.events"; }
 init() { head -n 1 "$group/boot/init.scope/cgroup.procs"; }
+# Shuts down the file systems of the devices that match the pattern. They lose what they have not flushed, as in a power cut.
+cut_devices() {
+  pid=$(init 2>/dev/null) || return 0
+  grep -s "^$1 [^ ]* xfs " "/proc/$pid/mounts" | while read -r _ point _; do xfs_io -x -c shutdown "/proc/$pid/root$point" || true; done
+}
 
 case $2 in
   status) if is_on; then echo "Chassis Power is on"; else echo "Chassis Power is off"; fi ;;
@@ -18,7 +23,13 @@ case $2 in
     setsid sh "$lab/machine.sh" "$name" enter </dev/null >>"$machine/console" 2>&1 &
     ;;
   soft) kill -s RTMIN+4 "$(init)" ;;
+  cut) cut_devices "$3" ;;
   off)
+    if is_on && [ -d "$machine/devices" ]; then
+      # The end of its namespace would unmount its disks cleanly. Its programs must not see them fail.
+      echo 1 >"$group/cgroup.freeze"
+      cut_devices '/dev/disk/[^ ]*'
+    fi
     echo 1 >"$group/cgroup.kill"
     for _ in $(seq 600); do is_on || exit 0; sleep 0.05; done
     exit 1
@@ -42,6 +53,10 @@ case $2 in
     if [ -e "$machine/loop-devices" ]; then
       cp -a /dev/loop-control dev/
       for number in $(seq 0 127); do mknod -m 600 "dev/loop$number" b 7 "$number"; done
+    fi
+    if [ -d "$machine/devices" ]; then
+      mkdir dev/disk
+      mount --bind "$machine/devices" dev/disk
     fi
     # All machines see this folder, as if they had mounted it from a file server.
     mkdir -p "$lab/shared" srv/lab

@@ -96,6 +96,33 @@ describe.skipIf(cloudLabObstacle() !== null)("a cloud of the lab", { timeout: 12
     await expect.poll(visitThrice, soon).toEqual(new Set(["translated", "hidden"]));
   });
 
+  it("gives a machine a disk that grows, outlives it, and loses in a power cut what was not flushed", async () => {
+    const device = "/dev/disk/by-id/data";
+    cloud.devices.setSize("data", 1);
+    cloud.devices.plug("data", "translated", device);
+    cloud.devices.setSize("data", 2);
+    await cloud.settled();
+    expect(await on("translated", `blockdev --getsize64 ${device}`)).toBe(String(2 * 2 ** 30));
+    await lab.hosts.sh(`mkfs.xfs -q machines/${cloud.machines.get("translated")?.name}/devices/*-disk0`);
+    await on("translated", `mount ${device} /mnt; echo >/mnt/flushed; sync -f /mnt; echo >/mnt/unflushed`);
+
+    cloud.stop("translated", "hard");
+    cloud.start("translated");
+    await cloud.settled();
+    await expect.poll(() => on("translated", `mount ${device} /mnt; ls /mnt`), booted).toBe("flushed");
+
+    await on("translated", "umount /mnt");
+    cloud.devices.unplug("data");
+    cloud.devices.plug("data", "hidden", device, 1_000);
+    await cloud.settled();
+    for (const id of ["translated", "hidden"] as const) expect(await on(id, "ls /dev/disk/by-id 2>/dev/null || true")).toBe("");
+    await expect.poll(() => on("hidden", `mount ${device} /mnt; ls /mnt; umount /mnt`), soon).toBe("flushed");
+
+    cloud.devices.destroy("data");
+    await cloud.settled();
+    await expect.poll(() => lab.hosts.sh("losetup --list"), soon).not.toContain("-disk0");
+  });
+
   it("keeps the disk of a stopped machine, but not its routes", async () => {
     cloud.stop("hidden", "graceful");
     cloud.start("hidden");

@@ -16,7 +16,7 @@ const vendorNameServers = ["185.12.64.1", "185.12.64.2"];
 /** Why there can be no clouds with real machines on this computer, or null. */
 export function cloudLabObstacle(): string | null {
   const env = { PATH: `${process.env["PATH"]}:/usr/sbin` };
-  const programs = ["socat", "busybox", "dnsmasq", "dpkg-scanpackages", "curl"];
+  const programs = ["socat", "busybox", "dnsmasq", "dpkg-scanpackages", "curl", "xfs_io"];
   const missing = programs.find((name) => spawnSync("which", [name], { env }).status !== 0);
   return labObstacle() ?? (missing === undefined ? null : `it needs ${missing}`);
 }

@@ -9,6 +9,7 @@ import { createFakeServer, type VendorFake } from "../../http-fake.ts";
 import type { BalancedPort, Boot, MachineAddresses, MachineNetwork, Machines, Traffic } from "../../machines.ts";
 import type { HostsLab } from "../lab.ts";
 import { connectScript, disconnectScript, privatePrefix, type CloudMachine, type CloudSite } from "./cloud-network.ts";
+import { LabDisks } from "./lab-disks.ts";
 import { diskScript } from "./machine-disk.ts";
 import { formatRouterRules } from "./router-rules.ts";
 
@@ -38,6 +39,7 @@ export class LabCloud implements Machines {
   readonly apiOrigin: string;
   /** On each machine. Nothing answers there on the operator's computer. */
   readonly metadataOrigin: string;
+  readonly devices: LabDisks;
   readonly #lab: HostsLab;
   readonly #site: CloudSite;
   readonly #servers: Server[] = [];
@@ -54,6 +56,12 @@ export class LabCloud implements Machines {
   constructor(lab: HostsLab, site: CloudSite) {
     this.#lab = lab;
     this.#site = site;
+    this.devices = new LabDisks(lab, {
+      site: site.name,
+      findMachine: (id) => this.machines.get(id),
+      lastActOn: (machine) => this.#acts.get(machine),
+      recordFault: this.#recordFault,
+    });
     this.apiOrigin = `http://127.0.0.1:${site.apiPort}`;
     this.metadataOrigin = `http://127.0.0.1:${site.metadataPort}`;
   }
@@ -97,14 +105,15 @@ export class LabCloud implements Machines {
 
   readonly reserveAddress = (): string => `${this.#site.publicPrefix}.${this.#takeNumber()}`;
 
-  /** Resolves when each machine has the power that was last asked for. */
+  /** Resolves when each machine has the power and the disks that were last asked for. */
   async settled(): Promise<void> {
-    await Promise.all(this.#acts.values());
+    await Promise.all([...this.#acts.values(), this.devices.settled()]);
   }
 
   /** The machines end with the lab. */
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.devices.close();
     for (const server of this.#servers) server.close().closeAllConnections();
     await Promise.all([...this.#loops, this.settled()]);
   }

@@ -28,7 +28,7 @@ export function diskScript(machine: CloudMachine, env: Readonly<Record<string, s
 mkdir machines/${machine.name}
 mount -t tmpfs -o size=${machine.diskGiB}G,mode=755 tmpfs machines/${machine.name}
 cd machines/${machine.name}
-mkdir -p disk/${wants} work root engine/containers engine/docker
+mkdir -p disk/${wants} work root devices engine/containers engine/docker
 cd disk
 ln -s ${startedUnits.map((unit) => `/lib/systemd/system/${unit}`).join(" ")} ${wants}/
 mkdir -p ${files.map(([path]) => dirname(path)).join(" ")}
