@@ -143,11 +143,12 @@ export class NodeWork implements Work {
     const hasInterfaces = (): boolean => this.#supervisor.tasks.some(hasOwnInterface);
     this.network = new LazyNetwork({ ...options, hasInterfaces, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
     const ofRuntimes = { runtimes, launcher: runtimes.launcher, openBeside: lazyBeside(options, runtimes) };
-    const ofNode = { ...options, ...ofRuntimes, dataDir: options.folder.path, view: () => this.#view };
+    const supervisor = (): Supervisor => this.#supervisor;
+    const ofNode = { ...options, ...ofRuntimes, dataDir: options.folder.path, view: () => this.#view, supervisor };
     this.#findLinks = lazyLinks({ ...ofNode, network: this.network });
     const environmentOf = (task: Task) => this.#resources.environmentOf(task);
     const ofTasks = { ...ofNode, driver: runtimes.driver, tasks: this.listTasks, exec: this.exec.bind(this), environmentOf };
-    this.#volumes = new NodeVolumes({ ...ofTasks, privateAddress: () => this.network.sources()?.agent });
+    this.#volumes = new NodeVolumes({ ...ofTasks, privateAddress: () => this.network.sources()?.agent, jobs: () => this.#jobs });
     runtimes.tryNetwork = this.network.tryInterface;
     runtimes.nodeLabels = () => ownView(this.#view, options.node)?.labels ?? {};
     this.#metadata = guardMetadata({ ...ofNode, tasks: this.listTasks });
@@ -159,11 +160,9 @@ export class NodeWork implements Work {
     const protectsDisk = (): boolean => portPolicyInView.entries(this.#view)[0]?.[1].protectsDisk === true;
     this.#pressure = new DiskPressure(options.folder.path, foldersOf, this.#figures, options.memberFolder, protectsDisk);
     this.names = new NodeNames({
-      ...options,
+      ...ofNode,
       checkInstance,
       network: this.network,
-      launcher: runtimes.launcher,
-      supervisor: () => this.#supervisor,
       allowsUnconfined: () => this.#risks.allowsUnconfined,
       setHosts: async (task) => (await (await runtimes.of(task)).setHosts?.(task)) ?? true,
     });
@@ -172,7 +171,7 @@ export class NodeWork implements Work {
     runtimes.readLogin = (path) => readRegistryLogin(options, path);
     runtimes.keptImages = () => keptImagesOf(this.#view);
     this.#resources = this.#buildResources(secrets);
-    this.#deadman = new Deadman({ ...ofNode, setting: options.watchdog ?? "off", supervisor: () => this.#supervisor });
+    this.#deadman = new Deadman({ ...ofNode, setting: options.watchdog ?? "off" });
     runtimes.launcher.guardOf = this.#deadman.guardOf;
     this.databases = new NodeDatabases(ofTasks);
     this.#jobs = new LazyJobs({
@@ -184,7 +183,7 @@ export class NodeWork implements Work {
     });
     this.#moves = new LazyMoves({ ...ofNode, ...this.#volumes.sources, tasks: () => this.#supervisor.tasks });
     this.#migrations = options.link && this.#openMigrations(options.link, stored);
-    this.#bridged = new BridgedMachines({ ...ofNode, supervisor: () => this.#supervisor });
+    this.#bridged = new BridgedMachines(ofNode);
     this.#supervisor = new Supervisor(this.#buildWorkPorts(secrets), stored);
   }
 
@@ -223,6 +222,7 @@ export class NodeWork implements Work {
       store: this.#store,
       resources: this.#resources,
       secrets: this.#resources,
+      findAwaitedDisk: this.#volumes.sources.findAwaitedDisk,
       runtimeOf: this.runtimes.of,
       linksOf: this.#findLinks,
       checkHealth: (task, signal, kind) =>

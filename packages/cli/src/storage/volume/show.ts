@@ -19,7 +19,7 @@ import { nounsByKind, shownName } from "@aether/core/internal/workloads/names/wo
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import { warnOfFindings } from "../../base/context/findings.ts";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
-import { isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
+import { hasFilesOnNode } from "@aether/core/internal/workloads/spec/drivers";
 import { standbyText } from "@aether/core/internal/storage/failover/standby-text";
 
 /** `aether volume show ID`. */
@@ -50,7 +50,7 @@ export const run: Run = (call, shell) =>
       users: volume.users?.join(", ") ?? "",
       readers: volume.readers?.join(", ") ?? "",
       size: `${volumeSizeText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
-      limit: sizeBytes > 0 && isPlainFolder(driver) && volume.isLimited !== true ? "none; a raised size becomes one" : "",
+      limit: sizeBytes > 0 && hasFilesOnNode(driver) && volume.isLimited !== true ? "none; a raised size becomes one" : "",
       used: usageText(volume) ?? "",
       from:
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,

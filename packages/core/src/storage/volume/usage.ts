@@ -9,7 +9,7 @@ import { fullnessOf } from "./fullness.ts";
 import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
-import { isPlainFolder } from "../../workloads/spec/drivers.ts";
+import { hasFilesOnNode } from "../../workloads/spec/drivers.ts";
 import { findReportedBytes } from "../../workloads/capacity/volume-limit.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
@@ -25,7 +25,7 @@ export function roomBytesOf(world: World, id: string): number {
 }
 
 export const hasLimit = ({ driver, isLimited }: VolumeRow): boolean =>
-  isPlainFolder(driver) ? isLimited === true : !isShared(driver);
+  hasFilesOnNode(driver) ? isLimited === true : !isShared(driver);
 
 /** The volumes that have a figure. */
 export function* listUsages(world: World): Generator<{ readonly volume: Volume; readonly usedBytes: number }> {

@@ -6,7 +6,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { isPlainFolder } from "../spec/drivers.ts";
+import { hasFilesOnNode } from "../spec/drivers.ts";
 import type { Template } from "../spec/spec.ts";
 import { VolumeGrown, VolumeLimited } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -15,7 +15,7 @@ type Sized = Pick<Template["volumes"][number], "driver" | "sizeBytes">;
 
 /** A machine's folder holds a disk, which has that size already. */
 export const canBeLimited = (world: World, kind: Template["kind"], { driver, sizeBytes }: Sized): boolean =>
-  supports(world, "volumeLimits") && kind !== "vm" && isPlainFolder(driver) && sizeBytes > 0;
+  supports(world, "volumeLimits") && kind !== "vm" && hasFilesOnNode(driver) && sizeBytes > 0;
 
 /** The events that give the volume its writer's size. An entry without a size leaves a volume the size that it has. */
 export function sizeEvents(

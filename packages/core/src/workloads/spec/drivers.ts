@@ -47,5 +47,7 @@ export const isExport = (driver: string): boolean => abilitiesOf(driver).locatio
 export const isOnCloudDisk = (driver: string): boolean => abilitiesOf(driver).location === "disk";
 /** It lies in a folder of one node, as files or as an image. */
 export const isInNodeFolder = (driver: string): boolean => abilitiesOf(driver).location === "folder";
+/** One node at a time has its files: in a plain folder, or on a cloud disk. */
+export const hasFilesOnNode = (driver: string): boolean => isPlainFolder(driver) || isOnCloudDisk(driver);
 /** Its files lie in a folder of one node. */
 export const isPlainFolder = (driver: string): boolean => isInNodeFolder(driver) && !isImage(driver);

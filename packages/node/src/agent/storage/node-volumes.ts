@@ -1,8 +1,9 @@
-/** What a node does and reports for its volumes, apart from tasks, jobs and migrations: replication, promotions, and what stands in their way. */
-import type { AgentClock, Orders } from "../ports.ts";
+/** What a node does and reports for its volumes, apart from tasks, jobs and migrations: cloud disks, replication, promotions, and their faults. */
+import type { Orders } from "../ports.ts";
 import { refuseStrayData } from "../workloads/runtime/volume-links.ts";
 import { volumesOf } from "../workloads/tasks/view.ts";
 import type { Task } from "../workloads/runtime/runtime.ts";
+import { NodeDisks, type CloudDiskPorts } from "./cloud-disks/node-disks.ts";
 import { LazyStandbys } from "./database/standby/lazy-standbys.ts";
 import type { StandbyPorts } from "./database/standby/ports.ts";
 import { lostPromotions, notedPromotions } from "./drivers/promotion-note.ts";
@@ -13,11 +14,12 @@ import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { volumesFolder } from "./drivers/folder.ts";
 import { mountVolumes } from "./drivers/limited-folder.ts";
 
-type Ports = Omit<ReplicatorOptions, "standbys"> & StandbyPorts & { readonly clock: AgentClock };
+type Ports = Omit<ReplicatorOptions, "standbys"> & StandbyPorts & CloudDiskPorts;
 
 export class NodeVolumes {
   readonly replicator: LazyReplicator;
   readonly #ports: Ports;
+  readonly #disks: NodeDisks;
   readonly #standbys: LazyStandbys;
   readonly #faults: VolumeFaults;
   #lostPromotions = {};
@@ -29,6 +31,7 @@ export class NodeVolumes {
   constructor(ports: Ports) {
     this.#ports = ports;
     this.#faults = new VolumeFaults(ports.clock, ports.onChange);
+    this.#disks = new NodeDisks(ports);
     this.#standbys = new LazyStandbys(ports);
     this.replicator = new LazyReplicator({ ...ports, faults: this.#faults, standbys: this.#standbys });
   }
@@ -41,13 +44,14 @@ export class NodeVolumes {
       copied,
       standbyEnded: this.#standbys.idle,
       faults: this.#faults,
+      findAwaitedDisk: this.#disks.findAwaitedDisk,
       prepareVolumes: (task: Task) => this.#standbys.prepareStart(task),
     };
   }
 
   /** Receipts by thing. */
   get states() {
-    return { ...this.#lostPromotions, ...this.replicator.states, ...this.#standbys.states };
+    return { ...this.#lostPromotions, ...this.replicator.states, ...this.#standbys.states, ...this.#disks.states };
   }
 
   get report() {
@@ -59,6 +63,7 @@ export class NodeVolumes {
     const { dataDir } = this.#ports;
     this.#lostPromotions = settled ? {} : lostPromotions(dataDir, volumesOf(view));
     this.#promotions = view.epoch.generation > 1 ? notedPromotions(dataDir, volumesOf(view)) : [];
+    this.#disks.obey(orders);
     // The replicator waits for a standby that ends, so that must have heard of its end.
     this.#standbys.obey(orders);
     this.replicator.obey(settled ? volumesOf(view) : new Map());
@@ -81,5 +86,6 @@ export class NodeVolumes {
     }
   }
 
-  close = async (): Promise<void> => void (await Promise.all([this.#standbys.close(), this.replicator.close()]));
+  close = async (): Promise<void> =>
+    void (await Promise.all([this.#standbys.close(), this.replicator.close(), this.#disks.close()]));
 }

@@ -13,6 +13,8 @@ import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import { isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentFolder } from "../../folder.ts";
 import type { AgentPorts } from "../../ports.ts";
+import { awaitDisks } from "./await-disks.ts";
+import type { FindAwaitedDisk } from "../cloud-disks/wait.ts";
 import { locateVolume } from "../volumes/volumes.ts";
 import type { FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import { DataNotes } from "../drivers/data-notes.ts";
@@ -56,6 +58,7 @@ export interface JobPorts extends Instances, Pick<AgentPorts, "log">, Pick<Job, 
   readonly fetchSecrets?: FetchSecrets;
   /** Resolves when no standby's server uses the volume's place any more. */
   readonly standbyEnded?: (volume: string) => Promise<void>;
+  readonly findAwaitedDisk?: FindAwaitedDisk;
   readonly onChange: () => void;
 }
 
@@ -102,6 +105,8 @@ export class JobRunner {
   #state: State | null = null;
   #reportedAt = { first: performance.now(), last: 0 };
   #isClosed = false;
+  /** From the end of its wait for disks to the end of the attempt. */
+  #isWorking = false;
   /** The last progress of the job's own steps. */
   #progress: Progress = { step: "starting" };
   /** What the job waits for. It is reported in place of `#progress`, which restic goes on telling while it hangs. */
@@ -116,6 +121,10 @@ export class JobRunner {
 
   get report(): JobReport | null {
     return this.#state && { index: this.#order.index, ...this.#state };
+  }
+
+  worksAt(location: string): boolean {
+    return this.#isWorking && writtenBy(this.#order).some((volume) => volume.location === location);
   }
 
   /** Call it for each view, and when a task has come or gone. `order` is undefined when the job has left the view. */
@@ -164,6 +173,8 @@ export class JobRunner {
     const stallTimer = setTimeout(() => restart.abort(new Error("it has made no progress for 24 hours")), stalledMsMax).unref();
     const job = this.#jobOf(slot, restart, stallTimer);
     try {
+      await awaitDisks(job, this.#ports.findAwaitedDisk);
+      this.#isWorking = true;
       // The hook needs a guest that runs.
       if (job.isResumed) await undoAttempt(job);
       if (this.#record?.owesHook === true) await runAfterHook(job);
@@ -193,6 +204,7 @@ export class JobRunner {
     await noteKeptData(job).catch(() => undefined);
     await noteLocalRepository(job, this.#ports.folder.path).catch(() => undefined);
     for (const folder of [runPath(this.#place), job.scratchFolder]) await removeTree(folder).catch(() => undefined);
+    this.#isWorking = false;
     const { fault } = job.outcome;
     return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };
   }

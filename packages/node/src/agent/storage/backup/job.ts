@@ -96,6 +96,8 @@ export interface Job extends Instances, VolumeAccess {
 export const writtenBy = (order: JobOrder): readonly JobVolume[] =>
   order.disks?.map((disk, at) => ({ ...disk, volume: order.vm?.clone?.disks[at] ?? disk.volume })) ?? [order];
 
+export const readsOnlyRepository = ({ task }: JobOrder): boolean => task.kind === "list" || task.kind === "read";
+
 /** The volumes that the job may bring to this node from another. */
 export const arrivingBy = (order: JobOrder): readonly JobVolume[] =>
   ["restore", "reclaim"].includes(order.task.kind) ? writtenBy(order) : [];

@@ -9,7 +9,7 @@ import type { Orders } from "../../ports.ts";
 import { listNames } from "../drivers/epoch-mark.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { isId } from "../../workloads/tasks/view.ts";
-import { writtenBy } from "./job.ts";
+import { readsOnlyRepository, writtenBy } from "./job.ts";
 import { JobRunner, jobsFolder, type JobPorts, type JobRecord } from "./job-runner.ts";
 import { removeAllScratch } from "./machine/scratch.ts";
 import { StoreSlots } from "./store-slots.ts";
@@ -74,6 +74,11 @@ export class VolumeJobs {
     return runner.reader.connect(request);
   }
 
+  /** Also those that have left the view, and are still ending. */
+  listRunningAt(location: string): readonly string[] {
+    return [...this.#runners].flatMap(([id, { runner }]) => (runner.worksAt(location) ? id : []));
+  }
+
   /** Receipts by thing. */
   get states(): Readonly<Record<string, JobReport>> {
     return Object.fromEntries(
@@ -90,7 +95,7 @@ export class VolumeJobs {
   #begin(id: string, order: JobOrder): void {
     const runner = new JobRunner(this.#ports, id, order, this.#records.get(id) ?? null);
     // A job that only reads the repository touches no volume, so it may run beside a drill.
-    const isReading = order.task.kind === "list" || order.task.kind === "read";
+    const isReading = readsOnlyRepository(order);
     const volumes = isReading ? [] : [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
     const done: Promise<void> = Promise.all(volumes.flatMap((volume) => this.#last.get(volume) ?? []))
       .then(() => runner.run(this.#slots.of(order.policy.repository?.location)))

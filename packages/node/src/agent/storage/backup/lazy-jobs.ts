@@ -41,6 +41,10 @@ export class LazyJobs {
     return jobs.readBackup(request);
   }
 
+  listRunningAt(location: string): readonly string[] {
+    return this.#jobs.part?.listRunningAt(location) ?? [];
+  }
+
   get states(): VolumeJobs["states"] {
     return this.#jobs.part?.states ?? {};
   }

@@ -29,7 +29,7 @@ export interface FolderOptions {
   readonly ownsHost?: boolean;
 }
 
-const isInstalledAsRoot = (dataDir: string): boolean =>
+export const isInstalledAsRoot = (dataDir: string): boolean =>
   process.getuid?.() === 0 && /^\/var\/lib\/aetherd?(?:-agent(?:-[^/]+)?)?$/.test(dataDir);
 
 export const folderDriver = (dataDir: string, options?: FolderOptions): FolderDriver => new FolderDriver(dataDir, options);

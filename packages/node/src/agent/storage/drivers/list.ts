@@ -20,6 +20,8 @@ export async function loadDriver(dataDir: string, { driver, location, options, i
       return new (await import("./shared-folder.ts")).SharedDriver();
     case "nfs":
       return new (await import("./nfs.ts")).NfsDriver(location ?? "", options);
+    case "cloud":
+      return new (await import("./cloud.ts")).CloudDriver(location);
     case "zfs":
       return new (await import("./zfs.ts")).ZfsDriver();
     case "lvm":

@@ -9,12 +9,14 @@ import { measureFileSystem } from "./file-system.ts";
 import { finishRestore, FolderContent, isFolder, makeFolder, restoredFolder } from "./folder-content.ts";
 import { turnIntoSubvolume } from "./btrfs.ts";
 
+export const volumesRootName = "aether-volumes";
+
 export class SharedDriver extends FolderContent implements DiskDriver {
   readonly #root: string;
 
   constructor(mount = process.env["AETHER_SHARED"] ?? "") {
     super();
-    this.#root = join(mount, "aether-volumes");
+    this.#root = join(mount, volumesRootName);
   }
 
   probe(): Promise<string | null> {

@@ -1,10 +1,12 @@
 /** What volumes' migrations need of their node. They do no I/O of their own, so the simulator runs them too. */
 import type { MoveEndpoint, MoveProgress, MoveRole, VolumeMigrationView } from "@aether/core/internal/migration/volume/protocol";
 import type { AgentPorts } from "../../ports.ts";
+import type { FindAwaitedDisk } from "../cloud-disks/wait.ts";
 
 export interface MovePorts extends Pick<AgentPorts, "clock" | "log"> {
   readonly node: string;
   readonly copier: Copier;
+  readonly findAwaitedDisk?: FindAwaitedDisk;
   /** There is a new receipt. */
   readonly onChange: () => void;
 }

@@ -7,6 +7,7 @@
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { isUndecided, type MoveRole, type SideReceipt } from "@aether/core/internal/migration/volume/protocol";
 import type { Orders } from "../../ports.ts";
+import { diskPollMs, diskWaitMsMax } from "../cloud-disks/wait.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Move, MovePorts } from "./ports.ts";
 
@@ -130,7 +131,17 @@ export abstract class Side {
     });
   }
 
+  /** After the longest wait the driver's refusal fails the migration. */
+  async #awaitDisks(): Promise<void> {
+    const { clock, findAwaitedDisk } = this.ports;
+    const storages = this.move.volumes.map(({ from, to }) => (this.#role === "source" ? from : to));
+    const deadline = clock.now() + diskWaitMsMax;
+    while (findAwaitedDisk?.(storages) !== undefined && this.move.phase !== "aborted" && clock.now() < deadline)
+      await this.sleep(diskPollMs);
+  }
+
   async #run(): Promise<void> {
+    await this.#awaitDisks();
     const isOpen = (): boolean => isUndecided(this.move.phase);
     await this.#reportFailure(isOpen, async (signal) => {
       await this.attempt(signal);

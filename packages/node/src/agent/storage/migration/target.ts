@@ -1,5 +1,9 @@
 /** The side that volumes come to. Its copy is no volume until a view says that the log has committed. */
 import type { MoveEndpoint } from "@aether/core/internal/migration/volume/protocol";
+import { diskAtLocation } from "@aether/core/internal/storage/cloud-disk/order";
+import { cloudDisksInView } from "@aether/core/internal/storage/cloud-disk/view-key";
+import { isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";
+import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { Side } from "./side.ts";
 
 export class Target extends Side {
@@ -24,8 +28,14 @@ export class Target extends Side {
   protected async undo(): Promise<void> {
     const { copier } = this.ports;
     if (this.move.mode === "mirror") await this.until(() => !this.move.roles.includes("source"));
+    // Waiting for a disk that has never come would keep the migration from ending.
+    if (this.move.volumes.every(({ to }) => this.#lacksDisk(to))) return;
     await copier.tidy(this.move, "target");
     await copier.discard(this.move, "target");
+  }
+
+  #lacksDisk({ driver, location }: Storage): boolean {
+    return isOnCloudDisk(driver) && !cloudDisksInView.has(this.orders.view, diskAtLocation(location) ?? "");
   }
 
   protected async conclude(): Promise<void> {

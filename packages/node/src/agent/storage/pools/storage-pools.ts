@@ -14,6 +14,7 @@ import { parseStorageKey, snapshotPoolOf, storagePoolOf, type Storage } from "@a
 import type { AgentPorts } from "../../ports.ts";
 import { measureFolders } from "../../workloads/bid/meter.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
+import { isOnAbsentDisk } from "../cloud-disks/wait.ts";
 import type { Pool, VolumeContent } from "../drivers/content.ts";
 import { replicaFolder } from "../drivers/folder.ts";
 import { abilitiesOf, isMirrored } from "@aether/core/internal/workloads/spec/drivers";
@@ -181,7 +182,7 @@ export class StoragePools {
   #keysInUse = (): ReadonlySet<string> =>
     new Set([...this.#configured, ...this.#held().flatMap(([, order]) => storagePoolOf(order) ?? snapshotPoolOf(order) ?? [])]);
 
-  #held = () => [...this.#ports.volumes()].filter(([, order]) => isHeldBy(order, this.#ports.node));
+  #held = () => [...this.#ports.volumes()].filter(([, order]) => isHeldBy(order, this.#ports.node) && !isOnAbsentDisk(order));
 
   #heldIn = ({ name }: Pool) =>
     this.#held().filter(([, order]) => this.#readings.get(storagePoolOf(order) ?? "")?.pool?.name === name);

@@ -15,6 +15,7 @@ import { volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/s
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { AgentPorts, View } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
+import { isOnAbsentDisk } from "../cloud-disks/wait.ts";
 import type { DrbdDriver } from "../drbd/driver.ts";
 import type { LazyStandbys } from "../database/standby/lazy-standbys.ts";
 import { arrangeFormerData } from "../database/standby/leftovers.ts";
@@ -42,7 +43,7 @@ import { volumeMigrationsInView } from "@aether/core/internal/migration/volume/v
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import type { VolumeFaults } from "../volumes/faults.ts";
 import { FolderDriver, volumeFolder } from "../drivers/folder.ts";
-import { isImage, isMirrored, isInNodeFolder, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
+import { isImage, isMirrored, isInNodeFolder, isOnCloudDisk, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
 
 export interface ReplicatorOptions extends Pick<AgentPorts, "log"> {
   readonly node: string;
@@ -206,13 +207,20 @@ export class Replicator {
 
   /**
    * Brings the data on disk in line with this node's role, and returns the report. Returns undefined while this node is not the primary and
-   * a task still uses the data.
+   * a task still uses the data, and while the primary waits for its cloud disk.
    *
    * Invariant: data is set aside or replaced by a promotion only while no task of this node uses it. A promoted node drops its copy only
    * when the view names it primary and the data is in place; a former replica only when the leader calls it superseded.
    */
   async #arrange(id: string, { index, storage, holders, over, report }: Part): Promise<HolderReport | undefined> {
     const { node, dataDir } = this.#options;
+    // The data on a cloud disk is the primary's, also while a former one still has the disk mounted.
+    if (isOnCloudDisk(storage.driver) && holders.primary !== node) {
+      await forgetPromotion(dataDir, id);
+      const { aside, copy } = await fileMirror(volumeFolder(dataDir, id)).remains();
+      return { index, leftovers: [...aside, ...copy].slice(-leftoversMax) };
+    }
+    if (isOnAbsentDisk(storage)) return undefined;
     const mirror = await this.#mirrorOf(id, storage);
     const isReplica = holders.replica === node;
     const { promoted } = holders;

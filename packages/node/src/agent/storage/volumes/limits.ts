@@ -1,12 +1,12 @@
 /**
- * Enforces the limit of a plain folder, where no file system does: in a local cluster, at a `location`, and on a host that cannot make one.
- * The agent stops the volume's writers once it has measured too much, and starts none until the volume fits again.
+ * Enforces the limit of a plain folder, where no file system does: in a local cluster, at a `location`, on a cloud disk, and on a host that
+ * cannot make one. The agent stops the volume's writers once it has measured too much, and starts none until the volume fits again.
  */
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { awaitsRoomText, fullnessOf } from "@aether/core/internal/storage/volume/fullness";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import { isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
+import { hasFilesOnNode } from "@aether/core/internal/workloads/spec/drivers";
 import { volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { View } from "../../ports.ts";
@@ -45,7 +45,7 @@ export function findExceededLimit(
     const id = volumeIdOf(workload, slot, entry);
     const order = orderOf(id);
     // The figure of an unused volume may be that of a deleted one with its id.
-    if (order?.isLimited !== true || order.used !== true || !isPlainFolder(order.driver)) continue;
+    if (order?.isLimited !== true || order.used !== true || !hasFilesOnNode(order.driver)) continue;
     const usedBytes = measuredBytes(id) ?? 0;
     if (fullnessOf(usedBytes, order.sizeBytes) !== "exceeded") continue;
     const sizes = `${bytesText(usedBytes)}, more than its size of ${bytesText(order.sizeBytes)}`;

@@ -46,7 +46,7 @@ import type { VolumeFaults } from "./faults.ts";
 import { findOriginals } from "./originals.ts";
 import { handOverFiles, ownerText, parseOwner, readOwner, takeOverFiles } from "../../workloads/runtime/owners.ts";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
-import { isMirrored } from "@aether/core/internal/workloads/spec/drivers";
+import { isMirrored, isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";
 import type { DriverChoice } from "../drivers/list.ts";
 
 type Entry = Assignment["template"]["volumes"][number];
@@ -96,6 +96,9 @@ export function deleteVolume(sources: VolumeSources, id: string, storage: Storag
 
 async function deleteData(sources: VolumeSources, id: string, storage: Storage): Promise<void> {
   const { epoch } = sources.view();
+  // Only the node that has a cloud disk deletes on it. A former holder gets the order too.
+  const primary = volumesInView.get(sources.view(), id)?.holders?.primary ?? sources.node;
+  if (isOnCloudDisk(storage.driver) && primary !== sources.node) return forgetPromotion(sources.dataDir, id);
   const { disks, place, files } = await locateVolume(sources, id, storage);
   // A standalone volume's plain name can be that of something that Aether has not made, or that another tenant has left.
   const { used, tenant = "" } = volumesInView.get(sources.view(), id) ?? {};

@@ -13,6 +13,7 @@ import { hasTrial, triedNeeds } from "@aether/core/internal/workloads/spec/needs
 import { processorName, runsOneOf } from "@aether/core/internal/workloads/spec/processors";
 import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentClock } from "../../ports.ts";
+import { isOnAbsentDisk } from "../../storage/cloud-disks/wait.ts";
 import { lackOfPort, lackOfPublishedPort } from "../resources/addresses.ts";
 import type { ReadSecret } from "../resources/secrets.ts";
 import { lackOfUser } from "../runtime/account.ts";
@@ -148,6 +149,8 @@ async function probeWithoutTrial(
     case "volume":
     case "no-volume": {
       const [, key = "", id = ""] = /^(.*):(.*)$/s.exec(what) ?? [];
+      // The disk follows the placement, and the start checks its data.
+      if (isOnAbsentDisk(parseStorageKey(key))) return null;
       const hasData = isId(id) && (await (await runtimes.driver(parseStorageKey(key))).has(id));
       if (kind === "volume") return hasData ? null : `the data of volume ${id} is missing`;
       return hasData ? `it has other data of the volume ${id}; delete that there` : null;

@@ -1,6 +1,8 @@
 /** What a node could run, and refuses unless an operator has accepted the risk with a label: docs/internals/workloads/tenancy.md. */
 import { realpath, stat } from "node:fs/promises";
 import type { BidRequest } from "@aether/core/internal/workloads/bid/protocol";
+import { isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";
+import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import { listNeeds } from "@aether/core/internal/workloads/spec/needs";
 import { isHostNeed, isOpenLabel, openLabel } from "@aether/core/internal/identity/admin/host-access";
@@ -68,6 +70,8 @@ export class Risks {
     // No list of harmless ones could be complete: a device may be a link to a disk, and kernels add to what a capability allows.
     if (kind === "device" || kind === "capability") return `the ${kind} ${what}`;
     if (kind === "host-access") return `the host access ${what}`;
+    // The leader chooses the location of a volume on a cloud disk.
+    if (kind === "driver" && isOnCloudDisk(parseStorageKey(what).driver)) return null;
     if (trustInView(this.#ports.things?.() ?? {}).policy !== null && isHostNeed(need))
       return `with signers, any ${describeHostNeed(kind)}`;
     if (kind === "driver") return null;

@@ -19,7 +19,7 @@ import { staysInPlace } from "../runtime/vm/incoming.ts";
 import { NbdClient } from "./nbd.ts";
 import type { FirmwareState, SnapshotVolume } from "./snapshots.ts";
 import { syncPaths } from "../runtime/host-files.ts";
-import { isImage, isPlainFolder } from "@aether/core/internal/workloads/spec/drivers";
+import { isImage, hasFilesOnNode } from "@aether/core/internal/workloads/spec/drivers";
 
 export function listSnapshotVolumes(
   { runtimes }: Pick<VolumeSources, "runtimes">,
@@ -32,7 +32,7 @@ export function listSnapshotVolumes(
       const id = volumeIdOf(task.workload, task.slot, entry);
       const driver = await runtimes.driver(entry);
       // Only this driver's snapshots hold the firmware's files (firmware.ts).
-      const hasFirmware = isPlainFolder(entry.driver);
+      const hasFirmware = hasFilesOnNode(entry.driver);
       const readRaw = isImage(entry.driver) ? readInImage : readOpened;
       return {
         id,

@@ -5,6 +5,7 @@ import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { AgentPorts } from "../../ports.ts";
+import type { FindAwaitedDisk } from "../../storage/cloud-disks/wait.ts";
 import type { Inputs, NetworkJoin, NodeAssignment, Runtime, Task } from "../runtime/runtime.ts";
 
 /**
@@ -165,6 +166,7 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   };
   /** Undefined for a task that the private network does not concern. */
   readonly linksOf?: (task: Pick<Task, "network" | "nic" | "host" | "template">) => Promise<TaskLinks> | undefined;
+  readonly findAwaitedDisk?: FindAwaitedDisk;
   readonly runtimeOf: (task: Task) => Promise<Runtime>;
   /** One check: it rejects with the reason. `signal` ends it. */
   readonly checkHealth: (task: Task, signal: AbortSignal, kind?: CheckKind) => Promise<void>;

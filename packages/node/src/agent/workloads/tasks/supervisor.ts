@@ -145,8 +145,8 @@ export class Supervisor implements Work {
     for (const runner of this.#runners.values()) if (runner.record.report.phase === "starting") runner.wake();
   }
 
-  /** Stops a running task, which has then failed. */
-  evict(id: string, message: string, why: "evicted" | "no-room" = "evicted"): void {
+  /** Stops a running task, which has then failed, unless it was only interrupted. */
+  evict(id: string, message: string, why: "evicted" | "no-room" | "interrupted" = "evicted"): void {
     this.#runners.get(id)?.evict({ why, message });
   }
 

@@ -2,6 +2,7 @@
 import type { TaskContext } from "../task-context.ts";
 import { AttachedDisksHook } from "./attached-disks.ts";
 import { BeforeStopHook } from "./before-stop.ts";
+import { CloudDisksHook } from "./cloud-disks.ts";
 import { DatabaseLogHook } from "./database-log.ts";
 import { DrainHook } from "./drain.ts";
 import type { TaskHook } from "./hook.ts";
@@ -18,6 +19,7 @@ import { WordingHook } from "./wording.ts";
 /**
  * Hooks are asked in this order:
  * - migration before disks, so that a machine which has ended while it is being sent keeps its disks until the migration is over;
+ * - cloud disks before the peers, which read the volumes;
  * - disks, the running machine and the shared network before secrets, whose step is chosen again and again while their source is away;
  * - used services and the private address before secrets, so that a start which waits for either fetches no secrets;
  * - used services and the private address before the peers, so that a group adds no member that cannot start yet;
@@ -30,6 +32,7 @@ import { WordingHook } from "./wording.ts";
 export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new MigrationHook(context),
   new AttachedDisksHook(context),
+  new CloudDisksHook(context),
   new RunningMachineHook(context),
   new SharedNetworkHook(context),
   new UsedServicesHook(context),

@@ -21,7 +21,7 @@ export class Node {
   #leaseUntil = 0;
   #things: Record<string, unknown> = {};
   isOtherMachine = false;
-  options: Pick<WorkPorts, "quietStartMs" | "linksOf" | "runHook" | "unblockDatabases"> = {};
+  options: Pick<WorkPorts, "quietStartMs" | "linksOf" | "runHook" | "unblockDatabases" | "findAwaitedDisk"> = {};
   disk = works;
   readonly signals: string[] = [];
   secrets: NonNullable<WorkPorts["secrets"]> = { fetchSecrets: async () => null, rewriteOf: async () => null };
