@@ -1,10 +1,11 @@
-/** Amazon Web Services: machines on EC2, target groups, Secrets Manager, ACM. */
+/** Amazon Web Services: machines and disks on EC2, target groups, Secrets Manager, ACM. */
 import { map } from "effect/Effect";
 import { makeAcm } from "./aws/acm.ts";
 import { makeCertificates } from "./aws/certificates.ts";
-import { accountGuard, guardAccount } from "./aws/account-guard.ts";
+import { accountGuard, guardCompute, guardDisks, type Guard } from "./aws/account-guard.ts";
 import { makeCompute, defaultTimes, type AwsTimes } from "./aws/compute.ts";
 import type { AwsCredentials, Environment } from "./aws/credentials.ts";
+import { checkDiskPermissions, describeSize, makeDisks } from "./aws/disks.ts";
 import { ec2Version, makeEc2 } from "./aws/ec2.ts";
 import { makeElb } from "./aws/elb.ts";
 import { makeImages } from "./aws/images.ts";
@@ -59,13 +60,15 @@ export function makeAwsProvider(options: AwsOptions, seams: AwsSeams): CloudProv
   const services = makeServices(region, env, credentials, seams, profile);
   const ec2 = makeEc2(services.client("ec2"), pageSize);
   const images = makeImages(ec2, clock);
-  const open = makeCompute({ cluster: options.cluster, ec2, images, clock, times });
-  const compute = options.account === undefined ? open : guardAccount(open, services.sts, options.account);
+  const guard: Guard = options.account === undefined ? (effect) => effect : accountGuard(services.sts, options.account);
+  const callEc2 = formCaller(ec2.client, "ec2", ec2Version);
+  const ec2Parts = { cluster: options.cluster, ec2, call: callEc2, images, clock, times };
+  const compute = guardCompute(makeCompute(ec2Parts), guard);
   const balancing = services.client("elasticloadbalancing");
   const elb = makeElb(balancing);
   const acm = makeAcm(services.client("acm"), Math.min(pageSize, certificatesOnPage));
   const parts = {
-    callEc2: formCaller(ec2.client, "ec2", ec2Version),
+    callEc2,
     callElb: formCaller(balancing, "query", "2015-12-01"),
     callIam: formCaller(services.client("iam"), "query", "2010-05-08"),
     elb,
@@ -86,10 +89,9 @@ export function makeAwsProvider(options: AwsOptions, seams: AwsSeams): CloudProv
       ec2,
       madeGroups: (lb, signal) => madeTargetGroups(parts, lb, signal),
     }),
-    infrastructure: makeInfrastructure(
-      parts,
-      options.account === undefined ? (effect) => effect : accountGuard(services.sts, options.account),
-    ),
+    infrastructure: makeInfrastructure(parts, guard),
+    disks: guardDisks(makeDisks(ec2Parts), guard),
+    describeSize: (size) => asEffect((signal) => describeSize(ec2Parts, size, signal)),
     certificates: { ...makeCertificates({ acm, clock, pollMs, consistencyMs }), ...makeListenerCertificates(balancing, elb) },
     openTunnelPort: (port) => asEffect((signal) => openTunnelPort(services.client("ec2"), options.machine, port, signal)),
     preflight: asEffect(async (signal) => {
@@ -97,7 +99,8 @@ export function makeAwsProvider(options: AwsOptions, seams: AwsSeams): CloudProv
       const checks = await preflight({ ec2, images, sts: services.sts, clock, account }, region, machine, signal, options);
       if (checks.some(({ ok }) => !ok)) return checks;
       const request = { owner: clusterLabels(options.cluster), networks: machine.networks ?? [] };
-      return [...checks, ...(await infrastructureChecks(parts, makes, request, signal))];
+      const diskCheck = await checkDiskPermissions(ec2Parts, machine.zone ?? `${region}a`, request.owner, signal);
+      return [...checks, diskCheck, ...(await infrastructureChecks(parts, makes, request, signal))];
     }),
   };
 }

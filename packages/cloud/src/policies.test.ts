@@ -15,6 +15,7 @@ import { operationOf } from "./testing/azure/call-name.ts";
 import { azureModel, pagingNames } from "./testing/azure/fake.ts";
 import { azureSpec, preflightCases as azurePreflightCases, makeAzureWorld } from "./testing/azure/world.ts";
 import { checkRequest } from "./testing/openapi-check.ts";
+import { dependentActions } from "./testing/aws/authorization.ts";
 import { actionOf, serviceOf, signingNames } from "./testing/aws/front.ts";
 import { awsSpec, makeAwsWorld } from "./testing/aws/world.ts";
 import { conformance, type CloudWorld } from "./testing/conformance.ts";
@@ -98,6 +99,7 @@ describe("the policy for AWS", () => {
     "ec2:RunInstances": ["ec2:CreateTags", "iam:PassRole"],
     "acm:RequestCertificate": ["acm:AddTagsToCertificate"],
   };
+  const withImplied = (call: string) => [call, ...(implied[call] ?? []), ...(dependentActions[call.split(":")[1] ?? ""] ?? [])];
   /** Everybody may ask who he is. */
   const free = new Set(["sts:GetCallerIdentity"]);
   interface Statement {
@@ -115,7 +117,8 @@ describe("the policy for AWS", () => {
       return makeAwsWorld().client(recorder.plan, { machine: { ...machine, ...other } });
     });
     for (const client of clients) await richLifecycle(client, awsSpec("n1"), rich);
-    const needed = [...recorder.calls].flatMap((call) => [call, ...(implied[call] ?? [])]).filter((call) => !free.has(call));
+    await diskLifeCycle(makeAwsWorld().client(recorder.plan), awsSpec("n1"));
+    const needed = [...recorder.calls].flatMap(withImplied).filter((call) => !free.has(call));
     expect(statements.every(({ Effect }) => Effect === "Allow")).toBe(true);
     expect(sorted(new Set(statements.flatMap(({ Action }) => Action)))).toEqual(sorted(new Set(needed)));
   });
@@ -138,13 +141,13 @@ describe("the policy for AWS", () => {
       "iam:TagInstanceProfile",
       "iam:TagRole",
     ];
-    const further = [...making.calls].filter((call) => !allowed.has(call));
+    const further = [...new Set([...making.calls].flatMap(withImplied))].filter((call) => !allowed.has(call));
     expect(sorted(blockOf(pageOf("aws"), "text").split(/\s+/))).toEqual(sorted([...further, ...byCreation]));
   });
 
   it("lets nobody end what is not ours", () => {
     const ends = statements.filter(({ Action }) =>
-      [Action].flat().some((action) => /Terminate|Stop|Reboot|DeleteTags/.test(action)),
+      [Action].flat().some((action) => /Terminate|Stop|Reboot|DeleteTags|(Attach|Detach|Modify|Delete)Volume/.test(action)),
     );
     expect(ends.map(({ Condition }) => Condition)).toEqual([{ StringEquals: { "aws:ResourceTag/aether-managed": "true" } }]);
   });

@@ -1,4 +1,4 @@
-/** What EC2 offers in a region, and which networks an account has there: read by preflight. */
+/** What EC2 offers in a region, and which networks an account has there. */
 import type { ApiClient } from "../http/api-client.ts";
 import { ec2Version, filterParams, parseArchitectures, type RootDisk } from "./ec2.ts";
 import { formCaller, neededList, neededText, protocol, type Params } from "./wire.ts";
@@ -10,6 +10,10 @@ export interface InstanceType {
   readonly memoryMb: number;
   /** "x86_64", "arm64". */
   readonly architectures: readonly string[];
+  /** How many EBS volumes it takes, with its root disk. */
+  readonly attachmentsMax: number;
+  /** The old generations, whose volumes are no NVMe devices. */
+  readonly isXen: boolean;
 }
 
 export interface Ami {
@@ -134,11 +138,16 @@ export function makeCatalogue(client: ApiClient): Catalogue {
   };
 }
 
+/** What most types take. */
+const usualAttachmentsMax = 27;
+
 const parseInstanceType = (item: XmlNode): InstanceType => ({
   name: neededText(item, "instanceType"),
   cpus: Number(item.child("vCpuInfo")?.childText("defaultVCpus")),
   memoryMb: Number(item.child("memoryInfo")?.childText("sizeInMiB")),
   architectures: parseArchitectures(item),
+  attachmentsMax: Number(item.child("ebsInfo")?.child("maximumEbsAttachments")?.text ?? usualAttachmentsMax),
+  isXen: item.childText("hypervisor") === "xen",
 });
 
 function parseRootDisk(image: XmlNode): RootDisk | undefined {

@@ -162,7 +162,7 @@ async function list({ ec2 }: ComputeParts, selector: Labels, signal: AbortSignal
 }
 
 /** Fails as NotFound also when it is terminated. The code is then the vendor's reason, such as "Server.InsufficientInstanceCapacity". */
-async function readInstance({ ec2 }: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Ec2Instance> {
+export async function readInstance({ ec2 }: ComputeParts, op: string, id: InstanceId, signal: AbortSignal): Promise<Ec2Instance> {
   const missing = (message: string, code?: string): CloudFailure =>
     fault({ _tag: "NotFound", eventual: false, op: `${op} ${id}`, message, ...(code === undefined ? {} : { code }) });
   if (!/^i-[0-9a-f]{8,32}$/.test(id)) throw missing(`there is no instance ${id}`);

@@ -25,7 +25,7 @@ const codesByMeaning: readonly (readonly [Meaning, string])[] = [
      MaxIOPSLimitExceeded NetworkInterfaceLimitExceeded PrivateIpAddressLimitExceeded SecurityGroupsPerInstanceLimitExceeded
      ResourceLimitExceeded PendingVerification TagLimitExceeded TooManyTagsException TooManyTargets
      TooManyRegistrationsForTargetId TooManyCertificates LimitExceededException LimitExceeded SecurityGroupLimitExceeded
-     RulesPerSecurityGroupLimitExceeded TooManyLoadBalancers TooManyListeners TooManyTargetGroups`,
+     RulesPerSecurityGroupLimitExceeded TooManyLoadBalancers TooManyListeners TooManyTargetGroups AttachmentLimitExceeded`,
   ],
   [
     { _tag: "Capacity" },
@@ -59,7 +59,7 @@ const codesByMeaning: readonly (readonly [Meaning, string])[] = [
   [
     { _tag: "NotFound", eventual: false },
     `InvalidInstanceID.NotFound InvalidInstanceID.Malformed TargetGroupNotFound ResourceNotFoundException InvalidArnException
-     LoadBalancerNotFound ListenerNotFound CertificateNotFound NoSuchEntity`,
+     LoadBalancerNotFound ListenerNotFound CertificateNotFound NoSuchEntity InvalidVolume.NotFound InvalidAttachment.NotFound`,
   ],
   [
     { _tag: "Transient", maybeApplied: true },

@@ -10,6 +10,7 @@ import {
   startTarget,
   testOwner,
 } from "../testing/infrastructure-conformance.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { directTransport } from "../testing/http-fake.ts";
 import { noMachines, type Boot } from "../testing/machines.ts";
 import { largeImage } from "../testing/aws/catalogue.ts";
@@ -91,6 +92,25 @@ describe("the identity that Aether makes", () => {
     for (const action of ["reboot", "stop-hard", "start"] as const) await runPromise(leader.compute.power(id, action));
     await runPromise(leader.compute.label(id, { set: { "aether-ring": "blue" } }));
     expect(await runPromise(leader.compute.delete(id))).toBe("deleted");
+  });
+
+  it("lets the leader use the cluster's disks, and no other cluster's", async () => {
+    const { leader, id } = await startLeader();
+    await diskLifeCycle(leader, awsSpec("n2"));
+    const disks = leader.disks!;
+    const foreign = { name: "foreign", beside: id, sizeGiB: 10, labels: { ...testOwner, "aether-cluster": "other" } };
+    expect(await runPromise(flip(disks.ensure(foreign)))).toMatchObject(forbidden);
+    const { ref } = await runPromise(world.provider.disks!.ensure(foreign));
+    for (const change of [disks.attach(ref, id), disks.grow(ref, 20), disks.relabel(ref, testOwner), disks.delete(ref)])
+      await expect(runPromise(change)).rejects.toMatchObject(forbidden);
+  });
+
+  it("gets today's policy in place of an older one when it is ensured again", async () => {
+    const { leader } = await startLeader();
+    for (const { policies } of world.fake.iam.roles.values()) policies.set("leader", '{"Statement":[]}');
+    expect(await runPromise(flip(leader.disks!.list(testOwner)))).toMatchObject(forbidden);
+    await runPromise(infrastructureOf(world.provider).ensureIdentity!(request));
+    expect(await runPromise(leader.disks!.list(testOwner))).toEqual([]);
   });
 
   it("cannot change itself, take another identity, or change another cluster's firewall", async () => {

@@ -9,6 +9,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { openPort } from "../testing/open-port.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { edgePem } from "../testing/edge-pem.ts";
 import type { FaultPlan } from "../testing/http-fake.ts";
 import { actionOf, modelOf, serviceOf } from "../testing/aws/front.ts";
@@ -48,6 +49,7 @@ async function allRequests(): Promise<readonly Seen[]> {
   await runPromise(infrastructureOf(provider).ensureIdentity!({ owner: testOwner, networks: [] }));
   world.fake.iam.addPoliciesToRoles();
   await infrastructureLifeCycle(provider, awsSpec("n4"));
+  await diskLifeCycle(provider, awsSpec("n5"));
   await world.close();
   return seen;
 }

@@ -14,6 +14,7 @@ export type Params = readonly (readonly [string, string])[];
 export interface CallTraits {
   /** True unless said: most calls bring about a state. */
   readonly idempotent?: boolean;
+  readonly isSentOnce?: boolean;
   /** The answer is not read. Some actions of IAM have no element for a result. */
   readonly ignoresResult?: boolean;
   readonly confidential?: readonly Redacted[];
@@ -40,6 +41,7 @@ export function formCaller(client: ApiClient, dialect: "ec2" | "query", version:
         headers: { accept: "text/xml" },
         body: { type: "application/x-www-form-urlencoded; charset=utf-8", bytes: encodeForm(action, version, params) },
         idempotent: traits.idempotent ?? true,
+        isSentOnce: traits.isSentOnce ?? false,
         ...(traits.confidential === undefined ? {} : { confidential: traits.confidential }),
         read: (response, reading) => {
           traits.observe?.(response);

@@ -17,6 +17,18 @@ interface Statement {
   readonly Condition?: { readonly StringEquals: Tags };
 }
 
+/** What a caller needs of EC2 for calls of load balancing. Source: "Elastic Load Balancing API permissions" in AWS's user guide. */
+export const dependentActions: Readonly<Record<string, readonly string[]>> = {
+  CreateLoadBalancer: ["AccountAttributes", "Addresses", "InternetGateways", "SecurityGroups", "Subnets", "Vpcs"].map(toDescribe),
+  CreateTargetGroup: ["InternetGateways", "Vpcs"].map(toDescribe),
+  RegisterTargets: ["Instances", "InternetGateways", "Subnets", "Vpcs"].map(toDescribe),
+  SetSubnets: ["Subnets"].map(toDescribe),
+};
+
+function toDescribe(kind: string): string {
+  return `ec2:Describe${kind}`;
+}
+
 export function authorize(fake: FakeEc2, region: string, call: AwsCall): void {
   if (call.service === "sts") return;
   const roleName = fake.sts.sessions
@@ -27,7 +39,8 @@ export function authorize(fake: FakeEc2, region: string, call: AwsCall): void {
   const statements = [...(policies?.values() ?? [])].flatMap(
     (text) => (JSON.parse(text) as { Statement: Statement[] }).Statement,
   );
-  for (const access of accessesOf(fake, region, call)) {
+  const dependent = (dependentActions[call.action] ?? []).map((action) => ({ action, resource: "*" }));
+  for (const access of [...accessesOf(fake, region, call), ...dependent]) {
     const isAllowed = policies === undefined || statements.some((statement) => allows(statement, access));
     if (isAllowed && !fits(fake.deniedActions, access.action)) continue;
     const code = call.service === "ec2" ? "UnauthorizedOperation" : "AccessDenied";
@@ -43,6 +56,16 @@ const allows = ({ Action, Resource, Condition }: Statement, { action, resource, 
 const prefixed = (prefix: string, tags: Tags = {}): Tags =>
   Object.fromEntries(Object.entries(tags).map(([key, value]) => [prefix + key, value]));
 
+/** Tags that ride in a create need a permission of their own. */
+const taggingActions: Tags = {
+  CreateInstanceProfile: "iam:TagInstanceProfile",
+  CreateLoadBalancer: "elasticloadbalancing:AddTags",
+  CreateRole: "iam:TagRole",
+  CreateSecurityGroup: "ec2:CreateTags",
+  ImportCertificate: "acm:AddTagsToCertificate",
+  RequestCertificate: "acm:AddTagsToCertificate",
+};
+
 function accessesOf(fake: FakeEc2, region: string, call: AwsCall): readonly Access[] {
   const { of } = call;
   const action = `${signingNames[call.service]}:${call.action}`;
@@ -54,6 +77,19 @@ function accessesOf(fake: FakeEc2, region: string, call: AwsCall): readonly Acce
     const resource = `${arn}targetgroup/${of.get("Name")}/*`;
     return [...on(resource), { action: "elasticloadbalancing:AddTags", resource }];
   }
+  if (call.action === "CreateVolume") {
+    const context = { ...prefixed("aws:RequestTag/", pairs(call.form, "TagSpecification.1.Tag.")), "ec2:CreateAction": call.action };
+    return [action, "ec2:CreateTags"].map((needed) => ({ action: needed, resource: `${arn}volume/*`, context }));
+  }
+  const volume = of.get("VolumeId") ?? of.get("ResourceId.1");
+  if (volume?.startsWith("vol-") === true) {
+    const holder = of.get("InstanceId");
+    const onHolder = holder === undefined ? [] : on(`${arn}instance/${holder}`, fake.instances.get(holder)?.tags);
+    return [...on(`${arn}volume/${volume}`, fake.volumes.all.get(volume)?.tags), ...onHolder];
+  }
+  if (call.action === "AddRoleToInstanceProfile")
+    return [...on("*"), { action: "iam:PassRole", resource: fake.iam.roleArn(of.get("RoleName") ?? "") }];
+  if (call.action in taggingActions) return [...on("*"), { action: taggingActions[call.action] ?? "", resource: "*" }];
   const instance = of.get("InstanceId.1") ?? of.get("ResourceId.1");
   if (instance !== undefined) return on(`${arn}instance/${instance}`, fake.instances.get(instance)?.tags);
   const group = of.get("GroupId");

@@ -11,6 +11,9 @@ interface FakeType {
   readonly architecture: "x86_64" | "arm64";
   /** Letters of its zones. */
   readonly zones: readonly string[];
+  /** With the root disk. 27 if absent. */
+  readonly attachmentsMax?: number;
+  readonly isXen?: boolean;
 }
 
 const types: Readonly<Record<string, FakeType>> = {
@@ -18,8 +21,10 @@ const types: Readonly<Record<string, FakeType>> = {
   "t4g.large": { cpus: 2, memoryMb: 8192, architecture: "arm64", zones: ["a", "b"] },
   "t3.medium": { cpus: 2, memoryMb: 4096, architecture: "x86_64", zones: ["a", "b"] },
   "t3.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a"] },
-  "m7i.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a"] },
+  "m7i.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a"], attachmentsMax: 32 },
+  "m4.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a"], attachmentsMax: 40, isXen: true },
 };
+export const typeOf = (name: string): FakeType | undefined => types[name];
 export const isType = (name: string): boolean => Object.hasOwn(types, name);
 export const isIn = (name: string, zone: string): boolean => types[name]?.zones.includes(zone.slice(-1)) === true;
 
@@ -186,7 +191,8 @@ function typeXml(name: string): Xml {
   if (type === undefined) throw new Refused(400, "InvalidInstanceType", `there is no instance type ${name}`);
   const processor = tag("processorInfo", tag("supportedArchitectures", tag("item", type.architecture)));
   const size = tag("vCpuInfo", leaf("defaultVCpus", type.cpus)) + tag("memoryInfo", leaf("sizeInMiB", type.memoryMb));
-  return leaf("instanceType", name) + processor + size;
+  const ebs = tag("ebsInfo", leaf("maximumEbsAttachments", type.attachmentsMax ?? 27));
+  return leaf("instanceType", name) + leaf("hypervisor", type.isXen === true ? "xen" : "nitro") + processor + size + ebs;
 }
 
 const subnetXml = (id: string, region: string): Xml =>

@@ -20,6 +20,7 @@ import { FakeBalancers } from "./fake-balancers.ts";
 import { FakeIam } from "./fake-iam.ts";
 import { changeState, filteredValue, orderedDisk, privateIpOf, reservationXml, type FakeInstance } from "./fake-instance.ts";
 import { defaultGroup, FakeSecurityGroups } from "./fake-security-groups.ts";
+import { FakeVolumes } from "./fake-volumes.ts";
 
 export interface FakeEc2Options {
   readonly now: () => number;
@@ -67,6 +68,7 @@ export class FakeEc2 implements VendorFake {
   /** Patterns of the actions that no caller may perform, such as "iam:*". */
   readonly deniedActions: string[] = [];
   readonly securityGroups: FakeSecurityGroups;
+  readonly volumes: FakeVolumes;
   readonly balancers: FakeBalancers;
   readonly iam: FakeIam;
   readonly elb: FakeElb;
@@ -90,6 +92,7 @@ export class FakeEc2 implements VendorFake {
     this.securityGroups = new FakeSecurityGroups({ now, lagMs, membersOf });
     const zoneOf = (id: string) => (this.isRunning(id) ? this.instances.get(id)?.zone : undefined);
     this.balancers = new FakeBalancers({ elb: this.elb, arn, region, zoneOf, reserveAddress: () => machines.reserveAddress?.() });
+    this.volumes = new FakeVolumes({ now, pageMax, devices: machines.devices, instances: this.instances });
     this.iam = new FakeIam(now, 5 * lagMs);
     this.secrets = new FakeSecrets({ now, arn, pageMax });
     this.acm = new FakeAcm({ now, arn, pageMax, usersOf: (certificate) => this.elb.listeners.balancersUsing(certificate) });
@@ -130,7 +133,7 @@ export class FakeEc2 implements VendorFake {
   /** Everything that was made through the API and still exists. Root disks and public addresses end with their instances. */
   leftovers(): string[] {
     const instances = this.living().map(({ id }) => `instance ${id}`);
-    return [...instances, ...this.balancers.leftovers(), ...this.securityGroups.leftovers(), ...this.iam.leftovers()];
+    return [...instances, ...this.volumes.leftovers(), ...this.balancers.leftovers(), ...this.securityGroups.leftovers(), ...this.iam.leftovers()];
   }
 
   /** The metadata service as this instance sees it. */
@@ -167,6 +170,7 @@ export class FakeEc2 implements VendorFake {
     authorize(this, this.#options.region, call);
     switch (service) {
       case "ec2":
+        if (action.includes("Volume")) return this.volumes.answer(action, of, form);
         return action.includes("SecurityGroup") ? this.securityGroups.answer(action, of, form) : this.#ec2(action, of, form);
       case "iam":
         return this.iam.answer(action, of, form);
@@ -198,6 +202,7 @@ export class FakeEc2 implements VendorFake {
       case "TerminateInstances":
         return change("instancesSet", (instance) => {
           if (instance.state === "terminated" || instance.state === "shutting-down") return;
+          this.volumes.releaseAllOf(instance.id);
           machines.destroy(instance.id);
           instance.state = "shutting-down";
           instance.next = soon(terminateMs, "terminated", "Client.UserInitiatedShutdown");
@@ -230,7 +235,7 @@ export class FakeEc2 implements VendorFake {
         }
         return leaf("return", "true");
       case "CreateTags":
-        ids.forEach((id) => Object.assign(this.#instance(id).tags, pairs(own, "Tag.")));
+        for (const id of ids) Object.assign((id.startsWith("vol-") ? this.volumes.get(id) : this.#instance(id)).tags, pairs(own, "Tag."));
         return leaf("return", "true");
       case "DeleteTags": {
         const gone = own.filter(([key]) => /^Tag\.\d+\.Key$/.test(key)).map(([, value]) => value);
@@ -363,6 +368,7 @@ export class FakeEc2 implements VendorFake {
   /** Lets happen what is due. */
   #pass(): void {
     const now = this.#options.now();
+    this.volumes.pass();
     for (const instance of this.instances.values()) {
       for (let [next] = instance.next; next !== undefined && next.at <= now; [next] = instance.next) {
         instance.next.shift();

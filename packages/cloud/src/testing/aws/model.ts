@@ -45,11 +45,14 @@ export const balancerOperations: readonly string[] = [
 /** What the provider calls, by service: the name of its slice. */
 export const awsOperations = {
   ec2: [
+    "AttachVolume",
     "AuthorizeSecurityGroupIngress",
     "CreateSecurityGroup",
     "CreateTags",
+    "CreateVolume",
     "DeleteSecurityGroup",
     "DeleteTags",
+    "DeleteVolume",
     "DescribeAccountAttributes",
     "DescribeImages",
     "DescribeInstanceTypeOfferings",
@@ -58,6 +61,10 @@ export const awsOperations = {
     "DescribeRouteTables",
     "DescribeSecurityGroups",
     "DescribeSubnets",
+    "DescribeVolumes",
+    "DescribeVolumesModifications",
+    "DetachVolume",
+    "ModifyVolume",
     "RebootInstances",
     "RevokeSecurityGroupIngress",
     "RunInstances",
@@ -363,5 +370,8 @@ if (process.argv[1] === import.meta.filename) {
   const slice = sliceOf(JSON.parse(readFileSync(file, "utf8")) as AwsModel, operations);
   // Newer than the last of these models: the API reference of StopInstances has it since 2025.
   Object.assign(slice.operations["StopInstances"]?.input?.members ?? {}, { SkipOsShutdown: { type: "boolean" } });
+  // Likewise `MaximumEbsAttachments` of DescribeInstanceTypes, as @aws-sdk/client-ec2 3.1184 has it.
+  const ebsInfo = slice.operations["DescribeInstanceTypes"]?.output?.members?.["InstanceTypes"]?.member?.members?.["EbsInfo"];
+  Object.assign(ebsInfo?.members ?? {}, { MaximumEbsAttachments: { locationName: "maximumEbsAttachments", type: "integer" } });
   process.stdout.write(`${JSON.stringify(slice, null, 1)}\n`);
 }
