@@ -30,7 +30,9 @@ describe("EBS volumes", () => {
     const { disks, volumes, one, spec } = await makeStory();
     const { ref } = await runPromise(disks.ensure(spec));
     expect(volumes.get(ref)).toMatchObject({ type: "gp3", isEncrypted: true });
-    expect(await runPromise(disks.attach(ref, one.id))).toEqual(["/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_vol00000000000002000"]);
+    expect(await runPromise(disks.attach(ref, one.id))).toEqual([
+      "/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_vol00000000000002000",
+    ]);
   });
 
   it("are found by the requested device on a Xen instance", async () => {
@@ -78,7 +80,8 @@ describe("EBS volumes", () => {
     const { ref } = await runPromise(disks.ensure(spec));
     const forces: (string | null)[] = [];
     const heard = client((request) => {
-      if (actionOf(request) === "DetachVolume") forces.push(new URLSearchParams(Buffer.from(request.body ?? "").toString()).get("Force"));
+      if (actionOf(request) === "DetachVolume")
+        forces.push(new URLSearchParams(Buffer.from(request.body ?? "").toString()).get("Force"));
       return undefined;
     }).disks!;
     await runPromise(disks.attach(ref, one.id));
@@ -94,10 +97,16 @@ describe("EBS volumes", () => {
     const { ref } = await runPromise(disks.ensure(spec));
     for (const sizeGiB of [20, 30, 40, 50]) {
       await runPromise(disks.grow(ref, sizeGiB));
-      expect(await runPromise(flip(disks.grow(ref, 60)))).toMatchObject({ _tag: "Throttled", code: "IncorrectModificationState" });
+      expect(await runPromise(flip(disks.grow(ref, 60)))).toMatchObject({
+        _tag: "Throttled",
+        code: "IncorrectModificationState",
+      });
       clock.advance(3_600_000);
     }
-    expect(await runPromise(flip(disks.grow(ref, 60)))).toMatchObject({ _tag: "Throttled", code: "VolumeModificationRateExceeded" });
+    expect(await runPromise(flip(disks.grow(ref, 60)))).toMatchObject({
+      _tag: "Throttled",
+      code: "VolumeModificationRateExceeded",
+    });
     expect(fake.calls.filter((call) => call === "ModifyVolume")).toHaveLength(9);
   });
 
@@ -116,12 +125,15 @@ describe("EBS volumes", () => {
     expect(facts).toEqual({ cpus: 2, memoryMiB, disksMax, diskKind: "gp3" });
   });
 
-  it.each(["ec2:CreateVolume", "ec2:DescribeVolumes"])("preflight warns of credentials without %s, and makes nothing", async (action) => {
-    const { fake, provider } = makeAwsWorld();
-    const check = async () => (await runPromise(provider.preflight)).find((one) => one.check.includes("disks"));
-    expect(await check()).toMatchObject({ verdict: "ok" });
-    fake.deniedActions.push(action);
-    expect(await check()).toMatchObject({ verdict: "warning", detail: expect.stringContaining(action) as string });
-    expect(fake.leftovers()).toEqual([]);
-  });
+  it.each(["ec2:CreateVolume", "ec2:DescribeVolumes"])(
+    "preflight warns of credentials without %s, and makes nothing",
+    async (action) => {
+      const { fake, provider } = makeAwsWorld();
+      const check = async () => (await runPromise(provider.preflight)).find((one) => one.check.includes("disks"));
+      expect(await check()).toMatchObject({ verdict: "ok" });
+      fake.deniedActions.push(action);
+      expect(await check()).toMatchObject({ verdict: "warning", detail: expect.stringContaining(action) as string });
+      expect(fake.leftovers()).toEqual([]);
+    },
+  );
 });

@@ -26,7 +26,8 @@ const detachMs = 60_000;
 const attemptsMax = 500;
 
 /** `/dev/xvdaa` to `/dev/xvdbz`, which no image uses, and which Xen instances can tell apart too. */
-const deviceNames = [..."ab"].flatMap((first) => [..."abcdefghijklmnopqrstuvwxyz"].map((second) => `/dev/xvd${first}${second}`));
+const letters = "abcdefghijklmnopqrstuvwxyz".split("");
+const deviceNames = ["a", "b"].flatMap((first) => letters.map((second) => `/dev/xvd${first}${second}`));
 const xenAttachmentsMax = 39;
 
 export function makeDisks(parts: DiskParts): Disks {
@@ -70,7 +71,12 @@ export async function describeSize(parts: DiskParts, size: string, signal: Abort
 }
 
 /** Attaching, growing and deleting have dry runs too, but only for a volume that exists. */
-export async function checkDiskPermissions({ call }: DiskParts, zone: string, labels: Labels, signal: AbortSignal): Promise<PreflightCheck> {
+export async function checkDiskPermissions(
+  { call }: DiskParts,
+  zone: string,
+  labels: Labels,
+  signal: AbortSignal,
+): Promise<PreflightCheck> {
   const check = "the credentials may create disks";
   const params: Params = [...createParams({ name: "preflight", zone, sizeGiB: 1, labels }, 1), ["DryRun", "true"]];
   try {
@@ -142,7 +148,12 @@ async function findOrOrder(parts: DiskParts, spec: DiskSpec, signal: AbortSignal
 }
 
 /** Undefined if the attempt's token is used up. */
-async function order({ call }: DiskParts, volume: VolumeOrder, attempt: number, signal: AbortSignal): Promise<string | undefined> {
+async function order(
+  { call }: DiskParts,
+  volume: VolumeOrder,
+  attempt: number,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const asked = call("CreateVolume", volume.name, createParams(volume, attempt), signal);
   const answer = await asked.catch(refusedAsNull("IdempotentParameterMismatch"));
   return answer === null || answer.childText("status").startsWith("delet") ? undefined : neededText(answer, "volumeId");
@@ -159,7 +170,11 @@ async function attach(parts: DiskParts, volume: Volume, machine: InstanceId, tur
   const isLeaving = state === "detaching" || state === "busy";
   if (isLeaving) await detach(parts, ref, machine, signal);
   if (isLeaving || state === undefined) {
-    const params = Object.entries({ VolumeId: ref, InstanceId: machine, Device: await chooseDevice(parts, machine, turn, signal) });
+    const params = Object.entries({
+      VolumeId: ref,
+      InstanceId: machine,
+      Device: await chooseDevice(parts, machine, turn, signal),
+    });
     // A repeat after a lost answer finds the volume in use. The reads below tell by whom.
     await parts.call("AttachVolume", ref, params, signal).catch(refusedAsNull("VolumeInUse"));
   }
@@ -183,7 +198,11 @@ async function chooseDevice({ call }: DiskParts, machine: InstanceId, turn: numb
   const rotated = [...deviceNames.slice(first), ...deviceNames.slice(0, first)];
   const free = rotated.find((name) => attached.every(({ attachment }) => attachment?.device !== name));
   if (free !== undefined) return free;
-  throw fault({ _tag: "Quota", op: `attach a volume to ${machine}`, message: `${machine} has ${deviceNames.length} volumes already` });
+  throw fault({
+    _tag: "Quota",
+    op: `attach a volume to ${machine}`,
+    message: `${machine} has ${deviceNames.length} volumes already`,
+  });
 }
 
 /** An ordinary detach can stay `busy` without end, so a forced one follows. */
@@ -202,9 +221,17 @@ async function detach(parts: DiskParts, ref: string, machine: InstanceId, signal
 }
 
 /** False after a failure that the next reading may explain, or that may pass. */
-async function askToDetach({ call }: DiskParts, ref: string, machine: InstanceId, force: string, signal: AbortSignal): Promise<boolean> {
+async function askToDetach(
+  { call }: DiskParts,
+  ref: string,
+  machine: InstanceId,
+  force: string,
+  signal: AbortSignal,
+): Promise<boolean> {
   try {
-    await call("DetachVolume", ref, Object.entries({ VolumeId: ref, InstanceId: machine, Force: force }), signal, { isSentOnce: true });
+    await call("DetachVolume", ref, Object.entries({ VolumeId: ref, InstanceId: machine, Force: force }), signal, {
+      isSentOnce: true,
+    });
     return true;
   } catch (failure) {
     if (failedAs(failure, "NotFound") || (failure instanceof CloudFailure && isRepeatable(failure.error, true))) return false;

@@ -32,6 +32,7 @@ infrastructureConformance("AWS", () => {
         identity: [fake.iam.roles, fake.iam.profiles],
         "load-balancer": [fake.balancers.all, fake.elb.groups],
         network: [],
+        "placement-group": [],
       };
       for (const collection of objects[kind]) for (const object of collection.values()) object.tags = {};
     },

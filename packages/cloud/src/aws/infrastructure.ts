@@ -17,6 +17,8 @@ const kinds = {
   "load-balancer": { list: listBalancers, remove: deleteBalancer },
 };
 
+const isMadeHere = (kind: ResourceKind): kind is keyof typeof kinds => kind in kinds;
+
 export function makeInfrastructure(parts: InfrastructureParts, guard: Guard): Infrastructure {
   const withLabels = <Result>(labels: Labels, run: (signal: AbortSignal) => Promise<Result>) =>
     guard(
@@ -32,10 +34,10 @@ export function makeInfrastructure(parts: InfrastructureParts, guard: Guard): In
     ensureLoadBalancer: (request, ports, essential = []) =>
       withLabels(request.owner, (signal) => ensureBalancer(parts, request, ports, essential, signal)),
     list: (kind, selector) =>
-      withLabels(selector, async (signal) => (kind === "network" ? [] : kinds[kind].list(parts, selector, signal))),
+      withLabels(selector, async (signal) => (isMadeHere(kind) ? kinds[kind].list(parts, selector, signal) : [])),
     delete: (resource) =>
       withLabels(resource.labels, async (signal) => {
-        const wasThere = resource.kind !== "network" && (await kinds[resource.kind].remove(parts, resource, signal));
+        const wasThere = isMadeHere(resource.kind) && (await kinds[resource.kind].remove(parts, resource, signal));
         return wasThere ? "deleted" : "absent";
       }),
   };
@@ -52,7 +54,7 @@ export async function infrastructureChecks(
   for (const kind of makes) {
     try {
       if (kind === "firewall") await dryRunGroup(parts, request, signal);
-      else if (kind !== "network") await kinds[kind].list(parts, request.owner, signal);
+      else if (isMadeHere(kind)) await kinds[kind].list(parts, request.owner, signal);
     } catch (failure) {
       if (!(failure instanceof CloudFailure)) throw failure;
       if (failure.error.code === "DryRunOperation") continue;

@@ -31,12 +31,9 @@ export const leaderPolicy = (scope: PolicyScope): string =>
 function machineStatements({ owner, region, roleArn }: PolicyScope) {
   const arns = (...kinds: readonly string[]) => kinds.map((kind) => `arn:${partitionOf(region).name}:ec2:${region}:*:${kind}/*`);
   const isOwn = hasClusterTag("ResourceTag", owner);
+  const described = ["Images", "InstanceTypes", "Instances", "SecurityGroups", "Subnets", "Volumes", "VolumesModifications"];
   return [
-    allow(
-      "ec2",
-      ["DescribeImages", "DescribeInstanceTypes", "DescribeInstances", "DescribeSecurityGroups", "DescribeSubnets"],
-      ["*"],
-    ),
+    allow("ec2", described.map((kind) => `Describe${kind}`), ["*"]),
     allow("ec2", ["RunInstances"], arns("instance", "volume"), hasClusterTag("RequestTag", owner)),
     allow(
       "ec2",
@@ -50,6 +47,10 @@ function machineStatements({ owner, region, roleArn }: PolicyScope) {
       arns("instance"),
       isOwn,
     ),
+    allow("ec2", ["CreateVolume"], arns("volume"), hasClusterTag("RequestTag", owner)),
+    allow("ec2", ["CreateTags"], arns("volume"), { "ec2:CreateAction": "CreateVolume" }),
+    allow("ec2", ["AttachVolume", "DetachVolume"], arns("instance", "volume"), isOwn),
+    allow("ec2", ["CreateTags", "DeleteVolume", "ModifyVolume"], arns("volume"), isOwn),
     allow("ec2", ["AuthorizeSecurityGroupIngress", "RevokeSecurityGroupIngress"], arns("security-group"), isOwn),
     allow("iam", ["PassRole"], [roleArn], { "iam:PassedToService": ec2Principal(region) }),
     // EC2 creates this role of its own with an account's first spot instance, in the caller's name.
@@ -69,6 +70,8 @@ function balancerStatements({ owner, region, targetGroup }: PolicyScope) {
       described.map((kind) => `Describe${kind}`),
       ["*"],
     ),
+    // Load balancing reads these in the caller's name, for CreateTargetGroup and RegisterTargets.
+    allow("ec2", ["DescribeInternetGateways", "DescribeVpcs"], ["*"]),
     allow(service, ["CreateListener", "ModifyLoadBalancerAttributes", "SetSubnets"], [arn(`loadbalancer/net/${name}`)]),
     allow(service, ["DeleteListener"], [arn(`listener/net/${name}`)]),
     allow(service, ["AddTags", "CreateTargetGroup", "DeleteTargetGroup"], [arn(`targetgroup/${name}-*`)]),

@@ -30,7 +30,10 @@ const pagesMax = 200;
 
 /** The volumes that fit all filters, without those that are being deleted. An unknown id gives none, and no error. */
 export async function listVolumes(call: FormCaller, filters: Labels, signal: AbortSignal): Promise<readonly Volume[]> {
-  const params: Params = [...filterParams(Object.entries(filters).map(([name, value]) => [name, [value]])), ["MaxResults", "500"]];
+  const params: Params = [
+    ...filterParams(Object.entries(filters).map(([name, value]) => [name, [value]])),
+    ["MaxResults", "500"],
+  ];
   const found: Volume[] = [];
   let token = "";
   for (let pages = 0; pages < pagesMax; pages += 1) {

@@ -33,6 +33,7 @@ for (const isNew of [true, false]) {
       leftovers: () => fake.leftovers(),
       traffic: () => fake.traffic(),
       disown: ({ kind }) => {
+        if (kind === "placement-group") return;
         const types = [objectTypes[kind].type, objectTypes.address.type];
         for (const object of fake.objects.all.values()) if (types.some((type) => object.id.includes(type))) object.tags = {};
       },

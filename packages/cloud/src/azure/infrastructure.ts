@@ -178,6 +178,7 @@ async function list(
   const op = `list ${kind}`;
   const wrong = labelFault(selector);
   if (wrong !== null) throw fault({ _tag: "Invalid", op, message: wrong });
+  if (kind === "placement-group") return [];
   // The address stands for its balancer, because it is made first and deleted last.
   const { type, version } = objectTypes[kind === "load-balancer" ? "address" : kind];
   const path = `${groupId(parts.options)}/providers/${type}`;
@@ -191,6 +192,7 @@ async function list(
 }
 
 async function remove(parts: ObjectParts, { kind, labels }: CloudResource, signal: AbortSignal): Promise<"deleted" | "absent"> {
+  if (kind === "placement-group") return "absent";
   const objectKinds: readonly ObjectKind[] = kind === "load-balancer" ? [kind, "address"] : [kind];
   let outcome: "deleted" | "absent" = "absent";
   for (const objectKind of objectKinds) {

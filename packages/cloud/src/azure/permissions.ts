@@ -30,6 +30,7 @@ export const leaderActions: readonly string[] = [
 export const makingActions: Readonly<Record<ResourceKind, readonly string[]>> = {
   network: actionsOn("Network/virtualNetworks", "write", "delete"),
   firewall: actionsOn("Network/networkSecurityGroups", "write", "delete"),
+  "placement-group": [],
   "load-balancer": actionsOn("Network/loadBalancers", "read", "write", "delete"),
   identity: ["ManagedIdentity/userAssignedIdentities", "Authorization/roleDefinitions", "Authorization/roleAssignments"].flatMap(
     (type) => actionsOn(type, "write", "delete"),

@@ -1,5 +1,5 @@
 /**
- * What a cluster needs at a vendor beside its machines: a network, a firewall, an identity and a load balancer.
+ * What a cluster needs at a vendor beside its machines: a network, a firewall, an identity, a placement group and a load balancer.
  *
  * Each `ensure` finds the resource by its derived name and its labels, makes what is missing, and corrects what differs. So any process
  * can repeat it, also after a crash halfway. A resource of that name without the owner's labels is a Conflict, and is never changed.
@@ -12,7 +12,7 @@ import type { CloudError, Labels } from "./provider.ts";
 import type { OpenPort } from "@aether/core/internal/delivery/firewall/open-port";
 
 /** In the order of deletion: each kind may use those after it. */
-export const resourceKinds = ["load-balancer", "firewall", "identity", "network"] as const;
+export const resourceKinds = ["load-balancer", "firewall", "identity", "placement-group", "network"] as const;
 export type ResourceKind = (typeof resourceKinds)[number];
 
 /** One resource may be several objects at the vendor, such as a load balancer with its listeners and target groups. */
@@ -20,7 +20,7 @@ export interface CloudResource {
   readonly kind: ResourceKind;
   /** The vendor's name of it, for people. */
   readonly name: string;
-  /** What a MachineSpec takes in `networks`, `firewalls` or `identity`, and what LoadBalancers takes as a name. */
+  /** What a MachineSpec takes in `networks`, `firewalls`, `identity` or `placementGroup`, and what LoadBalancers takes as a name. */
   readonly ref: string;
   readonly labels: Labels;
   /** A load balancer's public IP address, or its DNS name where the vendor gives no fixed address. */
@@ -43,6 +43,8 @@ export interface Infrastructure {
   readonly ensureFirewall: (request: ResourceRequest, ports: readonly OpenPort[]) => Effect<CloudResource, CloudError>;
   /** An identity for the members' machines that may do what the leader does. Absent where machines have none. */
   readonly ensureIdentity?: (request: ResourceRequest) => Effect<CloudResource, CloudError>;
+  /** Keeps the members' machines on different hosts. Absent where zones do that. */
+  readonly ensurePlacementGroup?: (request: ResourceRequest) => Effect<CloudResource, CloudError>;
   /** Passes exactly these TCP ports to the same ports of its healthy targets. Its address stays when the ports change. */
   readonly ensureLoadBalancer: (
     request: ResourceRequest,

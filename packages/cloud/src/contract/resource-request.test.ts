@@ -13,19 +13,20 @@ function createdFor(provider: CloudName, from = "", to = ""): string {
 }
 
 it("a file with only the required keys gets all that a cluster needs, and nothing that is billed", () => {
-  expect(createdFor("hetzner")).toBe("network firewall");
+  expect(createdFor("hetzner")).toBe("network firewall placement-group");
   expect(createdFor("aws")).toBe("firewall identity");
   expect(createdFor("gcp")).toBe("firewall identity");
   expect(createdFor("azure")).toBe("network firewall identity");
 });
 
 it("what the file names is not created", () => {
-  expect(createdFor("hetzner", "# firewalls =", "firewalls =")).toBe("network");
+  expect(createdFor("hetzner", "# firewalls =", "firewalls =")).toBe("network placement-group");
+  expect(createdFor("hetzner", "# placement_group =", "placement_group =")).toBe("network firewall");
   expect(createdFor("aws", "# instance_profile =", "instance_profile =")).toBe("firewall");
   expect(createdFor("azure", "# vnet =", "vnet =")).toBe("firewall identity");
 });
 
 it("nor what it declines", () => {
   expect(createdFor("aws", "# create_identity = true", "create_identity = false")).toBe("firewall");
-  expect(createdFor("hetzner", "# create_network = true", "create_network = false")).toBe("firewall");
+  expect(createdFor("hetzner", "# create_network = true", "create_network = false")).toBe("firewall placement-group");
 });

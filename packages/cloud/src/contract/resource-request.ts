@@ -11,6 +11,7 @@ export function resourcesToCreate(settings: CloudSettings): readonly ResourceKin
   if (lacksNetwork(settings)) kinds.push("network");
   if (machine?.firewalls.length === 0 && settings.createFirewall !== false) kinds.push("firewall");
   if (settings.createIdentity === true && !hasLeaderCredentials(settings)) kinds.push("identity");
+  if (settings.provider === "hetzner" && machine?.placementGroup === undefined) kinds.push("placement-group");
   if (settings.createLoadBalancer === true) kinds.push("load-balancer");
   return kinds;
 }

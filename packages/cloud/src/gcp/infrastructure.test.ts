@@ -33,6 +33,7 @@ infrastructureConformance("Google Cloud", () => {
         identity: [...fake.iam.roles.values(), ...fake.iam.accounts.values()],
         "load-balancer": balancerParts,
         network: [],
+        "placement-group": [],
       };
       for (const object of objects[kind]) object.description = "made by hand";
     },

@@ -1,6 +1,6 @@
 /** What Aether makes at Google Cloud beside machines. It makes no network, because a project has a default one. */
 import { asEffect } from "../contract/failure.ts";
-import type { CloudResource, Infrastructure, ResourceRequest } from "../contract/infrastructure.ts";
+import type { CloudResource, Infrastructure, ResourceKind, ResourceRequest } from "../contract/infrastructure.ts";
 import { applyLabels, labelFault } from "../contract/labels.ts";
 import type { Labels } from "../contract/provider.ts";
 import { fault } from "./failure.ts";
@@ -22,6 +22,8 @@ const kinds = {
   "load-balancer": { list: listBalancers, remove: deleteBalancer },
 };
 
+const isMadeHere = (kind: ResourceKind): kind is keyof typeof kinds => kind in kinds;
+
 /** The parts come late, because finding the project may take a call. */
 export function makeInfrastructure(findParts: (signal: AbortSignal) => Promise<Parts>): Infrastructure {
   const withLabels = <Result>(labels: Labels, run: (parts: Parts, placed: Labels, signal: AbortSignal) => Promise<Result>) =>
@@ -42,12 +44,11 @@ export function makeInfrastructure(findParts: (signal: AbortSignal) => Promise<P
       ensure(request, (parts, placed, signal) => ensureBalancer(parts, placed, ports, essential, signal)),
     list: (kind, selector) =>
       withLabels(selector, async (parts, labels, signal) =>
-        kind === "network" ? [] : (await kinds[kind].list(parts, labels, signal)).map(withoutPlace),
+        isMadeHere(kind) ? (await kinds[kind].list(parts, labels, signal)).map(withoutPlace) : [],
       ),
     delete: (resource) =>
       withLabels(resource.labels, async (parts, labels, signal) => {
-        const wasThere =
-          resource.kind !== "network" && (await kinds[resource.kind].remove(parts, { ...resource, labels }, signal));
+        const wasThere = isMadeHere(resource.kind) && (await kinds[resource.kind].remove(parts, { ...resource, labels }, signal));
         return wasThere ? "deleted" : "absent";
       }),
   };

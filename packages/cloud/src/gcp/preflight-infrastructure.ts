@@ -18,6 +18,7 @@ const permissions: Readonly<Record<ResourceKind, readonly string[]>> = {
     (kind) => `compute.${kind}.create`,
   ),
   network: [],
+  "placement-group": [],
 };
 
 const hint = "docs/guides/providers/gcp.md has the permissions, and shows how to use one of your own";

@@ -52,7 +52,7 @@ const FirewallShape = Schema.Struct({
 });
 export type Firewall = typeof FirewallShape.Type;
 
-const GroupShape = Schema.Struct({ servers: optional(Schema.Array(Id)) });
+const GroupShape = Schema.Struct({ name: Text, servers: optional(Schema.Array(Id)) });
 export type PlacementGroup = typeof GroupShape.Type;
 
 const readLocations = jsonReader(Schema.Struct({ locations: Schema.Array(LocationShape) }));

@@ -22,7 +22,7 @@ export interface Labelled {
 
 /** A change answers with one action, several, or none. */
 const readActions = jsonReader(
-  Schema.Struct({ action: Schema.optional(ActionShape), actions: Schema.optional(Schema.Array(ActionShape)) }),
+  Schema.Struct({ action: Schema.optional(Schema.NullOr(ActionShape)), actions: Schema.optional(Schema.Array(ActionShape)) }),
 );
 
 export class Collection<A extends Labelled> {
@@ -72,7 +72,11 @@ export class Collection<A extends Labelled> {
   /** Runs one of Hetzner's actions on the object, to its end. */
   act({ id, name }: Labelled, verb: string, body: object, signal: AbortSignal, { isSentOnce = false } = {}): Promise<void> {
     const path = `${this.#path}/${id}/actions/${verb}`;
-    return this.#post({ op: `${verb} of ${this.#noun} ${name}`, path, idempotent: verb === "set_rules", isSentOnce }, body, signal);
+    return this.#post(
+      { op: `${verb} of ${this.#noun} ${name}`, path, idempotent: verb === "set_rules", isSentOnce },
+      body,
+      signal,
+    );
   }
 
   /** The client repeats the call while Hetzner answers that the object is in use. */
@@ -81,17 +85,21 @@ export class Collection<A extends Labelled> {
     // The deletion of a load balancer is an action. The others answer without a body.
     const read: typeof readActions = (response, reading) => (response.status === 204 ? {} : readActions(response, reading));
     const answer = await this.#parts.api.client.call({ ...call, idempotent: true, read }, signal).catch(absentAsNull);
-    if (answer?.action !== undefined) await this.#parts.actions.done(call.op, answer.action, signal);
+    if (answer?.action != null) await this.#parts.actions.done(call.op, answer.action, signal);
   }
 
   #search(query: Query, signal: AbortSignal): Promise<readonly A[]> {
     return allPages(this.#parts.api.client, this.#path, `list ${this.#noun}s`, query, this.#readPage, perPage, signal);
   }
 
-  async #post(call: Pick<ApiCall<A>, "op" | "path" | "idempotent" | "isSentOnce">, body: object, signal: AbortSignal): Promise<void> {
+  async #post(
+    call: Pick<ApiCall<A>, "op" | "path" | "idempotent" | "isSentOnce">,
+    body: object,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { api, actions } = this.#parts;
     const answer = await api.client.call({ ...call, method: "POST", body: jsonBody(body), read: readActions }, signal);
-    const started = answer.action === undefined ? (answer.actions ?? []) : [answer.action];
+    const started = answer.action == null ? (answer.actions ?? []) : [answer.action];
     await Promise.all(started.map((action) => actions.done(call.op, action, signal)));
   }
 }

@@ -55,7 +55,11 @@ export const makeDisks = (parts: ComputeParts): Disks =>
       await awaitRunningActions(parts, disk, signal);
       await detach(parts, disk, machine, signal);
     },
-    grow: (disk, size, signal) => volumesOf(parts).act(disk, "resize", { size }, signal),
+    grow: async (disk, size, signal) => {
+      // Hetzner refuses the size that a volume has, which a resize that is still running may give it.
+      await awaitRunningActions(parts, disk, signal);
+      if ((await read(parts, disk.ref, signal)).size < size) await volumesOf(parts).act(disk, "resize", { size }, signal);
+    },
     relabel: (disk, labels, signal) => {
       const call = { op: `label volume ${disk.name}`, method: "PUT", path: `/volumes/${disk.id}`, idempotent: true } as const;
       return parts.api.client.call({ ...call, body: jsonBody({ labels: { ...disk.labels, ...labels } }), read: ignoreBody }, signal);

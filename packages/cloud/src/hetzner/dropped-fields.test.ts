@@ -19,7 +19,7 @@ droppedFields("Hetzner", {
     / actions?\.status$/,
     / servers?\.(status|created|private_net|public_net(\.ipv4(\.ip)?)?)$/,
     / load_balancers\.(targets(\.server\.id)?|private_net|services(\.listen_port)?|public_net(\.ipv4(\.ip)?)?)$/,
-    / networks\.servers$/,
+    / (networks|placement_groups)\.servers$/,
     // What preflight refuses on.
     /\.(architecture|network_zone|subnets|locations(\.name)?)$/,
   ],

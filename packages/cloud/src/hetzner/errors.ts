@@ -18,6 +18,7 @@ const meanings: Readonly<Record<string, Meaning>> = {
   uniqueness_error: { _tag: "Conflict", kind: "exists" },
   volume_already_attached: { _tag: "Conflict", kind: "exists" },
   limit_exceeded_error: { _tag: "Quota" },
+  placement_group_member_limit_reached: { _tag: "Quota" },
   resource_limit_exceeded: { _tag: "Quota" },
   resource_unavailable: { _tag: "Capacity" },
   no_space_left_in_location: { _tag: "Capacity" },

@@ -19,7 +19,8 @@ infrastructureConformance("Hetzner", () => {
     leftovers: () => fake.leftovers(),
     traffic: () => fake.traffic(),
     disown: ({ ref }) => {
-      for (const one of [...fake.project.networks, ...fake.project.firewalls]) if (String(one.id) === ref) one.labels = {};
+      for (const one of [...fake.project.networks, ...fake.project.firewalls, ...fake.project.groups])
+        if (String(one.id) === ref) one.labels = {};
       for (const balancer of fake.balancers.values()) if (balancer.name === ref) balancer.labels = {};
     },
     close: () => world.close(),
@@ -31,6 +32,22 @@ describe("Hetzner's infrastructure", () => {
     const world = makeHetznerWorld();
     await ensureAll(world.client(noFaults, { range: "10.0.0.0/12" }));
     expect(world.fake.project.networks.at(-1)).toMatchObject({ range: "172.16.0.0/16", zones: ["eu-central"] });
+  });
+
+  it("has a placement group that takes ten servers, and is kept while one is in it", async () => {
+    const { provider, fake, client } = makeHetznerWorld();
+    const infrastructure = infrastructureOf(provider);
+    const group = await runPromise(infrastructure.ensurePlacementGroup!({ owner: testOwner, networks: [] }));
+    const order = (node: string) =>
+      provider.compute.ensure(hetznerSpec(node, { machine: { ...networked, placementGroup: group.ref } }));
+    for (let count = 1; count <= 10; count += 1) await runPromise(order(`n${count}`));
+    const forAgents = client(noFaults, { machine: { ...networked, placementGroup: group.ref }, count: 20 });
+    expect(await runPromise(forAgents.preflight)).toContainEqual(
+      expect.objectContaining({ check: "the placement group", ok: true }),
+    );
+    expect(await runPromise(flip(order("n11")))).toMatchObject({ _tag: "Quota" });
+    expect(await runPromise(flip(infrastructure.delete(group)))).toMatchObject({ _tag: "Conflict", kind: "busy" });
+    expect(fake.leftovers()).toContain(`placement group ${group.name}`);
   });
 
   it("has no network across network zones", async () => {

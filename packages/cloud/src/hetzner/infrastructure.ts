@@ -1,6 +1,6 @@
 /**
- * The network, firewall and load balancer that Aether makes at Hetzner. A firewall's rule cannot name a group of servers, but firewalls do not
- * filter private networks. So the network is what lets the servers, and the load balancer, reach each other.
+ * The network, firewall, placement group and load balancer that Aether makes at Hetzner. A firewall's rule cannot name a group of servers, but
+ * firewalls do not filter private networks. So the network is what lets the servers, and the load balancer, reach each other.
  */
 import * as Schema from "effect/Schema";
 import { asEffect } from "../contract/failure.ts";
@@ -28,6 +28,7 @@ export interface InfrastructureParts extends ComputeParts {
 const Text = Schema.optional(Schema.NullOr(Schema.String));
 const Ids = Schema.Array(Schema.Int);
 const NetworkShape = Schema.Struct({ ...labelledFields, servers: Ids, load_balancers: Schema.optional(Ids) });
+const GroupShape = Schema.Struct({ ...labelledFields, servers: Ids });
 const RuleShape = Schema.Struct({
   direction: Text,
   protocol: Text,
@@ -43,6 +44,10 @@ const BalancerShape = Schema.Struct({
 
 const networkPage = pageReader(jsonReader(Schema.Struct({ networks: Schema.Array(NetworkShape) })), (body) => body.networks);
 const firewallPage = pageReader(jsonReader(Schema.Struct({ firewalls: Schema.Array(FirewallShape) })), (body) => body.firewalls);
+const groupPage = pageReader(
+  jsonReader(Schema.Struct({ placement_groups: Schema.Array(GroupShape) })),
+  (body) => body.placement_groups,
+);
 const balancerPage = pageReader(
   jsonReader(Schema.Struct({ load_balancers: Schema.Array(BalancerShape) })),
   (body) => body.load_balancers,
@@ -51,12 +56,18 @@ const balancerPage = pageReader(
 const collectionsOf = (parts: ComputeParts) => ({
   network: new Collection(parts, "network", networkPage),
   firewall: new Collection(parts, "firewall", firewallPage),
+  "placement-group": new Collection(parts, "placement group", groupPage),
   "load-balancer": new Collection(parts, "load balancer", balancerPage),
 });
 
 export const makeInfrastructure = (parts: InfrastructureParts): Infrastructure => ({
   ensureNetwork: (request) => asEffect((signal) => ensureNetwork(parts, request, signal)),
   ensureFirewall: (request, ports) => asEffect((signal) => ensureFirewall(parts, request, ports, signal)),
+  ensurePlacementGroup: ({ owner }) =>
+    asEffect(async (signal) => {
+      const group = await collectionsOf(parts)["placement-group"].ensure(owner, { type: "spread" }, signal);
+      return describeResource("placement-group", group);
+    }),
   ensureLoadBalancer: (request, ports, essential = []) =>
     asEffect((signal) => ensureLoadBalancer(parts, request, ports, essential, signal)),
   list: (kind, selector) =>
@@ -171,21 +182,27 @@ async function remove(parts: InfrastructureParts, resource: CloudResource, signa
   const collection = collectionsOf(parts)[resource.kind];
   const found = await collection.findOwn(resource.name, resource.labels, signal);
   if (found === null) return "absent";
-  if (resource.kind === "network") await awaitUnused(parts, resource, signal);
+  if (resource.kind === "network" || resource.kind === "placement-group")
+    await awaitUnused(parts, resource.kind, resource, signal);
   await collection.delete(found, signal);
   return "deleted";
 }
 
 /** Hetzner also deletes a network that is in use, and so would cut off the servers that a person has attached to it. */
-async function awaitUnused(parts: InfrastructureParts, { name, labels }: CloudResource, signal: AbortSignal): Promise<void> {
+async function awaitUnused(
+  parts: InfrastructureParts,
+  kind: "network" | "placement-group",
+  { name, labels }: CloudResource,
+  signal: AbortSignal,
+): Promise<void> {
   let users: readonly string[] = [];
   await pollUntil(parts.clock, { everyMs: parts.times.pollMs, withinMs: parts.times.deleteMs }, signal, async () => {
-    const network = await collectionsOf(parts).network.findOwn(name, labels, signal);
-    const { servers = [], load_balancers: balancers = [] } = network ?? {};
+    const found: typeof NetworkShape.Type | null = await collectionsOf(parts)[kind].findOwn(name, labels, signal);
+    const { servers = [], load_balancers: balancers = [] } = found ?? {};
     users = [...servers.map((id) => `server ${id}`), ...balancers.map((id) => `load balancer ${id}`)];
     return users.length === 0 ? true : null;
   });
   if (users.length === 0) return;
-  const message = `network ${name} is still used by ${users.join(", ")}; detach or delete them first`;
-  throw fault({ _tag: "Conflict", kind: "busy", op: `delete network ${name}`, message });
+  const message = `${kind} ${name} is still used by ${users.join(", ")}; detach or delete them first`;
+  throw fault({ _tag: "Conflict", kind: "busy", op: `delete ${kind} ${name}`, message });
 }

@@ -1,4 +1,5 @@
 /** Preflight checks of the resources that must already exist in the project: networks, firewalls, placement group, SSH keys. */
+import { isResourceName } from "../contract/owned-resources.ts";
 import { failedAs } from "../contract/failure.ts";
 import { distinct, passed, refused, warned, type PreflightMachine } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
@@ -105,7 +106,8 @@ async function groupCheck({ catalogue, count }: Project, id: string, signal: Abo
     );
   const used = group.servers?.length ?? 0;
   const detail = `${id} has ${used} of ${groupMax} servers`;
-  if (used + count <= groupMax) return passed(check, detail);
+  // Aether's own group holds only members, which always fit. `count` may be that of agents, or of members that exist already.
+  if (isResourceName(group.name ?? "") || used + count <= groupMax) return passed(check, detail);
   return refused(check, `${detail}, and ${count} are to be made`, "[hetzner] placement_group: another one, or none");
 }
 

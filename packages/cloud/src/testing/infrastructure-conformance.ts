@@ -229,12 +229,13 @@ const refsOf = (made: readonly CloudResource[], wanted: CloudResource["kind"]): 
 
 /** As bootstrap does. */
 export async function ensureAll(provider: CloudProvider, owner = testOwner): Promise<readonly CloudResource[]> {
-  const { ensureNetwork, ensureFirewall, ensureIdentity, ensureLoadBalancer } = infrastructureOf(provider);
+  const { ensureNetwork, ensureFirewall, ensureIdentity, ensurePlacementGroup, ensureLoadBalancer } = infrastructureOf(provider);
   const made: CloudResource[] = [];
   if (ensureNetwork !== undefined) made.push(await runPromise(ensureNetwork({ owner, networks: [] })));
   const request = { owner, networks: refsOf(made, "network") };
   made.push(await runPromise(ensureFirewall(request, firstPorts)));
   if (ensureIdentity !== undefined) made.push(await runPromise(ensureIdentity(request)));
+  if (ensurePlacementGroup !== undefined) made.push(await runPromise(ensurePlacementGroup(request)));
   made.push(await runPromise(ensureLoadBalancer(request, [80, 443])));
   return made;
 }
@@ -253,11 +254,13 @@ export async function startTarget(
   made: readonly CloudResource[],
 ): Promise<Instance> {
   const [identity] = refsOf(made, "identity");
+  const [placementGroup] = refsOf(made, "placement-group");
   const machine = {
     ...spec.machine!,
     networks: refsOf(made, "network"),
     firewalls: refsOf(made, "firewall"),
     ...(identity !== undefined && { identity }),
+    ...(placementGroup !== undefined && { placementGroup }),
   };
   const { instance } = await runPromise(provider.compute.ensure({ ...spec, machine }));
   const running = await runPromise(provider.compute.awaitState(instance.id, ["running"], seconds(600)));

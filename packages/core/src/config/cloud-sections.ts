@@ -267,8 +267,8 @@ export const hetzner = struct({
   placement_group: key(
     optionalText(idPattern, idRule),
     '"12"',
-    "none",
-    "An existing placement group of type spread, so that no two nodes share a host.",
+    "in a new cluster, one that Aether creates",
+    "An existing placement group of type spread, so that no two members share a host. Agents are in none.",
   ),
 });
 

@@ -12,6 +12,7 @@ export interface CreatedResources {
   readonly network?: string;
   readonly firewall?: string;
   readonly identity?: string;
+  readonly placement_group?: string;
   readonly load_balancer?: string;
   /** An IP address, or at AWS a DNS name. */
   readonly load_balancer_address?: string;
@@ -66,7 +67,7 @@ export function namesFirewall(configuration: unknown): boolean {
 }
 
 const vendorKeys: Readonly<Record<CloudName, (created: CreatedResources) => Section>> = {
-  hetzner: ({ network, firewall }) => ({ network, firewalls: firewall && [firewall] }),
+  hetzner: ({ network, firewall, placement_group }) => ({ network, firewalls: firewall && [firewall], placement_group }),
   aws: ({ firewall, identity }) => ({ security_groups: firewall && [firewall], instance_profile: identity }),
   gcp: ({ firewall, identity }) => ({ tags: firewall && [firewall], service_account: identity }),
   azure: ({ network, firewall, identity }) => ({ subnet: network, security_group: firewall, identity }),

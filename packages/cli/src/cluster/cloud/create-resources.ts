@@ -1,4 +1,4 @@
-/** Creates what the machines of a new cluster need and its file does not name: network, firewall, identity and load balancer. */
+/** Creates what the machines of a new cluster need and its file does not name: network, firewall, identity, placement group and load balancer. */
 import { fail, type Effect } from "effect/Effect";
 import type { CloudResource, ResourceKind } from "@aether/cloud/internal/contract/infrastructure";
 import type { CloudError } from "@aether/cloud/internal/contract/provider";
@@ -17,7 +17,7 @@ import { attempt, ownLabels, provider, toFailure } from "../../base/provider/pro
 import type { Shell } from "../../base/terminal/shell.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
-import { kindText } from "./resource-text.ts";
+import { createdKeyOf, kindText } from "./resource-text.ts";
 import { deleteResources, findResources } from "./delete-resources.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 
@@ -91,8 +91,7 @@ export async function rollBackResources({ steps, plan, shell, provider: cloud }:
 }
 
 export function withResource(created: CreatedResources, { kind, ref, address }: CloudResource): CreatedResources {
-  if (kind !== "load-balancer") return { ...created, [kind]: ref };
-  return { ...created, load_balancer: ref, ...(address !== undefined && { load_balancer_address: address }) };
+  return { ...created, [createdKeyOf(kind)]: ref, ...(address !== undefined && { load_balancer_address: address }) };
 }
 
 /** Creates it with the ports of a new cluster. The leader adds those that are declared later. */
@@ -108,6 +107,7 @@ export function ensureResource(kind: ResourceKind, owner: ResourceOwner, shell: 
     network: () => infrastructure?.ensureNetwork?.(request),
     firewall: () => infrastructure?.ensureFirewall(request, firstFirewallPorts(settings, owner.configuration)),
     identity: () => infrastructure?.ensureIdentity?.(request),
+    "placement-group": () => infrastructure?.ensurePlacementGroup?.(request),
     "load-balancer": () => infrastructure?.ensureLoadBalancer(request, webPorts),
   };
   const message = `Aether cannot create a ${kindText(kind)} there`;
@@ -130,6 +130,7 @@ const waysWithout: Readonly<Record<ResourceKind, string>> = {
   network: "name a network in the vendor's section, or at Hetzner write create_network = false",
   firewall: "name a firewall in the vendor's section, or leave the machines open with [cloud] create_firewall = false",
   identity: "name an identity in the vendor's section, or write [cloud] create_identity = false",
+  "placement-group": "name one in [hetzner] placement_group",
   "load-balancer": "remove create_load_balancer",
 };
 

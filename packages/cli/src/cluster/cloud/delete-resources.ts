@@ -3,7 +3,7 @@ import { resourceKinds, type CloudResource, type ResourceKind } from "@aether/cl
 import type { CloudProvider, Labels } from "@aether/cloud/internal/contract/provider";
 import type { CreatedResources } from "@aether/core/internal/config/created-resources";
 import { attempt, provider, toFailure } from "../../base/provider/provider-call.ts";
-import { kindText, resourceText } from "./resource-text.ts";
+import { createdKeyOf, kindText, resourceText } from "./resource-text.ts";
 
 export interface FoundResources {
   /** In the order of deletion. */
@@ -28,7 +28,7 @@ export async function findResources(
       continue;
     }
     const isForbidden = asked.error._tag === "Auth" && asked.error.kind === "forbidden";
-    const isKnown = created?.[kind === "load-balancer" ? "load_balancer" : kind] !== undefined;
+    const isKnown = created?.[createdKeyOf(kind)] !== undefined;
     if (!isForbidden || isKnown) throw toFailure(asked.error);
     unlisted.push(kind);
   }

@@ -51,13 +51,14 @@ it("--rollback leaves nothing, a further run creates it again, and orphans finds
   const resumed = await stage.bootstrap("--timeout", "1s");
   expectExit(resumed, exit.notReady);
   expect(resumed.stderr).toContain("1 already there");
+  expect(leftovers()).toContain("placement group aether-prod-");
   const orphanKinds = async () => {
     const { resources } = await stage.json<{ resources: readonly OrphanResource[] }>("cloud", "orphans", stage.operator.file);
     return resources.map(({ kind }) => kind);
   };
   expect(await orphanKinds()).toEqual([]);
   rmSync(stage.operator.home, { recursive: true });
-  expect(await orphanKinds()).toEqual(["load-balancer", "firewall", "network"]);
+  expect(await orphanKinds()).toEqual(["load-balancer", "firewall", "placement-group", "network"]);
   expectExit(await stage.run("cloud", "orphans", stage.operator.file, "--delete", "--yes"), exit.done);
   expect(leftovers()).toBe("");
 });

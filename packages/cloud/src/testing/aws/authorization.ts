@@ -78,7 +78,10 @@ function accessesOf(fake: FakeEc2, region: string, call: AwsCall): readonly Acce
     return [...on(resource), { action: "elasticloadbalancing:AddTags", resource }];
   }
   if (call.action === "CreateVolume") {
-    const context = { ...prefixed("aws:RequestTag/", pairs(call.form, "TagSpecification.1.Tag.")), "ec2:CreateAction": call.action };
+    const context = {
+      ...prefixed("aws:RequestTag/", pairs(call.form, "TagSpecification.1.Tag.")),
+      "ec2:CreateAction": call.action,
+    };
     return [action, "ec2:CreateTags"].map((needed) => ({ action: needed, resource: `${arn}volume/*`, context }));
   }
   const volume = of.get("VolumeId") ?? of.get("ResourceId.1");

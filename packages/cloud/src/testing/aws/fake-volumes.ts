@@ -105,7 +105,8 @@ export class FakeVolumes {
   #create(of: ReadonlyMap<string, string>, form: Form): Xml {
     const sizeGiB = Number(of.get("Size"));
     refuseSize(sizeGiB, 1);
-    if (of.get("DryRun") === "true") throw new Refused(412, "DryRunOperation", "request would have succeeded, but DryRun flag is set");
+    if (of.get("DryRun") === "true")
+      throw new Refused(412, "DryRunOperation", "request would have succeeded, but DryRun flag is set");
     const token = of.get("ClientToken") ?? String(this.#tokens.size);
     const params = JSON.stringify(form);
     const earlier = this.#tokens.get(token);
@@ -146,7 +147,8 @@ export class FakeVolumes {
     if (others.some(({ attachment }) => attachment?.device === device))
       throw new Refused(400, "InvalidParameterValue", `Attachment point ${device} is already in use`);
     const { attachmentsMax = 27, isXen = false } = typeOf(instance.size) ?? {};
-    if (1 + others.length >= attachmentsMax) throw new Refused(400, "AttachmentLimitExceeded", "the instance takes no more volumes");
+    if (1 + others.length >= attachmentsMax)
+      throw new Refused(400, "AttachmentLimitExceeded", "the instance takes no more volumes");
 
     const attachment: FakeAttachment = { instance: instance.id, device, state: "attaching" };
     volume.attachment = attachment;
@@ -163,7 +165,8 @@ export class FakeVolumes {
 
   #detach(volume: FakeVolume, of: ReadonlyMap<string, string>): Xml {
     const { attachment } = volume;
-    if (attachment === null || this.#happens("locked-machine")) throw new Refused(400, "IncorrectState", `${volume.id} is in another state`);
+    if (attachment === null || this.#happens("locked-machine"))
+      throw new Refused(400, "IncorrectState", `${volume.id} is in another state`);
     if (attachment.instance !== (of.get("InstanceId") ?? attachment.instance))
       throw new Refused(400, "InvalidAttachment.NotFound", `${volume.id} is not attached to this instance`);
     const isBusy = of.get("Force") !== "true" && (attachment.state === "busy" || this.#happens("busy-detach"));
@@ -176,7 +179,11 @@ export class FakeVolumes {
     const now = this.#account.now();
     refuseSize(sizeGiB, volume.sizeGiB);
     if (volume.modifications.some(({ at }) => now < at + optimizingMs))
-      throw new Refused(400, "IncorrectModificationState", `Volume ${volume.id} cannot be modified in modification state OPTIMIZING`);
+      throw new Refused(
+        400,
+        "IncorrectModificationState",
+        `Volume ${volume.id} cannot be modified in modification state OPTIMIZING`,
+      );
     if (volume.modifications.filter(({ at }) => now < at + dayMs).length >= 4)
       throw new Refused(400, "VolumeModificationRateExceeded", "You've reached the maximum modification rate per volume limit.");
     volume.modifications.push({ at: now, sizeGiB });
@@ -191,7 +198,9 @@ export class FakeVolumes {
     const { at = 0, sizeGiB = 0 } = modifications.at(-1) ?? {};
     const ageMs = this.#account.now() - at;
     const laterState = ageMs < optimizingMs ? "optimizing" : "completed";
-    return leaf("volumeId", id) + leaf("modificationState", ageMs < changeMs ? "modifying" : laterState) + leaf("targetSize", sizeGiB);
+    return (
+      leaf("volumeId", id) + leaf("modificationState", ageMs < changeMs ? "modifying" : laterState) + leaf("targetSize", sizeGiB)
+    );
   }
 
   #describe(of: ReadonlyMap<string, string>, form: Form): Xml {
@@ -222,7 +231,8 @@ export class FakeVolumes {
 }
 
 function refuseSize(sizeGiB: number, least: number): void {
-  if (!(sizeGiB >= least && sizeGiB <= 65_536)) throw new Refused(400, "InvalidParameterValue", `the size ${sizeGiB} is not allowed`);
+  if (!(sizeGiB >= least && sizeGiB <= 65_536))
+    throw new Refused(400, "InvalidParameterValue", `the size ${sizeGiB} is not allowed`);
 }
 
 function matches({ id, tags, attachment }: FakeVolume, filter: string, values: readonly string[]): boolean {

@@ -133,7 +133,13 @@ export class FakeEc2 implements VendorFake {
   /** Everything that was made through the API and still exists. Root disks and public addresses end with their instances. */
   leftovers(): string[] {
     const instances = this.living().map(({ id }) => `instance ${id}`);
-    return [...instances, ...this.volumes.leftovers(), ...this.balancers.leftovers(), ...this.securityGroups.leftovers(), ...this.iam.leftovers()];
+    return [
+      ...instances,
+      ...this.volumes.leftovers(),
+      ...this.balancers.leftovers(),
+      ...this.securityGroups.leftovers(),
+      ...this.iam.leftovers(),
+    ];
   }
 
   /** The metadata service as this instance sees it. */
@@ -235,7 +241,8 @@ export class FakeEc2 implements VendorFake {
         }
         return leaf("return", "true");
       case "CreateTags":
-        for (const id of ids) Object.assign((id.startsWith("vol-") ? this.volumes.get(id) : this.#instance(id)).tags, pairs(own, "Tag."));
+        for (const id of ids)
+          Object.assign((id.startsWith("vol-") ? this.volumes.get(id) : this.#instance(id)).tags, pairs(own, "Tag."));
         return leaf("return", "true");
       case "DeleteTags": {
         const gone = own.filter(([key]) => /^Tag\.\d+\.Key$/.test(key)).map(([, value]) => value);

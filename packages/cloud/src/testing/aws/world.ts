@@ -39,7 +39,7 @@ export interface AwsWorld extends EdgeWorld {
   readonly clock: VirtualClock;
   /** Where an instance or a container asks who it is. */
   readonly metadata: FakeMetadata;
-  client(plan?: FaultPlan, options?: Partial<AwsOptions>): CloudProvider;
+  readonly client: (plan?: FaultPlan, options?: Partial<AwsOptions>) => CloudProvider;
   /** A client that is given no credentials but what this environment, or a profile, leads to; without a transport it meets the fakes directly. */
   bare(env: Environment, plan?: FaultPlan, transport?: Transport, profile?: string): CloudProvider;
   /** A credentials file with one profile, which holds the account's own keys. */

@@ -197,8 +197,8 @@ export interface FakeFirewall extends FakeResource {
   rules?: readonly FakeRule[];
 }
 
-export interface FakeGroup {
-  readonly id: number;
+export interface FakeGroup extends FakeResource {
+  /** Beside the servers that were made into it through the API. */
   readonly servers: readonly number[];
 }
 
@@ -240,11 +240,11 @@ export const firewallJson = ({ id, name, labels = {}, ports, rules }: FakeFirewa
   applied_to: [],
 });
 
-export const groupJson = ({ id, servers }: FakeGroup) => ({
+export const groupJson = ({ id, name, labels = {}, servers }: FakeGroup) => ({
   id,
-  name: `group-${id}`,
+  name: name ?? `group-${id}`,
   type: "spread",
-  labels: {},
+  labels,
   created,
   servers,
 });

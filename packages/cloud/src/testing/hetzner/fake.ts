@@ -13,7 +13,7 @@ import { carrying, pageOf } from "./lists.ts";
 import { hetznerModel } from "./model.ts";
 import { fakeDefaults, type FakeHetznerOptions } from "./options.ts";
 import { bootOf, orderOf, Refused } from "./orders.ts";
-import { FakeProject } from "./project.ts";
+import { FakeProject, found } from "./project.ts";
 import * as resources from "./resources.ts";
 import * as rows from "./rows.ts";
 import type { FakeAction, FakeBalancer, FakeCertificate, FakeServer } from "./rows.ts";
@@ -212,10 +212,21 @@ export class FakeHetzner implements VendorFake {
         return search("networks", resources.listNetworks(this));
       case "GET /firewalls":
         return search("firewalls", this.project.firewalls.map(firewallJson));
+      case "GET /placement_groups":
+        return search("placement_groups", resources.listGroups(this));
+      case "GET /placement_groups/{id}":
+        return [200, { placement_group: found(resources.listGroups(this), call.id, "placement group") }];
       case "GET /volumes":
         return search("volumes", this.volumes.listed());
       case "GET /volumes/{id}/actions":
-        return [200, this.#page(call, "actions", this.#runningOn("volume", call.id).flatMap(({ id }) => this.#actionJson(id)))];
+        return [
+          200,
+          this.#page(
+            call,
+            "actions",
+            this.#runningOn("volume", call.id).flatMap(({ id }) => this.#actionJson(id)),
+          ),
+        ];
       case "GET /pricing":
         return [200, { pricing: pricingJson }];
       default:
@@ -238,11 +249,14 @@ export class FakeHetzner implements VendorFake {
         return [201, { actions: [] }];
       case "POST /networks":
         return [201, resources.createNetwork(this, this.#newId(), call.body)];
+      case "POST /placement_groups":
+        return [201, resources.createGroup(this, this.#newId(), call.body)];
       case "POST /firewalls":
         return [201, resources.createFirewall(this, this.#newId(), call.body)];
       case "POST /load_balancers":
         return this.#createBalancer(call.body);
       case "DELETE /networks/{id}":
+      case "DELETE /placement_groups/{id}":
       case "DELETE /firewalls/{id}":
         resources.deleteResource(this, call.id);
         return [204];
@@ -332,7 +346,9 @@ export class FakeHetzner implements VendorFake {
 
   #runningOn(type: string, id: number): readonly FakeAction[] {
     const now = this.#options.now();
-    return [...this.#actions.values()].filter(({ resource, endsAt }) => resource.type === type && resource.id === id && endsAt > now);
+    return [...this.#actions.values()].filter(
+      ({ resource, endsAt }) => resource.type === type && resource.id === id && endsAt > now,
+    );
   }
 
   #isLocked(server: FakeServer): boolean {

@@ -206,8 +206,14 @@ const volume = object({
   format: orNull(text),
   protection,
 });
-const volumeOrder = object({ name: text, size: integer }, { labels, ...all(text, "location format"), server: id, automount: flag });
-const pricing = object({ ...all(text, "currency vat_rate"), volume: object({ price_per_gb_month: object(all(text, "gross net")) }) });
+const volumeOrder = object(
+  { name: text, size: integer },
+  { labels, ...all(text, "location format"), server: id, automount: flag },
+);
+const pricing = object({
+  ...all(text, "currency vat_rate"),
+  volume: object({ price_per_gb_month: object(all(text, "gross net")) }),
+});
 
 const pagination = object({
   ...all(number, "page per_page"),
@@ -274,6 +280,12 @@ export const hetznerModel: ModelSlice = {
     "POST /networks": create(networkOrder, object({ network })),
     "DELETE /networks/{id}": byId(204, null),
     "GET /networks/{id}": byId(200, object({ network })),
+    "GET /placement_groups": list("placement_groups", placementGroup, search),
+    "POST /placement_groups": create(
+      object({ name: text, type: oneOf("spread") }, { labels }),
+      object({ placement_group: placementGroup }, { action: orNull(action) }),
+    ),
+    "DELETE /placement_groups/{id}": byId(204, null),
     "GET /placement_groups/{id}": byId(200, object({ placement_group: placementGroup })),
     "GET /pricing": { parameters: [], body: null, responses: { 200: object({ pricing }) } },
     "GET /server_types": list("server_types", serverType, { name: text }),

@@ -17,7 +17,7 @@ export class Refused extends Error {
 }
 
 interface Shop {
-  readonly project: Pick<FakeProject, "types" | "images" | "networks" | "firewalls">;
+  readonly project: Pick<FakeProject, "types" | "images" | "networks" | "firewalls" | "groups">;
   readonly servers: readonly FakeServer[];
   readonly room: Readonly<Record<string, number>>;
   readonly serversMax: number;
@@ -26,7 +26,7 @@ interface Shop {
 
 type Order = Pick<
   FakeServer,
-  "name" | "type" | "image" | "location" | "userData" | "publicNet" | "networks" | "firewalls" | "labels"
+  "name" | "type" | "image" | "location" | "userData" | "publicNet" | "networks" | "firewalls" | "placementGroup" | "labels"
 >;
 
 /** Throws a Refused, in the vendor's order: what cannot be read, what does not fit together, what there is no room for. */
@@ -54,6 +54,16 @@ export function orderOf(body: Record<string, unknown>, shop: Shop): Order {
   const firewalls = (body["firewalls"] ?? []) as readonly { readonly firewall: number }[];
   if (firewalls.some(({ firewall }) => ownFirewalls.every((one) => one.id !== firewall))) throw invalid("firewalls");
   refuseFull(type, name, location, shop);
+  const placementGroup = body["placement_group"] as number | undefined;
+  if (placementGroup !== undefined) {
+    if (shop.project.groups.every(({ id }) => id !== placementGroup)) throw invalid("placement_group");
+    if (shop.servers.filter((server) => server.placementGroup === placementGroup).length >= 10)
+      throw new Refused(
+        422,
+        "placement_group_member_limit_reached",
+        `placement group with ID ${placementGroup} contains already 10 servers`,
+      );
+  }
   const net = body["public_net"] as { readonly enable_ipv4?: boolean } | undefined;
   const labels = (body["labels"] ?? {}) as Record<string, string>;
   const publicNet = net?.enable_ipv4 ?? true;
@@ -67,6 +77,7 @@ export function orderOf(body: Record<string, unknown>, shop: Shop): Order {
     publicNet,
     networks,
     firewalls: firewalls.map(({ firewall }) => firewall),
+    placementGroup,
     labels,
   };
 }

@@ -2,7 +2,6 @@
 import {
   balancerTypeJson,
   firewallJson,
-  groupJson,
   imageJson,
   locationJson,
   networkJson,
@@ -64,7 +63,6 @@ export class FakeProject {
     if (kind === "images") return { image: imageJson(found(this.images, id, "image")) };
     if (kind === "networks") return { network: networkJson(found(this.networks, id, "network")) };
     if (kind === "firewalls") return { firewall: firewallJson(found(this.firewalls, id, "firewall")) };
-    if (kind === "placement_groups") return { placement_group: groupJson(found(this.groups, id, "placement group")) };
     return null;
   }
 }

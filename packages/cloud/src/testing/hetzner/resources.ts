@@ -1,6 +1,6 @@
-/** The networks, firewalls and load balancers that are made through the fake Hetzner's API, and the traffic that they let pass. */
+/** The networks, firewalls, placement groups and load balancers that are made through the fake Hetzner's API, and the traffic that they let pass. */
 import type { InboundRule, Traffic } from "../machines.ts";
-import { balancerTypeJson, firewallJson, networkJson, type FakeResource, type FakeRule } from "./catalogue.ts";
+import { balancerTypeJson, firewallJson, groupJson, networkJson, type FakeResource, type FakeRule } from "./catalogue.ts";
 import { Refused } from "./orders.ts";
 import { found, type FakeProject } from "./project.ts";
 import type { FakeBalancer, FakeServer, FakeService } from "./rows.ts";
@@ -36,6 +36,18 @@ export function listNetworks({ project, servers, balancers }: Account) {
   }));
 }
 
+export function createGroup({ project }: Account, id: number, body: Body): object {
+  const group = { ...newResource(id, body, project.groups), servers: [] };
+  project.groups.push(group);
+  return { placement_group: groupJson(group), action: null };
+}
+
+export const listGroups = ({ project, servers }: Account) =>
+  project.groups.map((group) => {
+    const made = [...servers.values()].filter(({ placementGroup }) => placementGroup === group.id).map(({ id }) => id);
+    return groupJson({ ...group, servers: [...group.servers, ...made] });
+  });
+
 export function createFirewall({ project }: Account, id: number, body: Body): object {
   const firewall = { ...newResource(id, body, project.firewalls), ports: [], rules: body["rules"] as readonly FakeRule[] };
   project.firewalls.push(firewall);
@@ -70,7 +82,8 @@ export function deleteResource({ project, servers, balancers }: Account, id: num
   if ([...servers.values()].some(({ firewalls }) => firewalls.includes(id)))
     throw new Refused(422, "resource_in_use", `firewall with ID ${id} is still in use`);
   if (balancers.delete(id)) return;
-  const all: FakeResource[] = project.networks.some((network) => network.id === id) ? project.networks : project.firewalls;
+  const all: FakeResource[] =
+    [project.networks, project.groups].find((kind) => kind.some((one) => one.id === id)) ?? project.firewalls;
   all.splice(all.indexOf(found(all, id, "resource")), 1);
 }
 
@@ -81,6 +94,7 @@ export function listLeftovers({ project, servers, balancers }: Account): string[
     ...names("server", servers.values()),
     ...names("load balancer", balancers.values()),
     ...names("firewall", project.firewalls),
+    ...names("placement group", project.groups),
     ...names("network", project.networks),
   ];
 }

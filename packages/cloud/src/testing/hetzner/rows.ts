@@ -23,6 +23,7 @@ export interface FakeServer {
   readonly publicNet: boolean;
   readonly networks: readonly number[];
   readonly firewalls: readonly number[];
+  readonly placementGroup: number | undefined;
   /** Where the machine has a network of its own. */
   readonly addresses: MachineAddresses | undefined;
   /** When the networks are attached, which is an action beside the start: until then it has no private address. */

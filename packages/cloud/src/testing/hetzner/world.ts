@@ -47,7 +47,7 @@ export interface HetznerWorld extends EdgeWorld {
   /** What the clients read of the environment. */
   readonly env: Record<string, string>;
   /** A client as a process of its own would be: nothing shared but the vendor. */
-  client(plan?: FaultPlan, options?: Partial<HetznerOptions>): CloudProvider;
+  readonly client: (plan?: FaultPlan, options?: Partial<HetznerOptions>) => CloudProvider;
 }
 
 export function makeHetznerWorld(options: Partial<FakeHetznerOptions> = {}, seed = 1): HetznerWorld {
