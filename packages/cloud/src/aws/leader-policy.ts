@@ -33,7 +33,11 @@ function machineStatements({ owner, region, roleArn }: PolicyScope) {
   const isOwn = hasClusterTag("ResourceTag", owner);
   const described = ["Images", "InstanceTypes", "Instances", "SecurityGroups", "Subnets", "Volumes", "VolumesModifications"];
   return [
-    allow("ec2", described.map((kind) => `Describe${kind}`), ["*"]),
+    allow(
+      "ec2",
+      described.map((kind) => `Describe${kind}`),
+      ["*"],
+    ),
     allow("ec2", ["RunInstances"], arns("instance", "volume"), hasClusterTag("RequestTag", owner)),
     allow(
       "ec2",

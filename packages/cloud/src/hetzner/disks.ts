@@ -62,7 +62,10 @@ export const makeDisks = (parts: ComputeParts): Disks =>
     },
     relabel: (disk, labels, signal) => {
       const call = { op: `label volume ${disk.name}`, method: "PUT", path: `/volumes/${disk.id}`, idempotent: true } as const;
-      return parts.api.client.call({ ...call, body: jsonBody({ labels: { ...disk.labels, ...labels } }), read: ignoreBody }, signal);
+      return parts.api.client.call(
+        { ...call, body: jsonBody({ labels: { ...disk.labels, ...labels } }), read: ignoreBody },
+        signal,
+      );
     },
     remove: (disk, signal) => volumesOf(parts).delete(disk, signal),
   });
@@ -83,7 +86,12 @@ const describeVolume = (volume: Volume): Disk => ({
 });
 
 async function read({ api }: ComputeParts, ref: string, signal: AbortSignal): Promise<Disk> {
-  const call = { op: `read volume ${ref}`, method: "GET", path: `/volumes/${encodeURIComponent(ref)}`, idempotent: true } as const;
+  const call = {
+    op: `read volume ${ref}`,
+    method: "GET",
+    path: `/volumes/${encodeURIComponent(ref)}`,
+    idempotent: true,
+  } as const;
   return describeVolume((await api.client.call({ ...call, read: readVolume }, signal)).volume);
 }
 
@@ -110,7 +118,14 @@ async function ensure(parts: ComputeParts, { name, beside, sizeGiB, labels }: Di
   };
   const adopt = (found: Volume) => (found.status === "creating" ? null : found);
   try {
-    const { instance } = await findOrCreate(parts, signal, { op, fault, find, create, adopt, stuck: () => `${name} is not ready` });
+    const { instance } = await findOrCreate(parts, signal, {
+      op,
+      fault,
+      find,
+      create,
+      adopt,
+      stuck: () => `${name} is not ready`,
+    });
     return describeVolume(instance);
   } catch (failure) {
     if (failedAs(failure, "Deadline")) await deleteIfUnfinished(await find());
@@ -129,7 +144,8 @@ async function attach(parts: ComputeParts, disk: Disk, machine: InstanceId, sign
   } catch (failure) {
     if (failedAs(failure, "Conflict") && failure.error.kind === "exists" && (await isAttached())) return paths;
     // If the detach fails too, it may still arrive, and must not meet the next attachment.
-    if (failedAs(failure, "Deadline")) await detach(parts, disk, machine, signal).catch(() => parts.clock.sleep(lateDetachMs, signal));
+    if (failedAs(failure, "Deadline"))
+      await detach(parts, disk, machine, signal).catch(() => parts.clock.sleep(lateDetachMs, signal));
     throw failure;
   }
   return paths;
@@ -146,7 +162,12 @@ async function detach(parts: ComputeParts, disk: Disk, machine: InstanceId, sign
 
 /** Their outcome does not matter: the caller reads the volume afterwards. */
 async function awaitRunningActions({ api, actions }: ComputeParts, { id, name }: Disk, signal: AbortSignal): Promise<void> {
-  const call = { op: `read the actions of volume ${name}`, method: "GET", path: `/volumes/${id}/actions`, idempotent: true } as const;
+  const call = {
+    op: `read the actions of volume ${name}`,
+    method: "GET",
+    path: `/volumes/${id}/actions`,
+    idempotent: true,
+  } as const;
   const running = await api.client.call({ ...call, query: [["status", "running"]], read: readActions }, signal);
   await Promise.allSettled(running.actions.map((action) => actions.done(call.op, action, signal)));
 }
