@@ -5,20 +5,11 @@ import { reject } from "../../kernel/command.ts";
 import { defineCommand, defineEvent } from "../../kernel/define.ts";
 import { diagnostic, listOf, text } from "../../kernel/fields.ts";
 import { defineNoun } from "../../kernel/noun.ts";
-import type { Table, World } from "../../kernel/world.ts";
+import type { World } from "../../kernel/world.ts";
 import { BalancerName, distrustsItsBalancer, type EntranceSettings } from "./settings.ts";
-import { entrances, entrancesMax } from "./state.ts";
+import { balancers, entrances, entrancesMax, type BalancerRow } from "./state.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { createdResourcesIn, hidesVisitorAddresses } from "../../config/created-resources.ts";
-
-export interface BalancerRow {
-  /** The vendor's ids of machines, ascending. */
-  readonly targets: readonly string[];
-  readonly isDone: boolean;
-  readonly fault: string;
-}
-
-export const balancers: Table<BalancerRow> = { name: "balancer" };
 
 /** Those that the entrance names, and the one that Aether has created. */
 export function listBalancersOf(world: World, { loadBalancers = [] }: EntranceSettings): readonly string[] {

@@ -6,10 +6,10 @@ import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { isConfined } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
-import { balancers, listBalancersOf } from "./balancer.ts";
+import { listBalancersOf } from "./balancer.ts";
 import { CloseEntrance, OpenEntrance } from "./commands.ts";
 import { EntranceSettings, proxyKinds } from "./settings.ts";
-import { entrances, mayServe, type EntranceRow } from "./state.ts";
+import { balancers, entrances, mayServe, type EntranceRow } from "./state.ts";
 import { publicHostOf } from "../../cluster/public-address/public-host.ts";
 import { balancerHostOf, findAddressChange } from "./public-hosts.ts";
 import { listPortFaults } from "../../cluster/cloud-instance-condition/port-faults.ts";

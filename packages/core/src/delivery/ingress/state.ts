@@ -16,6 +16,16 @@ export interface EntranceRow {
   readonly report: { readonly stamp: Stamp; readonly state: EntranceReport } | null;
 }
 
+/** A cloud's load balancer in front of entrances (balancer.ts). */
+export interface BalancerRow {
+  /** The vendor's ids of machines, ascending. */
+  readonly targets: readonly string[];
+  readonly isDone: boolean;
+  readonly fault: string;
+}
+
+export const balancers: Table<BalancerRow> = { name: "balancer" };
+
 export const entrancesMax = 64;
 
 export const entrances: Table<EntranceRow, "port"> = {

@@ -9,6 +9,7 @@ import { explainHeldDrain } from "../../scheduling/plan/held-drain.ts";
 import { missingAmong, readyInstancesOn } from "./instances.ts";
 import { beginning, done, failed, waiting, type Failed, type Step, type StepContext, type Verdict } from "./kind.ts";
 import { bootOf, drainReason, dutyOf, endDrain, findBlocker, isInContact, isMember } from "./node-state.ts";
+import { isBehindBalancer } from "../../cluster/agent/drain.ts";
 
 type Duration<S, P> = (context: StepContext<S, P>) => number;
 
@@ -39,9 +40,10 @@ export const drainStep = <S, P>(deadlineMs: Duration<S, P>): Step<S, P> => ({
     if (blocker !== null) return waiting(blocker);
     if (dutyOf(world, node) !== "on-duty") return { ...beginning(), undrains: false };
     const reason = drainReason(world, operation);
+    const evacuates = world.countBy(placements, "node", node) > 0 || isBehindBalancer(world, node);
     const drain = isMember(world, node)
       ? decideDrain(world, { type: "DrainNode", id: node, reason })
-      : { events: [AgentDrainStarted.of(node, { reason, evacuates: world.countBy(placements, "node", node) > 0 })] };
+      : { events: [AgentDrainStarted.of(node, { reason, evacuates })] };
     if ("rejected" in drain) return waiting(drain.message);
     // A drain on the way back keeps the list of the instances that were ready before the change.
     return {

@@ -2,8 +2,8 @@
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
-import { balancers, listBalancersOf, RecordBalancer, WantBalancerTargets } from "@aether/core/internal/delivery/ingress/balancer";
-import { entrances } from "@aether/core/internal/delivery/ingress/state";
+import { listBalancersOf, RecordBalancer, WantBalancerTargets } from "@aether/core/internal/delivery/ingress/balancer";
+import { balancers, entrances } from "@aether/core/internal/delivery/ingress/state";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -38,7 +38,8 @@ export function entranceBalancers(p: Parts): PeriodicTask {
 }
 
 /**
- * The wanted machine ids, by balancer. Whether a proxy answers is left to the balancer's own health check, which is faster and needs no
+ * The wanted machine ids, by balancer. A machine is added once its proxy serves, because a vendor may send visitors to a new target before
+ * its first check. From then on it is left to the balancer's own health check whether the proxy answers: that is faster and needs no
  * leader. That check cannot see stale routes, so a lost entrance is taken out, unless all are lost.
  */
 function desiredTargets(world: World): ReadonlyMap<string, readonly string[]> {
@@ -50,8 +51,12 @@ function desiredTargets(world: World): ReadonlyMap<string, readonly string[]> {
     const isOnDuty = !row.closing && agent?.duty === "on-duty" && agentLifecycle(agent) === "active";
     if (!isOnDuty || machine?.state !== "enrolled" || machine.id === null) continue;
     if (agent.contact === "lost") lost.add(machine.id);
-    for (const name of listBalancersOf(world, row.settings))
-      desired.set(name, [...(desired.get(name) ?? []), machine.id].toSorted());
+    // The report may be that of the node's former machine.
+    const isServing = row.report?.state.phase === "serving" && row.report.stamp.boot === agent.report?.stamp.boot;
+    for (const name of listBalancersOf(world, row.settings)) {
+      const isTarget = world.get(balancers, name)?.row.targets.includes(machine.id) === true;
+      if (isServing || isTarget) desired.set(name, [...(desired.get(name) ?? []), machine.id].toSorted());
+    }
   }
   for (const [name, targets] of desired) {
     const fresh = targets.filter((id) => !lost.has(id));

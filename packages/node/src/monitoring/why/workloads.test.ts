@@ -18,6 +18,8 @@ import { serviceText } from "../../delivery/deployments/testing/site.ts";
 import { memory } from "../../workloads/scheduler/testing/market.ts";
 import { exited, unready, WhySite } from "./testing/why-site.ts";
 import { ask, policy, report } from "../../storage/jobs/testing/job-market.ts";
+import { VolumeLost } from "@aether/core/internal/storage/volume/events";
+import { volumeUnavailable } from "@aether/core/internal/storage/backup/unavailable";
 
 const onA1 = { constraints: { ...specOf().constraints, nodes: ["a1"] } };
 const withPassword = { environment: { PASSWORD: "${secrets:db/password}" } };
@@ -189,6 +191,16 @@ undo: aether backup restore --at-index N --only workload/web`);
     await site.pass(61_000);
     expect(await site.ask("web")).toMatchObject({ cause: "none", coincidences: [{ text: "web.0 failed, by ops" }, {}] });
   });
+});
+
+it("a lost volume stays the cause and stays critical, although its node answers", async () => {
+  const site = await running({}, { volumes });
+  site.apply([VolumeLost.of("web.0.data", {})]);
+  const summary = "volume web.0.data is lost: the machine of a1 was deleted";
+  expect(await site.chain("web.0.data")).toContain(summary);
+  const finding = volumeUnavailable.check(undefined, "web.0.data", site.world, site.clock.now());
+  expect(finding).toMatchObject({ summary, next: { command: "aether volume remove web.0.data" } });
+  expect(finding).not.toHaveProperty("severity");
 });
 
 it("a volume whose backup waits for its store names that store", async () => {

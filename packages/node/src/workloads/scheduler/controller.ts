@@ -4,7 +4,7 @@
  * departures (virtual machines to migrate) and obstacles (why an instance cannot be auctioned).
  */
 import { CompleteEvacuation } from "@aether/core/internal/cluster/agent/commands";
-import { isEvacuated } from "@aether/core/internal/cluster/agent/drain";
+import { findDeregistrationEnd, isEvacuated } from "@aether/core/internal/cluster/agent/drain";
 import { whyDrainWaits } from "@aether/core/internal/storage/drbd/drain";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Outcome } from "@aether/core/internal/workloads/auction/commands";
@@ -171,7 +171,14 @@ class Scheduler implements Reconciler {
     return draining
       .filter((node) => isEvacuated(this.#world, node) && !hasOpenMoves(this.#world, node, now))
       .filter((node) => (whyDrainWaits(this.#world, node) ?? whyDrainAwaitsStandby(this.#world, node)) === null)
+      .filter((node) => this.#hasLeftBalancers(node, now))
       .map((node) => CompleteEvacuation.of(node, {}));
+  }
+
+  #hasLeftBalancers(node: string, now: number): boolean {
+    const waitMs = findDeregistrationEnd(this.#world, node) - now;
+    if (waitMs > 0) this.#context.wakeIn(waitMs);
+    return waitMs <= 0;
   }
 
   #plan(review: Subjects["review"], now: number): void {

@@ -3,11 +3,11 @@ import { expect, it } from "vitest";
 import { leaseMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { Entrance } from "./entrance.ts";
-import type { ProxyProcess } from "./ports.ts";
+import type { EntrancePorts, ProxyProcess } from "./ports.ts";
 import { routingOf } from "./testing/instance.ts";
 
 /** A proxy that runs already, and takes a table only when the test lets it. */
-function stage(instead: Partial<ProxyProcess> = {}) {
+function stage(instead: Partial<ProxyProcess> = {}, ports: Partial<EntrancePorts> = {}) {
   const leases = new Array<number>();
   const applying = new Array<() => void>();
   const entrance = new Entrance({
@@ -28,6 +28,7 @@ function stage(instead: Partial<ProxyProcess> = {}) {
       cut: async () => undefined,
       ...instead,
     },
+    ...ports,
   });
   const obey = async (revision: number, settled = true, leaseUntil = leaseMs, opened = 1): Promise<void> => {
     const things = {
@@ -101,4 +102,35 @@ it("tries at once when it is opened again, and does not report the earlier failu
   expect(report()).toMatchObject({ message: "failure 1" });
   await obey(3, true, leaseMs, 3);
   expect(report()).toMatchObject({ message: "failure 2" });
+});
+
+it.each([
+  { stage: "has no router", hasRouter: false, path: "open", waitedMs: 0, starts: 0 },
+  { stage: "has not tried its tunnel", hasRouter: true, path: "unknown", waitedMs: 0, starts: 0 },
+  { stage: "has an open tunnel", hasRouter: true, path: "open", waitedMs: 0, starts: 1 },
+  { stage: "has waited long for a router", hasRouter: false, path: "open", waitedMs: 15_000, starts: 1 },
+] as const)("a new entrance that $stage starts $starts proxies", async ({ hasRouter, path, waitedMs, starts }) => {
+  let now = 0;
+  let started = 0;
+  const { entrance, report } = stage(
+    { running: () => (started > 0 ? "builtin" : null), start: async () => void started++, apply: async () => [] },
+    {
+      clock: { now: () => now, after: () => () => undefined },
+      network: { pathTo: () => path, onPathChange: () => undefined, setEnvironment: async () => undefined } as never,
+    },
+  );
+  const instances = [{ id: "shop.0", host: "192.0.2.2", port: 20_000, address: "10.112.2.10" }];
+  const things = {
+    "cluster/test": { network: { mode: "enforcing" } },
+    "network-node/edge": { blocks: ["10.112.1.0"], ...(hasRouter && { keys: {} }) },
+    "entrance/edge": { ...defaultSettings, closing: false, opened: 1, lasting: true },
+    "routing/shop": { ...routingOf([{ name: "r1", weight: 10_000, instances }]), revision: 1 },
+  };
+  for (now of [0, waitedMs]) {
+    entrance.obey({ view: { epoch: { generation: 1, index: 1 }, things, refused: [] }, carries: true, settled: true, leaseUntil: 1e6 });
+    await import("./private-paths.ts");
+    for (let turns = 0; turns < 5; turns++) await turn();
+  }
+  expect(started).toBe(starts);
+  expect(report()).toMatchObject(starts === 0 ? { phase: "waiting", message: "its tunnels are opening" } : { phase: "serving" });
 });

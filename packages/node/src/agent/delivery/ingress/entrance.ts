@@ -36,6 +36,8 @@ const pollMs = { draining: 50, resting: 500 };
 const eagerMs = 3_000;
 const retryMs = { first: 250, max: 5_000 };
 const stopGraceMs = 5_000;
+/** A node whose tunnels do not come up still serves the routes that need none. */
+const pathsWaitMs = 15_000;
 
 export class Entrance implements Work {
   readonly #ports: EntrancePorts;
@@ -50,6 +52,8 @@ export class Entrance implements Work {
   #paths: PrivatePaths | undefined;
   /** The routings with an instance whose path has not been tried yet. They are not confirmed. */
   #untried: ReadonlySet<string> = new Set();
+  /** Since when the proxy's start waits for the paths to the instances. */
+  #awaitsPathsSince: number | null = null;
   /** Since when an instance drains, by "routing instance". */
   #drainingSince = new Map<string, number>();
   /** The states to report, by thing. `of` is the thing's value in the view at that time; a state is not reported once that has changed. */
@@ -194,8 +198,10 @@ export class Entrance implements Work {
       // A proxy that its guard ends in the middle of a call has not failed.
       if (mayStartUntil <= clock.now()) this.#failure = null;
       if (mayStartUntil <= clock.now() || clock.now() < (this.#failure?.retryAt ?? 0)) return [];
+      if (this.#awaitsPaths(orders.view)) return [];
       this.#isStarting = true;
       await proxy.start(table, until, this.#interruption.signal);
+      this.#awaitsPathsSince = null;
       log.info("proxy-started", { proxy: proxy.running() ?? "", port: own.httpPort });
     } else if (!orders.settled) {
       // After a recovery the view may be incomplete, so a running proxy keeps the table that it has.
@@ -214,6 +220,15 @@ export class Entrance implements Work {
     const draining = await this.#twice(() => this.#drain(table.routings));
     this.#failure = null;
     return draining;
+  }
+
+  /** A load balancer checks only that the port is open, so a proxy that cannot reach its instances yet would fail visitors. */
+  #awaitsPaths(view: View): boolean {
+    const paths = this.#paths;
+    const isReady = paths === undefined || Object.values(readRoutings(view, undefined)).every((each) => paths.hasTriedPaths(each));
+    const now = this.#ports.clock.now();
+    this.#awaitsPathsSince = isReady ? null : (this.#awaitsPathsSince ?? now);
+    return now < (this.#awaitsPathsSince ?? -Infinity) + pathsWaitMs;
   }
 
   async #describeToNetwork(table: ProxyTable): Promise<void> {
@@ -305,6 +320,7 @@ export class Entrance implements Work {
     if (proxy !== null) return report("serving", faults.join("; "));
     if (closing) return report("closed", "");
     if (this.#orders?.carries !== true) return report("waiting", "the node is drained");
+    if (this.#failure === null && this.#awaitsPathsSince !== null) return report("waiting", "its tunnels are opening");
     return this.#failure === null ? report("waiting", "it has no lease") : report("failed", this.#failure.why);
   }
 }

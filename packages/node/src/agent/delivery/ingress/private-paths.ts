@@ -53,6 +53,13 @@ export class PrivatePaths {
   hasUnknownPath = ({ sides }: Pick<RoutingView, "sides">): boolean =>
     sides.some(({ instances }) => instances.some((one) => this.#stateOf(one) === "unknown"));
 
+  /** False until this node has a router, and has tried the path to each instance that it reaches only by a tunnel. */
+  hasTriedPaths({ sides }: Pick<RoutingView, "sides">): boolean {
+    const tunnelled = sides.flatMap(({ instances }) => instances.filter((one) => this.isPrivate(one)));
+    const dialled = this.dial(tunnelled, "entrance");
+    return dialled.length === tunnelled.length && dialled.every((one) => this.#stateOf(one) !== "unknown");
+  }
+
   #stateOf({ host, localAddress }: Dialled<Addressed>): ReturnType<NetworkPorts["pathTo"]> {
     return localAddress === undefined ? "open" : this.#network.pathTo(host);
   }
