@@ -199,7 +199,10 @@ export class RoomMachine {
   #listAgentFolders(): readonly string[] {
     const ofMembersAgent = join(this.root, "var/lib/aetherd-agent");
     const ofOnlyAgent = join(this.root, paths.state);
-    return [existsSync(ofMembersAgent) ? ofMembersAgent : [], existsSync(join(ofOnlyAgent, "agent.json")) ? ofOnlyAgent : []].flat();
+    return [
+      existsSync(ofMembersAgent) ? ofMembersAgent : [],
+      existsSync(join(ofOnlyAgent, "agent.json")) ? ofOnlyAgent : [],
+    ].flat();
   }
 
   /** A path on the machine as the computer knows it: on its disk if it is there, and otherwise the computer's own program. */

@@ -109,6 +109,8 @@ export interface FromBackup {
   readonly laterVolumes?: readonly string[];
   /** With `laterVolumes`: the cluster's time at `index`. */
   readonly at?: number;
+  /** The cluster id in the labels of the load balancer, firewall, network and identity that this cluster adopts. */
+  readonly resourceCreator?: string;
   /** Only in the throw-away cluster of a drill. */
   readonly drill?: DrillStage;
   /** What the restore has not brought back, for the run that finishes the cluster. */

@@ -125,6 +125,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
     await (await import("../hosts/route-change.ts")).refuseBrokenRoutes(plan.hosts, cluster.configuration, connection.api, shell);
   if (changes.some(({ change }) => change === "machines")) await warnOfCloudChecks(a);
   if (plan.cloud !== null) await (await import("./load-balancer.ts")).checkNewLoadBalancer(a);
+  if (changes.some(({ key }) => key === "cloud.volumes")) await noteDiskPrice(a);
   const stakes = await readBackupStakes(a, changes, configurationIndex);
   shell.err(stakesText(stakes));
   if (call.switched("dry-run"))
@@ -198,6 +199,14 @@ async function warnOfCloudChecks(a: Applying): Promise<void> {
   const [member] = await askMembers(a);
   const processor = parseProcessor(member?.release?.running.platform.replace("linux-", "") ?? "");
   for (const doubt of await doubtsAbout(plan, plan.cloud, shell, processor)) shell.err(`warning: ${doubt}\n`);
+}
+
+async function noteDiskPrice({ plan, shell }: Applying): Promise<void> {
+  if (plan.cloud?.volumes !== "cloud") return;
+  const { describeDiskPrice, fetchDiskPrice } = await import("../cloud/prices.ts");
+  const { cloudProvider } = await import("../../base/provider/cloud-provider.ts");
+  const price = await fetchDiskPrice(plan.cloud, cloudProvider(plan.name, plan.cloud, shell));
+  shell.err(`note: new volumes will be ${describeDiskPrice(price)}\n`);
 }
 
 async function refuseAdminSources({ configuration, cloud }: ClusterPlan, members: readonly MemberAnswer[]): Promise<void> {

@@ -41,6 +41,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import type { Recovery } from "../recovery-file/format.ts";
 import { remoteOf } from "../recovery-file/read.ts";
 import { drillVolumes, type DatabaseChecks } from "./drill-volumes.ts";
+import { cloudDisks } from "@aether/core/internal/storage/cloud-disk/state";
 
 /** A commit of the cluster that the command line means, or of another repository. */
 export type DrillSource = { readonly cluster: string } | { readonly place: BackupPlace; readonly recovery?: Recovery };
@@ -255,6 +256,8 @@ async function readDesiredState(reader: BackupReader, commit: string): Promise<R
     for (const thing of chooseForNewCluster(registry, things)) {
       if (thing.noun === entrances.name && (thing.wanted as { readonly closing: boolean }).closing) continue;
       if (thing.noun === volumes.name && isDeletedVolume(thing.wanted)) continue;
+      // The disks are production's, so a drill adopts none.
+      if (thing.noun === cloudDisks.name) continue;
       // A restored secret belongs to its project again only after a deployment.
       const compared = thing.noun === secrets.name ? (thing.wanted as { readonly sealed: unknown }).sealed : thing.wanted;
       wanted.set(`${thing.noun} ${thing.id}`, canonicalJson(compared));

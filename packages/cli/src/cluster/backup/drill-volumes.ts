@@ -14,7 +14,6 @@ import { volumes } from "@aether/core/internal/storage/volume/state";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
-import { storageOf } from "@aether/core/internal/workloads/spec/storage";
 import type { Desired } from "@aether/core/internal/workloads/workload/restore";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { stringify } from "smol-toml";
@@ -36,6 +35,7 @@ import { backupRepositories } from "@aether/core/internal/storage/repository/sta
 import { artifacts } from "@aether/core/internal/workloads/artifact/state";
 import { notCopiedText } from "../bootstrap/restore-artifacts.ts";
 import { keepRotatedSecret } from "../../base/pki/rotated-secret.ts";
+import { asFolder } from "../bootstrap/adopted-disks.ts";
 
 export interface DatabaseChecks {
   /** The volumes whose databases were started and read. */
@@ -154,7 +154,6 @@ function disarm(spec: WorkloadSpec): WorkloadSpec {
 }
 
 /** As after a migration. A volume on shared storage would otherwise be restored over the real data. */
-function moveIntoFolder(row: VolumeRow): unknown {
-  const { location: _location, options: _options, attachedTo: _attachedTo, formerly = [], ...rest } = row;
-  return { ...rest, node: "n1", driver: "folder", formerly: [...formerly, storageOf(row)] };
+function moveIntoFolder({ attachedTo: _attachedTo, ...row }: VolumeRow): unknown {
+  return { ...asFolder(row), node: "n1" };
 }

@@ -39,6 +39,7 @@ import { replaceCloudTls } from "./replace-cloud-tls.ts";
 import { restoreArtifacts } from "./restore-artifacts.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
 import { refuseHiddenVisitors } from "./hidden-visitors.ts";
+import { fitDisks, listAdoptedVolumes, readDisks } from "./adopted-disks.ts";
 
 const faultsShown = 10;
 const newerVersionHint = "use the version of aether that the backup was made with, or a newer one";
@@ -98,7 +99,8 @@ export async function verifyBackup(
   const isCompared = isDrill && drill !== "volumes";
   const deleted = isCompared ? new Set<string>() : await reading(() => listDeletedVolumes(opened.reader.rows(opened.commit)));
   const kept = fitted.filter(({ noun, id }) => noun !== volumes.name || !deleted.has(id));
-  const later = isDrill ? { things: kept, held: [] } : holdLaterVolumes(kept, b.plan.configuration);
+  const { things: inherited, ...adoption } = isDrill ? { things: kept } : await inherit(b, opened, kept);
+  const later = isDrill ? { things: kept, held: [] } : holdLaterVolumes(inherited, b.plan.configuration);
   const laterVolumes = later.held.length === 0 ? {} : { laterVolumes: later.held, at: manifest.at };
   const restoration = begun?.restoration ?? null;
   await b.steps.write({
@@ -109,6 +111,7 @@ export async function verifyBackup(
       restoration,
       restored: null,
       ...laterVolumes,
+      ...adoption,
       ...(isDrill && { drill }),
     },
   });
@@ -122,6 +125,18 @@ export async function verifyBackup(
     },
     detail,
   };
+}
+
+/** Fits the things to what the old cluster has left at the vendor. It changes nothing there. */
+async function inherit(b: Bootstrap, backup: OpenedPlace, things: readonly WantedThing[]) {
+  if (b.plan.cloud === null) return { things: fitDisks(things, new Map(), false) };
+  const { findInheritance } = await import("../cloud/inheritance.ts");
+  const old = { configuration: await reading(() => readConfiguration(backup)), disks: readDisks(things) };
+  const heir = { name: b.plan.name, clusterId: b.steps.journal.identity?.clusterId, configuration: b.plan.configuration };
+  const { resourceCreator, diskSizes, warnings, refusal } = await findInheritance(b.provider, heir, old);
+  if (refusal !== undefined) throw refusal;
+  for (const warning of warnings) b.steps.warn(warning);
+  return { things: fitDisks(things, diskSizes, b.plan.cloud.volumes === "cloud"), ...(resourceCreator && { resourceCreator }) };
 }
 
 async function describeOwnRemote({ plan, folder, shell, secret }: Bootstrap): Promise<KnownRemote | null> {
@@ -148,10 +163,13 @@ async function readConfiguration({ reader, commit }: OpenedPlace): Promise<unkno
 /** {@link restoreBackup} with a client that asks the leader first. Another member would parse every part, and encode it again for the leader. */
 export async function restoreAtLeader(
   b: Bootstrap,
-  { nodes, context }: Identity,
+  { clusterId, nodes, context }: Identity,
   peers: Peers,
   { leader, backup }: { readonly leader: string; readonly backup: SourceBackup },
 ): Promise<Did<null>> {
+  const disks = readDisks(b.plan.cloud === null ? [] : (backup?.things ?? []));
+  if (disks.size > 0)
+    await (await import("../cloud/inheritance.ts")).relabelDisks(b.provider, { id: clusterId, name: b.plan.name }, disks);
   const first = nodes.filter(({ name }) => name === leader).map(dialOf);
   const connection = await connectContext({ ...context, endpoints: [...new Set([...first, ...context.endpoints])] });
   try {
@@ -169,7 +187,8 @@ export async function restoreBackup(b: Bootstrap, peers: Peers, backup: SourceBa
   const earlier = await appliedBefore(peers.api, begun);
   const restored = earlier ?? (await restoreNow(b, peers.api, backup, begun));
   if (backup.artifactsAt) await restoreArtifacts(b, peers.api, backup.artifactsAt, backup.things);
-  const recorded = backup.things.filter(({ noun, id }) => noun !== volumes.name || begun.laterVolumes?.includes(id) !== true);
+  const handled = new Set([...(begun.laterVolumes ?? []), ...listAdoptedVolumes(backup.things)]);
+  const recorded = backup.things.filter(({ noun, id }) => noun !== volumes.name || !handled.has(id));
   const hasDefaultPolicy = volumeBackupIn(b.plan.configuration) !== undefined;
   const notBack = leftBehind(recorded, b.steps.journal.agents, memberRolesIn(b.plan.configuration).entrances, hasDefaultPolicy);
   await b.steps.write({ fromBackup: { ...begun, restoration: null, restored, notBack } });

@@ -24,6 +24,7 @@ import { orNull } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { requestJob, pollJob } from "../../storage/backup/api.ts";
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
+import { listAdoptedVolumes } from "./adopted-disks.ts";
 
 const placeholderNode = "old-cluster";
 const listingMs = 60_000;
@@ -38,13 +39,14 @@ export function holdLaterVolumes(
     isBoundAgent(id, agent) || agent.duty === "gone" ? [] : id,
   );
 
+  const adopted = listAdoptedVolumes(things);
   const held = new Map<string, WantedThing>();
   for (const { id, record } of listCoveredVolumes(things, configuration)) {
     const known = records.get(id);
     // An agent that follows the new cluster may have newer data than any backup, which a restore would replace unseen.
     const mayHaveSurvived = known === undefined ? survivors.length > 0 : survivors.includes(known.node ?? "");
-    // Shared storage outlives the cluster.
-    if (known?.used === true || mayHaveSurvived || isShared(record.driver)) continue;
+    // Shared storage and cloud disks outlive the cluster.
+    if (known?.used === true || mayHaveSurvived || isShared(record.driver) || adopted.has(id)) continue;
     held.set(id, { noun: volumes.name, id, wanted: { ...(known ?? record), node: placeholderNode, used: true } });
   }
   const others = things.filter(({ noun, id }) => noun !== volumes.name || !held.has(id));

@@ -15,7 +15,16 @@ import { counted } from "../../base/terminal/counted.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
-import { costText, fetchEstimates, fetchExtras, type Estimate, type Extras } from "./prices.ts";
+import {
+  costText,
+  describeDiskPrice,
+  fetchDiskPrice,
+  type DiskPrice,
+  fetchEstimates,
+  fetchExtras,
+  type Estimate,
+  type Extras,
+} from "./prices.ts";
 import { placesFor } from "./places.ts";
 import type { ResourceKind } from "@aether/cloud/internal/contract/infrastructure";
 import { resourcesStillToCreate } from "./create-resources.ts";
@@ -46,6 +55,8 @@ export interface CloudPlan {
   /** Of one machine. */
   readonly cost: Estimate;
   readonly disk?: Extras["disk"];
+  /** Absent if volumes lie on the machines' own disks. */
+  readonly volumePrice?: DiskPrice;
   /** Absent unless the file asks for one. */
   readonly loadBalancer?: { readonly hourly: number | null };
   /** What is created before the machines. */
@@ -76,6 +87,7 @@ export async function planCloud(
   const besides = {
     disk,
     creates,
+    ...(settings.volumes === "cloud" && { volumePrice: await fetchDiskPrice(settings, cloud) }),
     ...(settings.createLoadBalancer === true && { loadBalancer: { hourly: loadBalancerHourly } }),
   };
   const cost = estimate({ size, zone: zonesOf(settings)[0] ?? region, publicIp });
@@ -180,6 +192,7 @@ export function renderCloudPlan(plan: CloudPlan): string {
     ),
     `bills       ${costText(plan.cost, plan.machines.length)}: ${plan.cost.basis}\n`,
     ...extraCostLines(plan),
+    plan.volumePrice === undefined ? "" : `volumes     ${describeDiskPrice(plan.volumePrice)}\n`,
   ].join("");
 }
 

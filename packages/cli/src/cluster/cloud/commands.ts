@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { confirmVolume } from "../../base/terminal/flags.ts";
+import { confirmVolume, texts } from "../../base/terminal/flags.ts";
 
 export const cloudCommands: readonly CommandSpec[] = [
   {
@@ -20,14 +20,15 @@ export const cloudCommands: readonly CommandSpec[] = [
   },
   {
     path: ["cloud", "orphans"],
-    summary: "Show machines, firewalls and load balancers of no cluster known here",
+    summary: "Show machines, disks and load balancers of no cluster known here",
     about:
       "A cluster is known if this computer has its journal or context. Other clusters\n" +
       "in the account may belong to other people: check before you delete. --delete\n" +
       "asks for each cluster's name: even with --yes if its members answer, or if\nmachines of its agents run.",
     examples: [
       { line: "aether cloud orphans cluster.toml", about: "in the account and region of that file" },
-      { line: "aether cloud orphans cluster.toml --delete", about: "… and delete them, cluster by cluster" },
+      { line: "aether cloud orphans cluster.toml --delete", about: "… and delete all but the disks, cluster by cluster" },
+      { line: "aether cloud orphans cluster.toml --delete-disk disk-3f9a01c2", about: "delete that disk, with its data" },
     ],
     args: [
       {
@@ -38,7 +39,8 @@ export const cloudCommands: readonly CommandSpec[] = [
       },
     ],
     flags: [
-      { name: "delete", kind: "switch", about: "delete what is found" },
+      { name: "delete", kind: "switch", about: "delete what is found, except disks" },
+      texts("delete-disk", "DISK", "delete this disk and its data, and nothing else"),
       confirmVolume,
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
     ],

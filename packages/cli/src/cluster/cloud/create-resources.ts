@@ -44,12 +44,14 @@ export async function createResources(
   const ordered = await provider(b.provider.compute.list(ownLabels(b.steps.journal)));
   if (ordered.length > 0) return [];
   const resources: CloudResource[] = [];
-  let created: CreatedResources = { cluster_id: clusterId };
+  // Under the old cluster's id each call finds that cluster's resource, and makes only what is missing.
+  const id = b.steps.journal.fromBackup?.resourceCreator ?? clusterId;
+  let created: CreatedResources = { cluster_id: id };
   for (const kind of kinds) {
     b.steps.inform(`creating the ${kindText(kind)}`);
     // `limitAdminSources` narrows the firewall, once it is known that this computer stays in.
     const open = withAdminSources(b.plan.configuration, undefined);
-    const owner = { name: b.plan.name, id: clusterId, configuration: withCreatedResources(open, created) };
+    const owner = { name: b.plan.name, id, configuration: withCreatedResources(open, created) };
     const asked = await attempt(ensureResource(kind, owner, b.shell));
     if ("done" in asked) {
       resources.push(asked.done);

@@ -1,9 +1,8 @@
 /** The networks, firewalls, identities and load balancers that Aether has created for a cluster which is not known here. */
 import type { CloudResource } from "@aether/cloud/internal/contract/infrastructure";
-import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
+import { labelKeys } from "@aether/cloud/internal/contract/labels";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { cloudProvider, cloudSeams, consistencyMs } from "../../base/provider/cloud-provider.ts";
-import { provider } from "../../base/provider/provider-call.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -11,6 +10,7 @@ import type { Column } from "../../base/terminal/table.ts";
 import { deleteResources, findResources, unlistedWarning } from "./delete-resources.ts";
 import type { KnownClusters } from "./known-clusters.ts";
 import { kindText, resourceText } from "./resource-text.ts";
+import { findBelongings, listUsers } from "./namesakes.ts";
 
 export interface OrphanResource extends CloudResource {
   readonly provider: string;
@@ -29,6 +29,7 @@ export async function findOrphanResources(
     const cluster = resource.labels[labelKeys.cluster];
     const clusterId = resource.labels[labelKeys.clusterId];
     if (cluster === undefined || clusterId === undefined || known.clusters.has(clusterId)) return [];
+    if (known.resourceCreators?.has(clusterId) === true) return [];
     return [{ ...resource, provider: settings.provider, cluster, clusterId }];
   });
 }
@@ -56,8 +57,7 @@ export async function deleteOrphanResources(
     await confirmByName(shell, `this deletes ${what}`, cluster, yes);
     // One list can lag or miss a machine, and a cluster that still has a machine needs its firewall. So a second list decides.
     await cloudSeams(shell).clock.sleep(consistencyMs, new AbortController().signal);
-    const machines = await provider(cloud.compute.list({ ...clusterLabels(cluster), [labelKeys.clusterId]: clusterId }));
-    if (machines.length > 0) {
+    if (listUsers(clusterId, await findBelongings(cloud, cluster)).length > 0) {
       shell.err(`warning: not deleting ${what}, which still has machines; run this again\n`);
       continue;
     }

@@ -11,7 +11,7 @@ import { provider } from "../../base/provider/provider-call.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
@@ -22,6 +22,7 @@ import { sideBySide } from "../../base/provider/concurrency.ts";
 import { deleteOrphanResources, findOrphanResources, resourceColumns, type OrphanResource } from "./orphan-resources.ts";
 import { resourceText } from "./resource-text.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
+import { deleteOrphanDisk, diskColumns, findOrphanDisks, type OrphanDisk } from "./orphan-disks.ts";
 
 export interface Orphan {
   readonly provider: string;
@@ -55,6 +56,12 @@ export const run: Run = async (call, shell) => {
       "aether cloud orphans FILE says where to look: a cluster file with that provider, region and, at Azure, resource group";
     throw new Failure(exit.notFound, "no cluster in a cloud is known here", hint);
   }
+  const disksAt = new Map<OrphanDisk, CloudSettings>();
+  for (const settings of places) for (const disk of await findOrphanDisks(settings, known, shell)) disksAt.set(disk, settings);
+  if (call.texts("delete-disk").length > 0) return deleteNamedDisks(disksAt, call, shell);
+  const disks = [...disksAt.keys()];
+  if (disks.length > 0)
+    shell.err("note: disks hold data, so each goes only by its name: aether cloud orphans --delete-disk DISK\n");
   const found: Found[] = [];
   for (const settings of places) found.push(...(await orphansAt(settings, known, shell)));
   const resourcesAt = new Map<CloudSettings, readonly OrphanResource[]>();
@@ -66,8 +73,9 @@ export const run: Run = async (call, shell) => {
     const tables = [
       ...(orphans.length === 0 ? [] : [renderTable(columns(Date.now()), orphans, isWide, shell.columns)]),
       ...(resources.length === 0 ? [] : [renderTable(resourceColumns, resources, isWide, shell.columns)]),
+      ...(disks.length === 0 ? [] : [renderTable(diskColumns, disks, isWide, shell.columns)]),
     ];
-    printResult(call, shell, { orphans, resources }, tables.length === 0 ? "no orphans" : tables.join("\n").trimEnd());
+    printResult(call, shell, { orphans, resources, disks }, tables.length === 0 ? "no orphans" : tables.join("\n").trimEnd());
     return exit.done;
   }
   const yes = call.switched("yes");
@@ -77,10 +85,32 @@ export const run: Run = async (call, shell) => {
   for (const [settings, there] of resourcesAt)
     deletedResources.push(...(await deleteOrphanResources(there, settings, shell, yes)));
   const names = [...deleted, ...deletedResources.map(resourceText)];
-  const text = orphans.length + resources.length === 0 ? "no orphans" : `deleted ${names.join(", ") || "nothing"}`;
-  printResult(call, shell, { orphans, resources, deleted, deletedResources }, text);
+  const text = orphans.length + resources.length + disks.length === 0 ? "no orphans" : `deleted ${names.join(", ") || "nothing"}`;
+  printResult(call, shell, { orphans, resources, disks, deleted, deletedResources }, text);
   return exit.done;
 };
+
+async function deleteNamedDisks(
+  disksAt: ReadonlyMap<OrphanDisk, CloudSettings>,
+  call: Invocation,
+  shell: Shell,
+): Promise<number> {
+  if (call.switched("delete")) throw usage("--delete and --delete-disk do not go together", "run one after the other");
+  const ids = call.texts("delete-disk").flatMap((value) => value.split(","));
+  const named = ids.map((id) => {
+    // A copy of a cluster may have a disk of the same id. The vendor's name tells them apart.
+    const [match, other] = [...disksAt].filter(([disk]) => disk.id === id || disk.name === id);
+    if (match !== undefined && other === undefined) return match;
+    throw new Failure(
+      exit.notFound,
+      `${JSON.stringify(id)} does not name one orphaned disk`,
+      "see: aether cloud orphans -o json",
+    );
+  });
+  for (const [disk, settings] of named) await deleteOrphanDisk(disk, settings, shell, call.switched("yes"));
+  printResult(call, shell, { deletedDisks: ids }, `deleted ${ids.join(", ")}`);
+  return exit.done;
+}
 
 async function orphansAt(settings: CloudSettings, known: KnownClusters, shell: Shell): Promise<readonly Found[]> {
   // Lists ask for labels alone; the name of a cluster only matters where something is made or deleted.

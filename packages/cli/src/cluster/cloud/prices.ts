@@ -146,6 +146,28 @@ export async function fetchExtras(settings: CloudSettings, cloud: CloudProvider 
   return { disk: { sizeGiB, hourly }, loadBalancerHourly: list.loadBalancer };
 }
 
+export interface DiskPrice {
+  readonly currency: "EUR" | "USD";
+  /** Null if it is unknown. */
+  readonly monthlyPerGiB: number | null;
+}
+
+/** Of the disks that hold volumes. */
+export async function fetchDiskPrice({ provider, region }: CloudSettings, cloud: CloudProvider | null): Promise<DiskPrice> {
+  if (provider !== "hetzner") return { currency: lists[provider].currency, monthlyPerGiB: lists[provider].diskGiB };
+  const asked = cloud?.prices === undefined ? null : await attempt(cloud.prices);
+  const prices = asked !== null && "done" in asked ? asked.done : undefined;
+  return { currency: prices?.currency ?? "EUR", monthlyPerGiB: prices?.volumeGiBMonthly?.(region) ?? null };
+}
+
+export const monthlyText = ({ currency, monthlyPerGiB }: DiskPrice, sizeGiB: number): string =>
+  monthlyPerGiB === null
+    ? "an unknown price"
+    : `some ${(monthlyPerGiB * sizeGiB).toFixed(sizeGiB === 1 ? 3 : 2)} ${currency} a month`;
+
+export const describeDiskPrice = (price: DiskPrice): string =>
+  `on the vendor's disks, from 10 GiB for each application with data, at ${monthlyText(price, 1)} for each GiB`;
+
 /** "some 0.21 USD an hour, 153 USD a month", or that it is unknown. */
 export function costText({ currency, hourly }: Pick<Estimate, "currency" | "hourly">, machines: number): string {
   if (hourly === null) return "unknown";

@@ -46,7 +46,9 @@ export const run = withBackups(async (session) => {
   const plan = formatPlan(node, isNodeBack, volumes, replaces ? (call.text("host") ?? "a new machine") : undefined);
   if (call.switched("dry-run")) return printResult(call, shell, { node, dryRun: true, volumes }, `${plan}nothing was changed`);
   shell.err(plan);
-  const act = isNodeBack ? `brings back the lost volumes of ${node}` : `takes your word that the host of ${node} is off, and stays off`;
+  const act = isNodeBack
+    ? `brings back the lost volumes of ${node}`
+    : `takes your word that the host of ${node} is off, and stays off`;
   await confirmByName(shell, `this ${act}`, node, call.switched("yes"));
 
   const before = (await orNull(listOtherOutages(api, volumes))) ?? [];
@@ -132,7 +134,9 @@ async function listOtherOutages(api: Api, volumes: readonly VolumeRecovery[]): P
 
 function formatPlan(node: string, isNodeBack: boolean, volumes: readonly VolumeRecovery[], newHost: string | undefined): string {
   const steps = [
-    isNodeBack ? `${node} answers, and keeps its present machine` : `${node} counts as off, so its instances start on other nodes`,
+    isNodeBack
+      ? `${node} answers, and keeps its present machine`
+      : `${node} counts as off, so its instances start on other nodes`,
     ...volumes.map((volume) => formatRecovery(volume, Date.now())),
     ...warnOfOlderFiles(volumes),
     ...(newHost === undefined ? [] : [`${node} moves to ${newHost}, and its old disk is given up`]),

@@ -4,9 +4,15 @@ import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
 import { adviceText, viewWithMachines } from "../../base/members/lost-quorum.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { clusterFolder } from "../../base/home/home.ts";
+import { readJournal } from "../../base/home/journal.ts";
 
 export async function adviseOnExistingCluster(shell: Shell, name: string): Promise<string> {
-  const rebuild = `to give up what is left of it, with its volumes: aether cluster destroy ${name}; then run this again`;
+  const isInCloud = (await readJournal(clusterFolder(shell.home, name).journal))?.cloud !== undefined;
+  const destroy = isInCloud
+    ? `its machines: aether cluster destroy ${name} --machines-only`
+    : `what is left of it, with its volumes: aether cluster destroy ${name}`;
+  const rebuild = `to give up ${destroy}; then run this again`;
   const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
   if (context === undefined) return rebuild;
   const connection = await connectContext(context);

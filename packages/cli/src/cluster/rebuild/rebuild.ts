@@ -40,6 +40,7 @@ import { waitFor } from "../../base/terminal/wait.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { checkRemote, fetchNewest, firstSeenFile, ignoreLaterBackups, keepFirstSeen, type Origin } from "./unreached-cluster.ts";
 import { resumeRestoredRules } from "./trust-rules.ts";
+import { planInheritance, type InheritancePlan } from "./inheritance-plan.ts";
 
 /** New hosts have yet to fetch every image. */
 const servingMs = 600_000;
@@ -58,8 +59,9 @@ export const run: Run = async (call, shell) => {
   const old = await fetchBackedUpCluster(recovery, from, shell);
   const sections = await chooseSections(old.row, call, shell);
   if (call.switched("dry-run")) {
-    const plan = { name, dryRun: true, commit: old.commit, at: old.at, provider: sections.cloud.provider };
-    printResult(call, shell, plan, `${formatPlan(old, sections)}\nnothing was changed`);
+    const inheritance = await planInheritance(old, sections, shell);
+    const plan = { name, dryRun: true, commit: old.commit, at: old.at, provider: sections.cloud.provider, ...inheritance.fields };
+    printResult(call, shell, plan, `${formatPlan(old, sections, inheritance)}\nnothing was changed`);
     return exit.done;
   }
   const newest = call.text("from-backup") === undefined ? old : await fetchNewest(recovery, shell);
@@ -91,11 +93,16 @@ function suggestNewHosts({ code, message, hint, reason }: Failure): Failure {
   return new Failure(code, message, `${advice}\n      ${hint}`, reason);
 }
 
-function formatPlan({ row, commit, at }: BackedUpCluster, { cluster, cloud, hosts }: Sections): string {
+function formatPlan(
+  { row, commit, at }: BackedUpCluster,
+  { cluster, cloud, hosts }: Sections,
+  { lines }: InheritancePlan,
+): string {
   const place = hosts?.map(({ address }) => address).join(", ") ?? `provider ${cloud.provider}`;
   return (
     `this makes ${row.name} again with ${counted(cluster.size ?? 3, "member")} on ${place}, ` +
-    `from commit ${shortCommit(commit)} of ${momentText(at)}, and restores its volumes`
+    `from commit ${shortCommit(commit)} of ${momentText(at)}, and restores its volumes` +
+    lines.map((line) => `\n  ${line}`).join("")
   );
 }
 
@@ -115,7 +122,9 @@ async function beginOrResume(
     await confirm(shell, `this goes on with the unfinished rebuild of ${recovery.name}`, call.switched("yes"));
   } else {
     refuseLivingCluster(recovery.name, living);
-    shell.err(`${formatPlan(old, sections)}\n`);
+    const inheritance = await planInheritance(old, sections, shell);
+    if (inheritance.refusal !== undefined) throw inheritance.refusal;
+    shell.err(`${formatPlan(old, sections, inheritance)}\n`);
     await confirm(shell, "the old cluster's machines must stay off", call.switched("yes"));
     await setOldFolderAside(recovery.name, shell);
   }

@@ -19,6 +19,9 @@ import { openRecovery, parseSealed, type Recovery } from "./format.ts";
 import { readPassphrase } from "./passphrase.ts";
 import { agents, isMemberName, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import type { Profile } from "@aether/core/internal/kernel/labels";
+import { cloudDisks, type CloudDiskRow } from "@aether/core/internal/storage/cloud-disk/state";
+import type { VolumeRow } from "@aether/core/internal/storage/volume/row";
+import { volumes as volumeTable } from "@aether/core/internal/storage/volume/state";
 
 /** The cluster as its backup has it. */
 export interface BackedUpCluster {
@@ -26,6 +29,8 @@ export interface BackedUpCluster {
   readonly addresses: readonly string[];
   /** Of the members' agents, by node. */
   readonly profiles: ReadonlyMap<string, Profile>;
+  readonly disks: ReadonlyMap<string, CloudDiskRow>;
+  readonly volumes: ReadonlyMap<string, VolumeRow>;
   readonly commit: string;
   readonly at: number;
 }
@@ -73,11 +78,15 @@ export function readBackedUpCluster(
     let row: ClusterRow | undefined;
     const addresses: string[] = [];
     const profiles = new Map<string, Profile>();
+    const disks = new Map<string, CloudDiskRow>();
+    const volumes = new Map<string, VolumeRow>();
     const keyIds: string[] = [];
     for await (const { noun, stored } of reader.rows(commit)) {
       if (noun === clusters.name) row = stored.row as ClusterRow;
       if (noun === members.name) addresses.push(...[(stored.row as { readonly address: string | null }).address ?? []].flat());
       if (noun === agents.name && isMemberName(stored.id)) profiles.set(stored.id, (stored.row as AgentRow).profile);
+      if (noun === cloudDisks.name) disks.set(stored.id, stored.row as CloudDiskRow);
+      if (noun === volumeTable.name) volumes.set(stored.id, stored.row as VolumeRow);
       if (noun === secrets.name) keyIds.push(...[(stored.row as SecretRow).sealed?.keyId ?? []].flat());
     }
     if (row?.name !== name)
@@ -88,7 +97,7 @@ export function readBackedUpCluster(
         "the recovery file does not open the backup's secrets: the cluster secret was rotated between the two",
         "take the recovery file of that time, or name a commit of this file's time: --from-backup COMMIT",
       );
-    return { row, addresses, profiles, commit, at: (await reader.manifest(commit)).at };
+    return { row, addresses, profiles, disks, volumes, commit, at: (await reader.manifest(commit)).at };
   });
 }
 

@@ -37,7 +37,10 @@ export function findDeregistrationEnd(world: World, id: string): number {
 
 /** Whether its drain begins with an evacuation. */
 export const needsEvacuation = (world: World, id: string): boolean =>
-  hasPlacements(world, id) || isBehindBalancer(world, id) || world.countBy(volumes, "is", `drbd/on/${id}`) > 0 || world.countBy(standbys, "view", id) > 0;
+  hasPlacements(world, id) ||
+  isBehindBalancer(world, id) ||
+  world.countBy(volumes, "is", `drbd/on/${id}`) > 0 ||
+  world.countBy(standbys, "view", id) > 0;
 
 export const isEvacuated = (world: World, id: string): boolean =>
   world.get(agents, id)?.row.evacuating === true && !hasPlacements(world, id);

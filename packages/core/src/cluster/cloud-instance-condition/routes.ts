@@ -9,6 +9,7 @@ import { conditionsOf } from "./state.ts";
 import { carriesAgent, isExpectedAgent } from "../cloud-instance/agent-machine.ts";
 import { DeletedMachine, describeDeletedMachine } from "../member/deleted-machine.ts";
 import { machinePoolOf } from "../agent/machine-pool.ts";
+import { cloudDisks } from "../../storage/cloud-disk/state.ts";
 
 const Text = Schema.String;
 /** Of a vendor's refusal; code and requestId are "" where it gave none. */
@@ -60,6 +61,8 @@ export const CloudInstancesAnswer = Schema.Struct({
   index: Count,
   /** By node; those that are gone too, until a node of that name gets another. Of agents: until they leave. */
   instances: Schema.Array(CloudInstanceAnswer),
+  /** The ids of the cluster's cloud disks. */
+  disks: Schema.optionalKey(Schema.Array(Schema.String)),
   /** What stands in the leader's way, besides the faults of single instances. */
   troubles: Schema.Array(Schema.Struct({ area: Schema.Literals(areas), ...fault })),
   /** Who is, or should be, behind the load balancer; null where there is none. */
@@ -87,7 +90,8 @@ export const cloudInstanceRoutes = routeGroup("instances", "Machines, as the lea
         const pool = machinePoolOf(world, row.node);
         return { ...row, ...(pool !== undefined && { pool }), ...(deleted && { deleted }), version, index, at };
       });
-      return { index: request.index, instances: shown, ...conditionsOf(world) };
+      const disks = Array.from(world.all(cloudDisks), ({ id }) => id);
+      return { index: request.index, instances: shown, disks, ...conditionsOf(world) };
     },
   }),
 });

@@ -28,7 +28,14 @@ import type { World } from "../../kernel/world.ts";
 import { hasJoined, members, type NodeRow } from "../member/state.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { cloudInstances, deletedAtVendor, removedForHealing, removedForReplacement, waits, type CloudInstanceRow } from "./state.ts";
+import {
+  cloudInstances,
+  deletedAtVendor,
+  removedForHealing,
+  removedForReplacement,
+  waits,
+  type CloudInstanceRow,
+} from "./state.ts";
 import { mayLive, stateAfter, type CloudInstanceState } from "./transitions.ts";
 import { carriesAgent, isExpectedAgent, tokenCreated, tokenWithdrawn } from "./agent-machine.ts";
 import { recordLostVolumes, releaseNode } from "./release-node.ts";

@@ -8,6 +8,7 @@ import { cloudDiskFailing, cloudDiskFull, cloudDiskUnused } from "./conditions.t
 import { cloudDiskRules } from "./decide.ts";
 import { cloudDiskEvents } from "./events.ts";
 import type { CloudDiskOrder } from "./order.ts";
+import { cloudDiskBackup } from "./restore.ts";
 import { reviewCloudDisk } from "./review.ts";
 import { cloudDisks, evolveCloudDisk, type CloudDiskRow } from "./state.ts";
 import { cloudDisksInView } from "./view-key.ts";
@@ -41,6 +42,7 @@ export const cloudDisk = defineNoun({
   commands: cloudDiskRules,
   evolve: evolveCloudDisk,
   view,
+  backup: cloudDiskBackup,
   conditions: [cloudDiskFailing, cloudDiskFull, cloudDiskUnused],
   controller,
 });

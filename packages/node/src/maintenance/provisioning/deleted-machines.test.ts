@@ -127,7 +127,10 @@ it("among twenty lost agents, a deletion is found within a minute, without a loo
 it("healing starts a machine again that has the last writes before a failover, once, and never deletes it", async () => {
   const { fleet, leader, recordContact, addVolume, write, healAfter } = await servedFleet();
   addVolume("a1");
-  write(VolumeReplicaAssigned.of("db.0.data", { node: "n2", incarnation: 1 }), VolumePromoted.of("db.0.data", { isFailover: true }));
+  write(
+    VolumeReplicaAssigned.of("db.0.data", { node: "n2", incarnation: 1 }),
+    VolumePromoted.of("db.0.data", { isFailover: true }),
+  );
   recordContact("a1", "lost");
   healAfter(10_000);
   const heal = async (): Promise<void> => {

@@ -127,7 +127,12 @@ it.each([
     "routing/shop": { ...routingOf([{ name: "r1", weight: 10_000, instances }]), revision: 1 },
   };
   for (now of [0, waitedMs]) {
-    entrance.obey({ view: { epoch: { generation: 1, index: 1 }, things, refused: [] }, carries: true, settled: true, leaseUntil: 1e6 });
+    entrance.obey({
+      view: { epoch: { generation: 1, index: 1 }, things, refused: [] },
+      carries: true,
+      settled: true,
+      leaseUntil: 1e6,
+    });
     await import("./private-paths.ts");
     for (let turns = 0; turns < 5; turns++) await turn();
   }

@@ -225,7 +225,8 @@ export class Entrance implements Work {
   /** A load balancer checks only that the port is open, so a proxy that cannot reach its instances yet would fail visitors. */
   #awaitsPaths(view: View): boolean {
     const paths = this.#paths;
-    const isReady = paths === undefined || Object.values(readRoutings(view, undefined)).every((each) => paths.hasTriedPaths(each));
+    const isReady =
+      paths === undefined || Object.values(readRoutings(view, undefined)).every((each) => paths.hasTriedPaths(each));
     const now = this.#ports.clock.now();
     this.#awaitsPathsSince = isReady ? null : (this.#awaitsPathsSince ?? now);
     return now < (this.#awaitsPathsSince ?? -Infinity) + pathsWaitMs;
