@@ -1,4 +1,4 @@
-/** Ends a cluster in a cloud, from its journal or its file and credentials alone: nothing that costs money is left. */
+/** Ends a cluster in a cloud, from its journal or its file and credentials alone: all that is left and costs money is named. */
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
 import { fail, result, runPromise, type Effect } from "effect/Effect";
 import { isSuccess } from "effect/Result";
@@ -19,7 +19,12 @@ import { withClusterNamed } from "../../base/context/connection.ts";
 import { journalOwnerId, type Journal } from "../../base/home/journal.ts";
 import type { Destruction, DoomedCluster, Shown } from "../provision/destruction.ts";
 import { resourceText } from "./resource-text.ts";
-import { deleteResources, findResources, unlistedWarning } from "./delete-resources.ts";
+import { deleteResources, unlistedWarning } from "./delete-resources.ts";
+import { deleteDisk, diskText } from "./disks.ts";
+import { decideFate, formatFates, formatKeptDisks, readDiskConsent, readVolumes, showFate } from "./doomed-disks.ts";
+import { clusterIdOf, describeLeft, findBelongings, listUsers } from "./namesakes.ts";
+import { fetchDiskPrice } from "./prices.ts";
+import type { VendorDisk } from "@aether/cloud/internal/contract/disks";
 
 interface Doomed {
   readonly name: string;
@@ -31,13 +36,21 @@ interface Doomed {
   readonly entranceBalancers: readonly string[];
   /** What the journal says that Aether has created. */
   readonly created: CreatedResources | undefined;
+  /** All else stays, for a cluster that is rebuilt from the backup. */
+  readonly isMachinesOnly: boolean;
 }
 
 /** What would be deleted, as the vendor shows it now. */
 interface Doom {
+  /** The ids of the journal, or else those that the vendor shows. */
+  readonly owner: Pick<Doomed, "clusterId" | "created">;
   readonly instances: readonly Instance[];
   readonly certificates: readonly ManagedCertificate[];
   readonly resources: readonly CloudResource[];
+  /** These are deleted only with consent. */
+  readonly disks: readonly VendorDisk[];
+  /** Sentences about what stays of that name, beside those disks. */
+  readonly staying: readonly string[];
 }
 
 export async function planDestruction(cluster: DoomedCluster, settings: CloudSettings): Promise<Destruction> {
@@ -50,20 +63,34 @@ export async function planDestruction(cluster: DoomedCluster, settings: CloudSet
     expected: atMost ?? cluster.nodeCount,
     entranceBalancers: await findEntranceBalancers(shell.home, name),
     created: createdResourcesIn(journal?.configuration),
+    isMachinesOnly: call.switched("machines-only"),
   };
   const doom = await findDoom(doomed, shell);
-  const { instances, resources } = doom;
+  const { instances, resources, disks, staying } = doom;
   // A resource with the cluster's labels proves that these are the credentials of its account.
-  if (instances.length + resources.length === 0 && atMost === undefined) refuseUnseen(journal, settings.provider);
+  if (instances.length + resources.length + disks.length + staying.length === 0 && atMost === undefined)
+    refuseUnseen(journal, settings.provider);
+  const volumes = disks.length === 0 ? [] : await readVolumes(cluster);
+  const fateOf = (disk: VendorDisk) => decideFate(disk, volumes, readDiskConsent(cluster));
+  const fates = disks.map(fateOf);
+  const price = await fetchDiskPrice(settings, disks.length === 0 ? null : cloudProvider(name, settings, shell));
+  shell.err(formatFates(fates, price));
+  const stays = { disks: fates.map((fate) => showFate(fate, price)), staying };
+  const staysText = formatKeptDisks(fates, price) + staying.map((sentence) => `\n${sentence}`).join("");
+  const whose = fates.every(({ isDeleted }) => isDeleted) ? "all" : "the machines' own";
+  const plan = describeDoom(doomed, doom);
   const count = counted(instances.length, "instance");
   const where = `at ${settings.provider}${resources.map((resource) => `, the ${resourceText(resource)}`).join("")}`;
   return {
     nodes: instances.map((instance) => instance.name),
     erasedPath: "/",
-    dryRun: async () => describeDoom(doomed, doom),
-    question: `deletes ${count} of cluster ${name} ${where}, with all data and keys`,
-    carryOut: (report) => destroyCloud(doomed, shell, report),
-    outcome: { fields: { resources: resources.map(showResource) }, text: `${count} ${where}, and the cluster's keys are gone` },
+    dryRun: async () => ({ fields: { ...plan.fields, ...stays }, text: plan.text + staysText }),
+    question: `deletes ${count} of cluster ${name} ${where}, with ${whose} data and keys`,
+    carryOut: (report) => destroyCloud(doomed, doom, (disk) => fateOf(disk).isDeleted, { shell, report }),
+    outcome: {
+      fields: { resources: resources.map(showResource), ...stays },
+      text: `${count} ${where}, and the cluster's keys are gone${staysText}`,
+    },
     findKeptBackups: async () => [],
   };
 }
@@ -110,20 +137,41 @@ function describeDoom(doomed: Doomed, { instances, certificates, resources }: Do
   return { fields, text };
 }
 
-/** Looks and deletes nothing. Fails when instances of several clusters have this name and no journal tells which is meant. */
+/** Looks and deletes nothing. */
 async function findDoom(doomed: Doomed, shell: Shell): Promise<Doom> {
-  const cloud = cloudProvider(doomed.name, doomed.settings, shell);
-  const found = await provider(cloud.compute.list(selectorOf(doomed)));
-  const besides = await findResources(cloud, selectorOf(doomed), doomed.created);
-  if (doomed.clusterId === null) shell.err(unlistedWarning(besides));
-  const { resources } = besides;
-  const ids = [...new Set([...found, ...resources].map(({ labels }) => labels[labelKeys.clusterId] ?? "none"))];
-  if (ids.length > 1) {
-    const message = `instances of ${ids.length} clusters are called ${doomed.name}: ids ${ids.join(", ")}`;
-    throw new Failure(exit.rejected, message, "destroy it where its journal is, or delete by hand what is yours");
+  const { name, created, isMachinesOnly } = doomed;
+  const cloud = cloudProvider(name, doomed.settings, shell);
+  const found = await findBelongings(cloud, name, created);
+  if (doomed.clusterId === null) shell.err(unlistedWarning(found));
+  const clusterId = doomed.clusterId ?? findOnlyId(name, found.machines.length > 0 ? found.machines : found.disks);
+  const creator = created?.cluster_id ?? doomed.clusterId ?? findOnlyId(name, found.resources);
+  const { own: instances = [], others: machines = [] } = splitBy(clusterId, found.machines);
+  const { own: disks = [], others: otherDisks = [] } = splitBy(clusterId, found.disks);
+  // A rebuilt cluster may have adopted them since this journal was written.
+  const isAdopted = listUsers(creator ?? "", { ...found, machines }).length > 0;
+  const { own: resources = [], others: otherResources = [] } = splitBy(isAdopted ? null : creator, found.resources);
+
+  const owner = { clusterId, created: created ?? (creator === null ? undefined : { cluster_id: creator }) };
+  const left = describeLeft(name, { machines, resources: otherResources, disks: otherDisks });
+  const staying = left === "" ? [] : [left];
+  if (!isMachinesOnly) {
+    const { own: certificates } = await findCertificates(cloud, doomed);
+    return { owner, instances, certificates, resources, disks, staying };
   }
-  const { own } = await findCertificates(cloud, doomed);
-  return { instances: found, certificates: own, resources };
+  if (resources.length > 0)
+    staying.push(`for a rebuild, these stay and may be billed: ${resources.map(resourceText).join(", ")}`);
+  return { owner, instances, certificates: [], resources: [], disks, staying };
+}
+
+const splitBy = <Thing extends { readonly labels: Labels }>(id: string | null, things: readonly Thing[]) =>
+  Object.groupBy(things, (thing) => (clusterIdOf(thing) === id ? "own" : "others"));
+
+/** For a cluster without a journal. Fails when the things are of several clusters, because nothing tells which one is meant. */
+function findOnlyId(name: string, things: readonly { readonly labels: Labels }[]): string | null {
+  const ids = [...new Set(things.map(clusterIdOf))];
+  if (ids.length <= 1) return ids[0] ?? null;
+  const message = `instances of ${ids.length} clusters are called ${name}: ids ${ids.join(", ")}`;
+  throw new Failure(exit.rejected, message, "destroy it where its journal is, or delete by hand what is yours");
 }
 
 /**
@@ -151,10 +199,15 @@ const selectorOf = ({ name, clusterId }: Doomed): Labels => ({
 });
 
 /**
- * Removes the load balancers' targets, then the instances, then what Aether has created for them, then the certificates.
+ * Removes the load balancers' targets, then the instances, then the disks and what Aether has created for them, then the certificates.
  * The instances count as gone when two lists, `consistencyMs` apart, are empty.
  */
-async function destroyCloud(doomed: Doomed, shell: Shell, report: (text: string) => void): Promise<void> {
+async function destroyCloud(
+  doomed: Doomed,
+  doom: Doom,
+  isDoomed: (disk: VendorDisk) => boolean,
+  { shell, report }: { readonly shell: Shell; readonly report: (text: string) => void },
+): Promise<void> {
   const cloud = cloudProvider(doomed.name, doomed.settings, shell);
   for (const loadBalancer of balancersOf(doomed)) {
     if (cloud.loadBalancers === undefined) break;
@@ -165,8 +218,13 @@ async function destroyCloud(doomed: Doomed, shell: Shell, report: (text: string)
   report("deleting the instances, until the vendor shows none");
   const options = { cluster, expected, consistencyMs, ...(clusterId === null ? {} : { clusterId }) };
   await provider(sweepInstances(cloud, options, cloudSeams(shell).clock)).catch(explainCeiling);
-  // No leader is left that could create a resource again.
-  const { resources } = await findResources(cloud, selectorOf(doomed), doomed.created);
+  if (doomed.isMachinesOnly) return;
+  // No leader is left that could create a disk or a resource again.
+  const { disks, resources } = await findDoom({ ...doomed, ...doom.owner }, shell);
+  for (const disk of disks.filter(isDoomed)) {
+    report(`deleting the ${diskText(disk)}`);
+    await deleteDisk(cloud, disk, shell);
+  }
   await deleteResources(cloud, resources, report);
   await deleteCertificates(cloud, doomed, shell, report);
 }

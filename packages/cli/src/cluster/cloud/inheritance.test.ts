@@ -7,7 +7,7 @@ import { chooseInheritance } from "./inheritance.ts";
 import { listUsers, type Belongings } from "./namesakes.ts";
 
 const labelsOf = (id: string) => ({ "aether-cluster-id": id });
-const machineOf = (id: string) => ({ id: `of-${id}`, name: "prod-n1", labels: labelsOf(id) }) as Instance;
+const machineOf = (id: string) => ({ id: `of-${id}`, name: "prod-n1", labels: labelsOf(id) }) as unknown as Instance;
 const resourceOf = (kind: CloudResource["kind"], id = "old"): CloudResource => ({
   kind,
   name: id,

@@ -33,7 +33,7 @@ async function stage() {
   const remove = (typed?: string) => {
     const ask = async (question: string) => (asked.push(question), typed);
     const shell = { home, env, inIsTerminal: typed !== undefined, ask, out: () => undefined, err: () => undefined };
-    return run({ args: { file }, switched: () => true } as unknown as Invocation, shell as unknown as Shell);
+    return run({ args: { file }, switched: () => true, texts: () => [] } as unknown as Invocation, shell as unknown as Shell);
   };
   return { world, instance, asked, remove };
 }

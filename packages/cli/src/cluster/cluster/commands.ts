@@ -253,19 +253,22 @@ export const clusterCommands: readonly CommandSpec[] = [
       "node. It finds machines by their labels, deletes them, and waits until the\n" +
       "provider reports none. It refuses if it finds over two machines more than\n" +
       "expected; see --at-most. A generated cluster secret is kept, since backups need it.\n" +
-      "It lists each volume with its last backup. One without a backup needs your consent.",
+      "It lists each volume with its last backup. One without a backup needs your consent.\n" +
+      "Cloud disks stay, and are billed, unless that consent names all their volumes.",
     examples: [
       { line: "aether cluster destroy", about: "asks for the cluster's name" },
       { line: "aether cluster destroy staging --yes --volumes", about: "asks nothing" },
       { line: "aether cluster destroy --config cluster.toml", about: "in a cloud, also where its journal is lost or damaged" },
+      { line: "aether cluster destroy --machines-only", about: "before a rebuild: the cloud disks and the address stay" },
       { line: "aether cluster destroy --dry-run", about: "what it would delete" },
     ],
     args: [{ name: "name", about: "the cluster; by default the context's", optional: true, completion: "context" }],
     flags: [
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
       // Names are looked up in the current context, which may be another cluster's. So this flag has none to look up.
-      texts("confirm-volume", "ID", "agree to delete this volume, which has no backup"),
-      { name: "volumes", kind: "switch", about: "agree to delete all volumes, also if no member can list them" },
+      texts("confirm-volume", "ID", "agree to delete this volume, which has no backup or lies on a cloud disk"),
+      { name: "volumes", kind: "switch", about: "agree to delete all volumes and cloud disks, also if no member can list them" },
+      { name: "machines-only", kind: "switch", about: "in a cloud: keep the cloud disks, load balancer, firewall and identity" },
       { name: "dry-run", kind: "switch", about: "print what would be deleted; delete nothing" },
       file("config", "FILE", "the cluster's file, in place of its journal"),
       {

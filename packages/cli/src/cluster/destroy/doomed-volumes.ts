@@ -20,7 +20,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { isExport } from "@aether/core/internal/workloads/spec/drivers";
+import { isExport, isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";
 import type { Destruction, DoomedCluster } from "../provision/destruction.ts";
 
 export interface DoomedVolumes {
@@ -56,7 +56,9 @@ export async function findDoomedVolumes(
 
 async function readVolumes(api: Api, { erasedPath, erasesShared }: Destruction, stale: boolean): Promise<DoomedVolumes> {
   const { items: volumes } = await allItems(api, volumesRoute, { stale, timeoutMs });
-  const doomed = volumes.filter(
+  // Cloud disks stay without a consent of their own (cloud/doomed-disks.ts).
+  const onMachines = volumes.filter(({ driver, lost }) => !isOnCloudDisk(driver) && lost === undefined);
+  const doomed = onMachines.filter(
     ({ driver, deleting }) => !deleting && (!isShared(driver) || (!isExport(driver) && erasesShared === true)),
   );
   const catalogs = doomed.length === 0 ? [] : (await allItems(api, catalogsRoute, { stale, timeoutMs })).items;

@@ -56,7 +56,9 @@ it("a cloud's load balancer holds the entrances on duty that name it, and none a
   const serve = async (name: string, boot = "boot", ...named: string[]): Promise<readonly string[]> => {
     const stamp = { epoch: { generation: 1, index: world.world.index }, boot, sequence: 2 };
     const state = { phase: "serving", proxy: "builtin", host: "10.0.1.1", message: "" };
-    world.submitAs({ type: "ReportEntrance", id: name, stamp, state }, { name, role: "agent" });
+    expect(world.submitAs({ type: "ReportEntrance", id: name, stamp, state }, { name, role: "agent" })).toMatchObject({
+      ok: true,
+    });
     return after(open(name, ...(named.length > 0 ? named : ["front"])));
   };
   expect(await after(open("a1", "front"))).toEqual([]);

@@ -14,6 +14,8 @@ import { expect, it } from "vitest";
 import { cluster } from "./testing/fleet-world.ts";
 import { servedFleet } from "./testing/served-fleet.ts";
 import { settle } from "./testing/vendors.ts";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 
 const local = { node: "a1", driver: "folder", sizeBytes: 0, tenant: null } as const;
 const disk = "disk-0001";
@@ -21,7 +23,7 @@ const disk = "disk-0001";
 /** The agent a1 has the used volume db.0.data, an unused one, and one on a cloud disk. */
 async function stage(level = levelFor("lostVolumes")) {
   const served = await servedFleet();
-  const { fleet, leader, write } = served;
+  const { fleet, write } = served;
   write(FeatureLevelRaised.of(cluster.name, { from: featureLevelOf(fleet.world), level }));
   served.addVolume("a1");
   write(
@@ -36,14 +38,14 @@ async function stage(level = levelFor("lostVolumes")) {
     ...served,
     shown,
     losses: () => shown().flatMap(({ id, lost }) => (lost === undefined ? [] : `${id}: ${lost}`)),
-    async deleteMachine(): Promise<void> {
+    deleteMachine: async (): Promise<void> => {
       fleet.vendor.destroy("a1");
       served.recordContact("a1", "lost");
       await served.pass(40);
     },
-    async heal(): Promise<void> {
+    heal: async (): Promise<void> => {
       served.healAfter(10_000);
-      await settle(fleet, leader, 20);
+      await settle(fleet, fleet.executor(1), 20);
       expect(fleet.joinAgent("a1", 2)).toBe(true);
     },
   };
@@ -68,6 +70,7 @@ it("a cluster whose members may not know the record writes none", async () => {
 
 it("the advice is a recovery only if there is a backup", async () => {
   const { fleet, write, deleteMachine } = await stage();
+  expect(fleet.submitAs(DeclareWorkload.of("db", { spec: specOf() }))).toMatchObject({ ok: true });
   await deleteMachine();
   const advice = () => describeMissingData(fleet.world, "db.0.data").next.command;
   expect(advice()).toBe("aether volume remove db.0.data");

@@ -1,4 +1,5 @@
 import { byName } from "@aether/core/internal/kernel/world";
+import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { cloudDisks } from "@aether/core/internal/storage/cloud-disk/state";
 import { ProvisioningExecutor, plannedNouns, type ExecutorParts } from "../executor.ts";
 
@@ -59,7 +60,7 @@ export class SteppedLeader {
     const rowsOf = (noun: string) =>
       Array.from(this.#parts.world.all(byName(noun)), ({ id, index }) => [`${noun}/${id}`, index] as const);
     const before = this.#indexes;
-    const now = new Map<string, number>([...plannedNouns, cloudDisks.name].flatMap(rowsOf));
+    const now = new Map<string, number>([...plannedNouns, cloudDisks.name, entrances.name].flatMap(rowsOf));
     this.#indexes = now;
     return new Set([...before.keys(), ...now.keys()].filter((thing) => before.get(thing) !== now.get(thing)));
   }
