@@ -14,7 +14,7 @@ import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
-import { aws, hetzner, type Vendor } from "../../testing/cloud-vendors.ts";
+import { aws, azure, gcp, hetzner, type Vendor } from "../../testing/cloud-vendors.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
 
 type Stage = CloudStage<Vendor>;
@@ -25,7 +25,7 @@ function addDisk(stage: Stage, id: string, volume: string) {
     const { clusterId, configuration } = await clientOf(api).cluster.get();
     const { disks } = cloudProvider("prod", parseCloudSettings(configuration)!, stage);
     const labels = diskLabels({ id: clusterId, name: "prod" }, id, "shop");
-    const beside = stage.vendor.living()[0] as InstanceId;
+    const beside = (await clientOf(api).instances.list()).instances[0]?.id as InstanceId;
     const { ref, zone, kind, sizeGiB } = await provider(disks!.ensure({ name: `prod-${id}`, sizeGiB: 10, labels, beside }));
     const storage = { driver: "cloud", location: locationOfDisk(id) };
     const things = [
@@ -43,6 +43,8 @@ function addDisk(stage: Stage, id: string, volume: string) {
 it.each([
   ["Hetzner", hetzner],
   ["AWS", aws],
+  ["Google Cloud", gcp],
+  ["Azure", azure],
 ] as const)(
   "at %s, a cluster from a backup adopts the address and the disks, and destroy keeps a disk until it is named",
   { timeout: 300_000 },
