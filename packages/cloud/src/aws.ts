@@ -1,6 +1,7 @@
 /** Amazon Web Services: machines and disks on EC2, target groups, Secrets Manager, ACM. */
 import { map } from "effect/Effect";
 import { makeAcm } from "./aws/acm.ts";
+import { makeCatalogue } from "./aws/catalogue.ts";
 import { makeCertificates } from "./aws/certificates.ts";
 import { accountGuard, guardCompute, guardDisks, type Guard } from "./aws/account-guard.ts";
 import { makeCompute, defaultTimes, type AwsTimes } from "./aws/compute.ts";
@@ -17,6 +18,7 @@ import { makeSecretsManager } from "./aws/secrets-manager.ts";
 import { makeSecrets } from "./aws/secrets.ts";
 import { makeServices, type ServiceSeams } from "./aws/services.ts";
 import { infrastructureChecks, makeInfrastructure } from "./aws/infrastructure.ts";
+import { findNetwork } from "./aws/infrastructure-parts.ts";
 import { madeTargetGroups } from "./aws/network-balancer.ts";
 import { formCaller } from "./aws/wire.ts";
 import { asEffect } from "./contract/failure.ts";
@@ -94,6 +96,13 @@ export function makeAwsProvider(options: AwsOptions, seams: AwsSeams): CloudProv
     describeSize: (size) => asEffect((signal) => describeSize(ec2Parts, size, signal)),
     certificates: { ...makeCertificates({ acm, clock, pollMs, consistencyMs }), ...makeListenerCertificates(balancing, elb) },
     openTunnelPort: (port) => asEffect((signal) => openTunnelPort(services.client("ec2"), options.machine, port, signal)),
+    listZones: (size) =>
+      asEffect(async (signal) => {
+        const offerings = await makeCatalogue(ec2.client).offerings([size], signal);
+        // A machine needs a subnet in its zone. The load balancer covers the zones of the same subnets.
+        const { subnets } = await findNetwork(parts, options.machine.networks ?? [], signal);
+        return (offerings.get(size) ?? []).filter((zone) => subnets.some((subnet) => subnet.zone === zone));
+      }),
     preflight: asEffect(async (signal) => {
       const { machine, makes = [], account = null } = options;
       const checks = await preflight({ ec2, images, sts: services.sts, clock, account }, region, machine, signal, options);

@@ -12,6 +12,7 @@ import { makeInfrastructure } from "./azure/infrastructure.ts";
 import { makeLoadBalancers } from "./azure/load-balancers.ts";
 import { audienceTokens, readClaims, signerOf, type Audience } from "./azure/login.ts";
 import { defaultTimes, type AzureOptions, type AzureSeams, type AzureTimes } from "./azure/options.ts";
+import { listZones } from "./azure/preflight-machines.ts";
 import { preflight } from "./azure/preflight.ts";
 import { makeRest, type Rest } from "./azure/rest.ts";
 import { makeSecrets } from "./azure/secrets.ts";
@@ -59,6 +60,7 @@ export function makeAzureProvider(options: AzureOptions, seams: AzureSeams): Clo
     infrastructure: makeInfrastructure(objects),
     disks: makeDisks({ ...objects, compute: computing }),
     describeSize: (size) => asEffect((signal) => describeSize(objects, size, signal)),
+    listZones: (size) => asEffect((signal) => listZones(objects.api, options.region, size, signal)),
     openTunnelPort: (port) => asEffect((signal) => openTunnelPort({ ...objects, withinMs: times.powerMs }, port, signal)),
     preflight: asEffect((signal) => preflight({ ...objects, claims: () => readClaims(tokens) }, signal)),
   };

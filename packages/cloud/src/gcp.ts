@@ -15,6 +15,7 @@ import { makeLoadBalancers } from "./gcp/load-balancers.ts";
 import { makeMapEntries } from "./gcp/map-entries.ts";
 import { makeOperationWaiter } from "./gcp/operations.ts";
 import { defaultTimes, type GcpTimes } from "./gcp/owned.ts";
+import { listZones } from "./gcp/preflight-machines.ts";
 import type { WantedMachine } from "./gcp/preflight-parts.ts";
 import { projectOf, toResourcePath } from "./gcp/preflight-network.ts";
 import { preflight } from "./gcp/preflight.ts";
@@ -100,6 +101,7 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
     certificates: { ...makeCertificates(certifying), ...makeMapEntries({ ...certifying, cluster, client, project }) },
     infrastructure: makeInfrastructure(findParts),
     openTunnelPort: (port) => asEffect(async (signal) => openTunnelPort(await findParts(signal), options.machine, port, signal)),
+    listZones: (size) => asEffect((signal) => listZones(catalog, region, size, signal)),
     preflight: asEffect((signal) => {
       const machines = options.machines ?? zones.map((zone) => ({ ...options.machine, zone }));
       const { count = 1, nodePort = 7400, range, makes } = options;

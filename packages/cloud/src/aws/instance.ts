@@ -23,7 +23,7 @@ export function describeInstance(instance: Ec2Instance): Instance {
     zone: instance.zone,
     privateIps: instance.privateIp === "" ? [] : [instance.privateIp],
     publicIps: instance.publicIp === "" ? [] : [instance.publicIp],
-    ...(instance.isSpot ? { canStop: false } : {}),
+    ...(instance.isSpot ? { canStop: false, spot: true } : {}),
     facts: { instanceId: instance.id, hostname, size: instance.size },
   };
 }

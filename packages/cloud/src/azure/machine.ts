@@ -27,6 +27,7 @@ export function describeMachine(machine: Machine, nics: readonly Nic[], addresse
     labels: withoutBook(tags),
     createdAt: Date.parse(properties.timeCreated),
     ...(zone !== undefined && { zone }),
+    ...(properties.priority === "Spot" && { spot: true }),
     privateIps,
     publicIps,
     facts: { vmId: properties.vmId, hostname: machine.name, size: properties.hardwareProfile?.vmSize ?? "" },

@@ -58,6 +58,14 @@ const allowedZones = ({ restrictions = [], locationInfo = [] }: Sku): readonly s
   return locationInfo.flatMap(({ zones = [] }) => zones).filter((zone) => !barred.includes(zone));
 };
 
+/** The zones in which this subscription may have the size, sorted. Where there is none, the region stands for them. */
+export async function listZones(api: Place["api"], region: string, size: string, signal: AbortSignal): Promise<readonly string[]> {
+  const sku = (await api.sizes(signal)).find(({ name }) => name === size);
+  if (sku === undefined) return [];
+  const zones = allowedZones(sku);
+  return zones.length === 0 ? [region] : zones.toSorted();
+}
+
 /** Is it sold in the zone as a cluster file names it? A zone that is the region leaves the choice to the vendor. */
 function isIn(sku: Sku, zone: string, region: string): boolean {
   const number = zoneNumber(zone, region);

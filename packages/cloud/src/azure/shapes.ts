@@ -24,6 +24,7 @@ export const MachineShape = Schema.Struct({
     vmId: Schema.String,
     provisioningState: Schema.String,
     timeCreated: Schema.String,
+    priority: optional(Schema.String),
     hardwareProfile: optional(Schema.Struct({ vmSize: optional(Schema.String) })),
     /** Only a spot machine has one. */
     evictionPolicy: optional(Schema.String),

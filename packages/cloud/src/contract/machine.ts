@@ -1,6 +1,8 @@
 /** From the settings of a cluster to the machine of one node, in the words that its provider takes. Pure. */
+import { DescribeInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { addressText } from "@aether/core/internal/kernel/address";
+import type { Command } from "@aether/core/internal/kernel/command";
 import type { Instance, MachineSpec } from "./provider.ts";
 
 /**
@@ -23,18 +25,19 @@ export const sizesOf = (settings: CloudSettings): readonly string[] => [
 ];
 
 /**
- * Where nodes are spread over, the first ones first; never empty. A zone that is the region itself leaves the choice to the vendor. Of
- * gcp's zones those are taken that all of its regions have: some lack an `a`.
+ * Where nodes are spread over, the first ones first; never empty. A zone that is the region itself leaves the choice to the vendor. A new
+ * cluster stores its zones. For one that has none, those of gcp's zones are taken that all of its regions have: some lack an `a`.
  */
 export function zonesOf({ provider, region, zones }: CloudSettings): readonly string[] {
-  if (zones.length > 0) return zones;
+  // Azure itself calls "westeurope-2" only "2", and machines are counted by the vendor's word for their zone.
+  if (zones.length > 0) return provider === "azure" ? zones.map((zone) => zone.replace(`${region}-`, "")) : zones;
   return provider === "gcp" ? [`${region}-b`, `${region}-c`] : [region];
 }
 
-/** Throws a RangeError for a zone that is not one of {@link zonesOf}. */
+/** The zone need not be one of {@link zonesOf}: a node returns to the zone of its cloud disks, wherever that is. */
 export function buildMachineSpec(settings: CloudSettings, where: { readonly zone: string; readonly size: string }): MachineSpec {
-  const at = zonesOf(settings).indexOf(where.zone);
-  if (at < 0) throw new RangeError(`${where.zone} is none of the zones ${zonesOf(settings).join(", ")}`);
+  // If the first subnet lies in another zone, the vendor refuses. Without a subnet, the machine would get into the default network.
+  const at = Math.max(0, zonesOf(settings).indexOf(where.zone));
   const { provider, region, publicIp, spot } = settings;
   const isPlace = provider === "hetzner" || where.zone !== region;
   return {
@@ -97,3 +100,7 @@ const gcpNetwork = (network: string): string => (network.includes("/") ? network
 /** "network/subnet" in the resource group, or the id of one elsewhere. */
 const azureSubnet = ({ vnet = "aether", subnet = "default" }: CloudSettings["azure"]): string =>
   subnet.startsWith("/") ? subnet : `${vnet}/${subnet}`;
+
+/** Tells the cluster what the vendor shows of a node's machine. Nothing if it shows no zone. */
+export const describeMachine = (node: string, { id, zone = "", spot }: Instance): readonly Command[] =>
+  zone === "" ? [] : [DescribeInstance.of(node, { instance: id, zone, spot: spot === true })];

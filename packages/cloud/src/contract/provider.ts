@@ -75,6 +75,8 @@ export interface Instance {
   /** Unix milliseconds. */
   readonly createdAt: number;
   readonly zone?: string;
+  /** The vendor may take it away at any time. */
+  readonly spot?: true;
   readonly privateIps?: readonly string[];
   readonly publicIps?: readonly string[];
   /** Set if a cloud says that the machine does not run, which `state` does not tell. A suspended machine resumes with its memory. */
@@ -287,6 +289,8 @@ export interface CloudProvider {
   readonly disks?: Disks;
   /** NotFound for a size that the vendor does not have. */
   readonly describeSize?: (size: string) => Effect<SizeFacts, CloudError>;
+  /** The region's zones in which the cluster's machines can have this size, sorted. Absent at Hetzner, whose regions are single places. */
+  readonly listZones?: (size: string) => Effect<readonly string[], CloudError>;
   /** As they are now; absent where the vendor's API does not tell them. */
   readonly prices?: Effect<MachinePrices, CloudError>;
   /**

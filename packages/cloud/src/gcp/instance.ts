@@ -41,6 +41,7 @@ export function describeInstance(instance: GcpInstance): Instance {
     labels: withoutBook(labels),
     createdAt: Date.parse(instance.creationTimestamp),
     zone: lastPart(instance.zone),
+    ...(instance.scheduling?.provisioningModel === "SPOT" && { spot: true }),
     privateIps,
     publicIps,
     facts: { instance: instance.id, hostname: instance.name, size: lastPart(instance.machineType) },

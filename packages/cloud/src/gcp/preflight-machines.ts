@@ -12,6 +12,7 @@ import { diskTypeFor, refusesDisk, seriesOf } from "./series.ts";
 import { roleHint, type Place, type WantedMachine } from "./preflight-parts.ts";
 import { lastPart, type GcpImage, type MachineType, type RegionShape } from "./shapes.ts";
 import { imagePath } from "./desired-instance.ts";
+import { regionOf } from "./zones.ts";
 
 type Region = typeof RegionShape.Type;
 
@@ -28,12 +29,7 @@ export async function machineChecks(place: Place, region: Region, signal: AbortS
   const regionZones = region.zones?.map(lastPart) ?? zones;
   const sizes = distinct(machines, ({ size }) => size);
   const pairs = sizes.flatMap((size) => zones.filter((zone) => regionZones.includes(zone)).map((zone) => ({ size, zone })));
-  const offers = await Promise.all(
-    pairs.map(async ({ size, zone }): Promise<Offer> => {
-      const type = await asked(() => api.machineType({ zone, name: size }, signal));
-      return { size, zone, type: isWithdrawn(type) ? { kind: "absent", message: `${size} was withdrawn` } : type };
-    }),
-  );
+  const offers = await Promise.all(pairs.map(({ size, zone }) => findOffer(api, size, zone, signal)));
   const [types, images, disks] = await Promise.all([
     Promise.all(
       sizes.map((size) =>
@@ -59,6 +55,19 @@ export async function machineChecks(place: Place, region: Region, signal: AbortS
     ...disks,
     ...quotaChecks(place, region, offers),
   ];
+}
+
+/** The zones of the region that sell the machine type, sorted. */
+export async function listZones(api: Place["api"], region: string, size: string, signal: AbortSignal): Promise<readonly string[]> {
+  const { zones = [] } = await api.region(region, signal);
+  const names = zones.map(lastPart).filter((zone) => regionOf(zone) === region);
+  const offers = await Promise.all(names.toSorted().map((zone) => findOffer(api, size, zone, signal)));
+  return offers.filter(isSold).map(({ zone }) => zone);
+}
+
+async function findOffer(api: Place["api"], size: string, zone: string, signal: AbortSignal): Promise<Offer> {
+  const type = await asked(() => api.machineType({ zone, name: size }, signal));
+  return { size, zone, type: isWithdrawn(type) ? { kind: "absent", message: `${size} was withdrawn` } : type };
 }
 
 /** Whether a deprecation state means that the thing cannot be used any more. A "DEPRECATED" one still can. */

@@ -25,6 +25,7 @@ export const InstanceShape = Schema.Struct({
   machineType: TextOrEmpty,
   labels: Schema.optional(Schema.Record(Schema.String, Schema.String)),
   labelFingerprint: Optional,
+  scheduling: Schema.optional(Schema.Struct({ provisioningModel: Optional })),
   networkInterfaces: list(Interface),
   disks: list(Schema.Struct({ source: TextOrEmpty, deviceName: TextOrEmpty, autoDelete: Schema.optional(Schema.Boolean) })),
 });

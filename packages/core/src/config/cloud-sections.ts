@@ -93,7 +93,7 @@ export const cloud = struct({
   zones: key(
     list(regionPattern, regionRule, zonesMax),
     '["fsn1", "nbg1"]',
-    "hetzner: the region; gcp: its zones b and c; aws and azure: the vendor chooses",
+    "hetzner: the region; else three zones that offer `instance_type` in a new cluster, and a running one keeps what it has",
     "Zones to spread the nodes over, in order of preference. For hetzner other locations, for the others zones of the region.",
   ),
   image: key(

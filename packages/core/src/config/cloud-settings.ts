@@ -19,7 +19,7 @@ export interface CloudSettings {
   readonly instanceType: string;
   /** Tried in this order when there is no room for `instanceType`. */
   readonly otherInstanceTypes: readonly string[];
-  /** As in the file. If it is empty, `zonesOf` in the cloud package gives the provider's default zones. */
+  /** As in the file, or as bootstrap has chosen them. If it is empty, `zonesOf` in the cloud package gives the provider's default zones. */
   readonly zones: readonly string[];
   /** Null: the provider's default image. */
   readonly image: string | null;

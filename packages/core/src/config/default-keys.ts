@@ -3,6 +3,7 @@
  * and stores that. A running cluster keeps what it has, so that neither an unchanged file nor the command of an older release changes it.
  * In a stored configuration, a missing key is off. All arguments are configurations as `redactConfiguration` writes them.
  */
+import { isSameJson } from "../kernel/canonical-json.ts";
 import { cloudNames } from "./cloud-settings.ts";
 import { withMemberRoles } from "./member-roles.ts";
 
@@ -57,7 +58,22 @@ export function withDefaultKeys(file: unknown, restored?: unknown): unknown {
 /** The configuration of a running cluster that is given the file. */
 export function keepOmittedKeys(file: unknown, inForce: unknown): unknown {
   const offAlready = cloudSwitches.filter((key) => valueIn(file, key) === false && valueIn(inForce, key) === undefined);
-  return fill(offAlready.reduce(withoutKey, file), (key) => valueIn(inForce, key));
+  const filled = fill(offAlready.reduce(withoutKey, file), (key) => valueIn(inForce, key));
+  return keepZones(filled, inForce);
+}
+
+/** The zones that bootstrap has chosen stay, unless the file names other subnets, which may lie elsewhere. At Hetzner it chooses none. */
+function keepZones(file: unknown, inForce: unknown): unknown {
+  const { cloud = {}, aws } = sectionsOf(file);
+  const before = sectionsOf(inForce);
+  const zones = before["cloud"]?.["zones"];
+  if (zones === undefined || cloud["zones"] !== undefined || cloud["provider"] === "hetzner") return file;
+  return isSameJson(aws?.["subnets"] ?? [], before["aws"]?.["subnets"] ?? []) ? withZones(file, zones) : file;
+}
+
+export function withZones(configuration: unknown, zones: unknown): unknown {
+  const sections = sectionsOf(configuration);
+  return { ...sections, cloud: { ...sections["cloud"], zones } };
 }
 
 /** The names of the protections that a cluster has neither turned on nor declined, as one from before 0.9.0 may. */

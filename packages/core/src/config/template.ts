@@ -23,7 +23,7 @@ const providerExamples: Readonly<Record<Provider, Readonly<Record<string, string
     region: '"eu-west-1"',
     instance_type: '"m7i.large"',
     other_instance_types: '["m6i.large", "m6a.large"]',
-    zones: '["eu-west-1a", "eu-west-1b"]',
+    zones: '["eu-west-1a", "eu-west-1b", "eu-west-1c"]',
     image: '"ami-0a1b2c3d4e5f60718"',
     ssh_keys: '["operator"]',
     load_balancer: '"arn:aws:elasticloadbalancing:eu-west-1:123456789012:targetgroup/aether-api/0123456789abcdef"',
@@ -33,7 +33,7 @@ const providerExamples: Readonly<Record<Provider, Readonly<Record<string, string
     region: '"europe-west1"',
     instance_type: '"e2-standard-2"',
     other_instance_types: '["n2-standard-2", "n2d-standard-2"]',
-    zones: '["europe-west1-b", "europe-west1-c"]',
+    zones: '["europe-west1-b", "europe-west1-c", "europe-west1-d"]',
     image: '"ubuntu-os-cloud/ubuntu-2404-lts-amd64"',
     ssh_keys: '["operator:ssh-ed25519 AAAA… operator"]',
     load_balancer: '"aether-api"',
@@ -88,10 +88,16 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
   const texts = wanted.map(
     (section) => renderSection(section, provider, setValues) + (section.name === "hosts" ? otherHosts : ""),
   );
-  return [head, ...texts, ...(isCloud(provider) ? [poolsNote] : [])].join("\n");
+  return [head, ...texts, ...(isCloud(provider) ? [defaultPool] : [])].join("\n");
 }
 
-const poolsNote = "# Agents can have another size or disk than the members: see [[pools]] in docs/reference/cluster-toml.md.\n";
+const defaultPool = `# Agents are added while work waits for room, and removed when it fits elsewhere. Each one is billed.
+# A pool can have its own size, zones and labels: see [[pools]] in docs/reference/cluster-toml.md.
+[[pools]]
+name = "default"
+min = 0
+max = 3
+`;
 
 function renderSection({ name, doc, keys }: SectionDoc, provider: Provider, setValues: Readonly<Record<string, string>>): string {
   // Outside a cloud, most keys of [cloud] mean nothing. `member_agents` is left out because it is an older name of `[members] agents`.

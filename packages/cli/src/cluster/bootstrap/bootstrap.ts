@@ -122,11 +122,13 @@ async function bootstrap(
   asked: Asked,
   shell: Shell,
   steps: Steps,
-  file: ClusterPlan,
+  written: ClusterPlan,
   folder: ClusterFolder,
 ): Promise<ReadyCluster> {
-  await refuseHalfRecovered(folder, file.name);
-  const wanted = planToBootstrap(file, await readJournal(folder.journal), asked.restored);
+  await refuseHalfRecovered(folder, written.name);
+  const journal = await readJournal(folder.journal);
+  const file = written.cloud === null ? written : await (await import("../cloud/default-zones.ts")).withDefaultZones(written, journal, shell);
+  const wanted = planToBootstrap(file, journal, asked.restored);
   await steps.open(wanted, folder);
   const plan = planInForce(wanted, steps.journal);
   await takeAdminSources(steps, plan);

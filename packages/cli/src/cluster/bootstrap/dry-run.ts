@@ -30,7 +30,8 @@ async function wouldMake(plan: ClusterPlan, journal: Journal | null, shell: Shel
   const begun = (journal?.identity ?? null) === null ? "" : `${plan.name} was begun and not finished; a run goes on with it\n`;
   if (plan.cloud !== null) {
     const { planCloud, renderCloudPlan } = await import("../cloud/cloud-plan.ts");
-    const shown = await planCloud(plan, planToBootstrap(plan, journal).cloud ?? plan.cloud, journal, shell);
+    const file = await (await import("../cloud/default-zones.ts")).withDefaultZones(plan, journal, shell);
+    const shown = await planCloud(file, planToBootstrap(file, journal).cloud ?? plan.cloud, journal, shell);
     return { shown, words: begun + renderCloudPlan(shown) };
   }
   if (plan.hosts !== undefined) {

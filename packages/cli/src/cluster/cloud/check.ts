@@ -5,10 +5,11 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checkCloud, type Checked } from "./checks.ts";
+import { withDefaultZones } from "./default-zones.ts";
 
 export const run: Run = async (call, shell) => {
   const { result: file } = await readClusterFile(call.arg("file"), shell);
-  const plan = planToBootstrap(file, null);
+  const plan = planToBootstrap(await withDefaultZones(file, null, shell), null);
   const checks = await runChecks(plan, shell);
   const hosts: readonly Column<Checked>[] = plan.hosts === undefined ? [] : [{ title: "HOST", cell: ({ host }) => host ?? "-" }];
   const isReady = checks.every(({ ok }) => ok);

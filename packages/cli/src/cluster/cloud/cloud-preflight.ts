@@ -37,6 +37,8 @@ export async function preflightCloud(p: CloudPreflight): Promise<Did<CloudProvid
   const warnings = checks.filter((check) => check.verdict !== "ok" && !broken.includes(check));
   for (const warning of warnings) p.warn(formatCheck(warning));
   if (broken.length > 0) throw preflightFailure(settings, broken);
+  if (settings.zones.length === 0 && cloud.listZones !== undefined)
+    p.warn(`${settings.provider} has not told its zones, so the members may share one; to spread them, name [cloud] zones`);
   const network = networkSettingsIn(plan.configuration);
   const createsFirewall = resourcesStillToCreate(settings, plan.configuration).includes("firewall");
   if (network !== undefined && !createsFirewall) await openTunnelPort(plan.name, settings, network.port, shell);

@@ -4,6 +4,7 @@ import { passed, refused, verdictOf, warned } from "@aether/cloud/internal/contr
 import type { PreflightCheck } from "@aether/cloud/internal/contract/provider";
 import { type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
 import { spotWarning } from "@aether/core/internal/config/pool-settings";
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { cloudProvider } from "../../base/provider/cloud-provider.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -24,7 +25,7 @@ interface WantedMachines {
 export const checkSpot = ({ spot }: CloudSettings): Checks =>
   spot ? [warned("spot machines", spotWarning.detail, spotWarning.hint)] : [];
 
-/** One passed check for each pool, or those of its findings that the members' checks do not have too. */
+/** One passed check for each pool with machines of its own, or those of its findings that the members' checks do not have too. */
 export async function checkPools(
   settings: CloudSettings,
   ofMembers: Checks,
@@ -33,6 +34,7 @@ export async function checkPools(
   const checks: PreflightCheck[] = [];
   for (const { name } of settings.pools ?? []) {
     const machines = settingsOfPool(settings, name);
+    if (isSameJson(machines, settings)) continue;
     const ofPool = await preflight(machines);
     const findings = [...ofPool, ...compareProcessors(ofMembers, ofPool)].filter((check) => verdictOf(check) !== "ok");
     const own = findings.filter(

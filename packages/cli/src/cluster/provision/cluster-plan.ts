@@ -71,7 +71,7 @@ export function planToBootstrap(plan: ClusterPlan, journal: Journal | null, rest
   return withConfiguration(plan, withDefaultKeys(plan.configuration, restored));
 }
 
-const withConfiguration = (plan: ClusterPlan, configuration: unknown): ClusterPlan => ({
+export const withConfiguration = (plan: ClusterPlan, configuration: unknown): ClusterPlan => ({
   ...plan,
   configuration,
   cloud: plan.cloud && parseCloudSettings(configuration),

@@ -73,6 +73,7 @@ export function vmJson(vm: FakeVm) {
     machineType: `${base}/${String(vm.body["machineType"])}`,
     ...(Object.keys(vm.labels).length === 0 ? {} : { labels: vm.labels }),
     labelFingerprint: fingerprint(vm),
+    scheduling: { provisioningModel: "STANDARD", ...(vm.body["scheduling"] as object | undefined) },
     networkInterfaces: [
       {
         name: "nic0",

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { Address, between, NodeName, diagnostic, text } from "../../kernel/fields.ts";
-import { adopted, attemptMax, refused, wanted } from "./events.ts";
+import { adopted, attemptMax, described, refused, wanted } from "./events.ts";
 import { consentFields } from "../consent/commands.ts";
 
 const member = { roles: ["member"], id: NodeName } as const;
@@ -20,6 +20,13 @@ export const RecordInstance = defineCommand({
   ...member,
   type: "RecordInstance",
   fields: { attempt, step: Step, instance, address: Schema.optional(Address) },
+});
+/** Bootstrap says it too, because a leader may lack credentials for the vendor. */
+export const DescribeInstance = defineCommand({
+  type: "DescribeInstance",
+  roles: ["member", "operator"],
+  id: NodeName,
+  fields: { instance, ...described },
 });
 /** Only for a refusal after which the cloud has certainly created no machine. */
 export const RefuseInstance = defineCommand({ ...member, type: "RefuseInstance", fields: refused });

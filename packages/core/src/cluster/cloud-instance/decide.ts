@@ -20,7 +20,7 @@
  * An agent's machine has a join token, which is made with the intent. A refusal, a removal and the machine's end each remove that token if
  * it is still unused (`tokenWithdrawn`).
  */
-import { theCluster } from "../cluster/state.ts";
+import { supports, theCluster } from "../cluster/state.ts";
 import { reject, nothing, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isCloud, type Provider } from "../../kernel/grammar.ts";
@@ -55,6 +55,7 @@ export const cloudInstanceRules = [
   commands.WantInstance.decidedBy(decideWant),
   commands.AdoptInstance.decidedBy(decideAdopt),
   commands.RecordInstance.decidedBy(decideRecord),
+  commands.DescribeInstance.decidedBy(decideDescribe),
   commands.RefuseInstance.decidedBy(decideRefuse),
   commands.RetryInstance.decidedBy(decideRetry),
   commands.RemoveInstance.decidedBy(decideRemove),
@@ -122,6 +123,15 @@ export function decideRecord(world: World, command: typeof commands.RecordInstan
     return decideStep(row, { event: events.InstanceRunning.of(id, { attempt, address }), doneIn: ["running", "enrolled"] });
   }
   return decideStep(row, { event: events.InstanceEnrolled.of(id, { attempt }), doneIn: ["enrolled"] });
+}
+
+/** Records where the machine is, and whether it is a spot machine. It is never refused: lists show machines that are on their way out, too. */
+function decideDescribe(world: World, { id, instance, zone, spot }: typeof commands.DescribeInstance.Type): Decision {
+  const row = findMachine(world, id);
+  if (row?.id !== instance || !supports(world, "machineLabels")) return nothing;
+  const event = events.InstanceDescribed.of(id, { attempt: row.attempt, zone, spot });
+  const isKnown = row.zone === zone && row.spot === spot;
+  return isKnown || stateAfter(row.state, event.type) === undefined ? nothing : { events: [event] };
 }
 
 /** Records that the cloud has certainly made no machine. `elsewhere` says that another zone or size may succeed. */

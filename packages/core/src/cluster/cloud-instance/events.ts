@@ -1,6 +1,7 @@
 /** What happens to the machines of nodes. `attempt` counts those that were ever wanted for a node of this name; it only grows. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { levelFor } from "../../kernel/features.ts";
 import { Address, between, hex, ProviderName, diagnostic, text } from "../../kernel/fields.ts";
 
 export const attemptMax = 1_000_000;
@@ -53,6 +54,14 @@ export const InstanceRunning = defineEvent({ type: "InstanceRunning", fields: { 
 /** It has been given its certificate and goes on by itself. */
 export const InstanceEnrolled = defineEvent({ type: "InstanceEnrolled", fields: { attempt } });
 
+export const described = { zone: place.zone, spot: Schema.Boolean } as const;
+/** What the vendor shows of the machine. Its zone may be more exact than the one that was asked for. */
+export const InstanceDescribed = defineEvent({
+  type: "InstanceDescribed",
+  level: levelFor("machineLabels"),
+  fields: { attempt, ...described },
+});
+
 export const refused = {
   attempt,
   /** The CloudError's tag: Capacity, Quota, Auth, … */
@@ -101,6 +110,7 @@ export const cloudInstanceEvents = [
   InstanceAccepted,
   InstanceRunning,
   InstanceEnrolled,
+  InstanceDescribed,
   InstanceRefused,
   InstanceRetried,
   InstanceStopWanted,

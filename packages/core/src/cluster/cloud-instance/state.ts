@@ -28,9 +28,11 @@ export interface CloudInstanceRow {
   readonly provider: Provider;
   /** The number of the newest attempt. It must only grow, so the row stays when the machine is gone. */
   readonly attempt: number;
-  /** "" where the region has only one place. */
+  /** The zone that was asked for, which may be the whole region. Once the machine is described, the vendor's word for where it is. */
   readonly zone: string;
   readonly size: string;
+  /** Whether the vendor may take the machine away. Absent until the machine is described. */
+  readonly spot?: boolean;
   readonly state: CloudInstanceState;
   /** The machine's id at the cloud; null until the cloud has given one. */
   readonly id: string | null;
@@ -170,6 +172,8 @@ function change(
       return { id: event.instance, tried: [] };
     case "InstanceRunning":
       return { address: event.address };
+    case "InstanceDescribed":
+      return { zone: event.zone, spot: event.spot };
     case "InstanceRefused": {
       const { tag, code, requestId, message } = event;
       const { zone, size } = row;

@@ -26,6 +26,8 @@ export interface CloudInstanceTransition {
 const living: readonly CloudInstanceState[] = ["wanted", "accepted", "running", "enrolled", "stopping", "stopped", "removing"];
 /** In these the machine's id at the cloud is known. */
 const known: readonly CloudInstanceState[] = ["accepted", "running", "enrolled", "stopping", "stopped"];
+/** In these the machine runs, or is about to. */
+const running: readonly CloudInstanceState[] = ["accepted", "running", "enrolled"];
 const none: readonly (CloudInstanceState | null)[] = [null, "refused", "gone"];
 
 const seenGone = "leader: the vendor says that it has none such, twice and a while apart, or has finished its deletion";
@@ -42,11 +44,12 @@ export const cloudInstanceTransitions: readonly CloudInstanceTransition[] = [
   { from: "refused", event: "InstanceReplacementOrdered", to: "refused", by: "operator" },
   { from: "accepted", event: "InstanceRunning", to: "running", by: "leader: the vendor says so, and where" },
   { from: "running", event: "InstanceEnrolled", to: "enrolled", by: "leader: it has its certificate" },
-  ...(["accepted", "running", "enrolled"] as const).map(
+  ...running.map(
     (from) =>
       ({ from, event: "InstanceStopWanted", to: "stopping", by: "leader: intent, before it takes its place away" }) as const,
   ),
   { from: "stopping", event: "InstanceStopped", to: "stopped", by: "leader: the vendor says that it is off" },
+  ...running.map((from) => ({ from, event: "InstanceDescribed", to: from, by: "leader: the vendor shows its zone" }) as const),
   ...known.map((from) => ({ from, event: "InstanceRemovalWanted", to: "removing", by: "leader: intent" }) as const),
   ...living.map((from) => ({ from, event: "InstanceGone", to: "gone", by: seenGone }) as const),
 ];

@@ -21,9 +21,11 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { someOf } from "../alert/names.ts";
 import { receivers } from "../receiver/state.ts";
 import type { Verdict } from "./shapes.ts";
-import { parseCloudSettings } from "../../config/cloud-settings.ts";
+import { parseCloudSettings, type CloudSettings } from "../../config/cloud-settings.ts";
 import { spotWarning } from "../../config/pool-settings.ts";
 import { failsOver } from "../../workloads/spec/failover.ts";
+import { zoneOfNode } from "../../cluster/cloud-instance/zone.ts";
+import { joinedMembers } from "../../cluster/member/state.ts";
 
 const namesMax = 3;
 
@@ -36,6 +38,7 @@ const items: readonly (readonly [find: (world: World) => string | null, section:
   [findMissingDrill, "docs/handbook/production.md#the-drill"],
   [findUnfencedNodes, "docs/handbook/production.md#fencing"],
   [findMissingReceivers, "docs/handbook/production.md#alerts"],
+  [findQuorumInOneZone, "docs/guides/cluster/cloud-machines.md#zones"],
   [findSpotMembers, "docs/guides/cluster/cloud-machines.md#spot-machines"],
 ];
 
@@ -102,6 +105,22 @@ function findUnfencedNodes(world: World): string | null {
   );
   return unfenced.length === 0 ? null : `nodes with singletons and no fence level: ${someOf(unfenced.toSorted(), namesMax)}`;
 }
+
+function findQuorumInOneZone(world: World): string | null {
+  const settings = parseCloudSettings(theCluster(world)?.row.configuration);
+  const names = joinedMembers(world).map(({ name }) => name);
+  if (settings === null || names.length < 3 || isSinglePlace(settings)) return null;
+  for (const [zone, inZone] of Map.groupBy(names, (name) => zoneOfNode(world, name))) {
+    if (zone === undefined || 2 * inZone.length < names.length) continue;
+    const where = zone === settings.region ? "may be in one zone" : `are in the zone ${zone}`;
+    return `the members ${inZone.toSorted().join(", ")} ${where}, whose loss would end the quorum`;
+  }
+  return null;
+}
+
+/** A region of Hetzner has no zones. Bootstrap stores one of Azure that has none as the cluster's only zone. */
+const isSinglePlace = ({ provider, region, zones }: CloudSettings): boolean =>
+  provider === "hetzner" ? zones.length < 2 : zones.length === 1 && zones[0] === region;
 
 function findSpotMembers(world: World): string | null {
   return parseCloudSettings(theCluster(world)?.row.configuration)?.spot === true ? spotWarning.detail : null;

@@ -6,6 +6,7 @@ import { RecordGone, RecordInstance, RefuseInstance } from "@aether/core/interna
 import { cloudInstances, deletedByLeader } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Command } from "@aether/core/internal/kernel/command";
+import { describeMachine } from "@aether/cloud/internal/contract/machine";
 import type { CloudError, CloudProvider, Instance, InstanceId } from "@aether/cloud/internal/contract/provider";
 import { ask, type Asked } from "../../cluster/provider/ask.ts";
 import type { Joins } from "../../cluster/enrollment/joins.ts";
@@ -134,11 +135,10 @@ function outcomeOf<A>(asked: Asked<A>, call: CallById, onSuccess: (value: A) => 
 async function ensure(p: CallParts, call: Extract<Call, { call: "ensure" }>, signal: AbortSignal): Promise<Outcome> {
   const asked = await ask(p.compute.ensure(p.joins.specOf(call)), signal);
   if (asked.ok) {
-    const { id: instance } = asked.value.instance;
-    return {
-      ...saw(asked.value.instance),
-      receipts: [RecordInstance.of(call.node, { attempt: call.attempt, step: "accepted", instance })],
-    };
+    const machine = asked.value.instance;
+    const accepted = RecordInstance.of(call.node, { attempt: call.attempt, step: "accepted", instance: machine.id });
+    // The zone is known before the node joins, so that no work is placed without it.
+    return { ...saw(machine), receipts: [accepted, ...describeMachine(call.node, machine)] };
   }
   const { error } = asked;
   switch (classifyRefusal(error)) {

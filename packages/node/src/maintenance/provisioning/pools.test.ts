@@ -41,7 +41,7 @@ it("each pool has its own count, size, disk and spot, and is spread over the zon
   ]);
   const machines = ["a1", "a2", "n1"].map((node) => machineInPool(world, settings, { node, zone: "r-b", size: "" }));
   expect(machines.map(({ diskGiB, spot = false }) => `${diskGiB} ${spot}`)).toEqual(["200 true", "60 false", "50 false"]);
-  expect([...(placesIn(settings).poolSizes?.values() ?? [])]).toEqual([["large"], ["small", "tiny"]]);
+  expect(Array.from(placesIn(settings).pools?.values() ?? [], ({ sizes }) => sizes)).toEqual([["large"], ["small", "tiny"]]);
   expect(scale(0)).toMatchObject({ answer: { surplus: ["a2"] } });
   expect(scale(1, "bacth")).toMatchObject({ reason: "not_found" });
 });

@@ -8,9 +8,14 @@ import type { Places } from "@aether/core/internal/maintenance/provisioning/zone
 import type { Place } from "../../cluster/enrollment/joins.ts";
 
 export const placesIn = (settings: CloudSettings): Places => ({
+  ...ownPlaces(settings),
+  pools: new Map(settings.pools?.map(({ name }) => [name, ownPlaces(settingsOfPool(settings, name))])),
+});
+
+const ownPlaces = (settings: CloudSettings): Places => ({
   zones: zonesOf(settings),
   sizes: sizesOf(settings),
-  poolSizes: new Map(settings.pools?.map(({ name }) => [name, sizesOf(settingsOfPool(settings, name))])),
+  takesAnyZone: settings.provider === "aws" && settings.zones.length === 0 && settings.aws.subnets.length === 0,
 });
 
 /** An agent that is only expected cannot change its pool, so every leader asks for the same machine. */

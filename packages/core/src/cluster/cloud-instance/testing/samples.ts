@@ -21,6 +21,7 @@ export const samples = [
   events.InstanceAccepted.of("n4", { attempt: 2, instance: "i-0123456789abcdef0" }),
   events.InstanceRunning.of("n4", { attempt: 2, address: "10.0.0.4:7400" }),
   events.InstanceEnrolled.of("n4", { attempt: 2 }),
+  events.InstanceDescribed.of("n4", { attempt: 2, zone: "eu-central-1b", spot: true }),
   events.InstanceRefused.of("n4", {
     attempt: 3,
     tag: "Capacity",
