@@ -227,6 +227,7 @@ const ownHttpClients = [
   "node/src/agent/delivery/ingress/builtin/",
   "node/src/agent/delivery/ingress/repeat-request.ts",
   "node/src/agent/maintenance/rollout/host-health.ts",
+  "node/src/agent/maintenance/spot-notice/poll.ts",
   "node/src/agent/workloads/resources/health-check.ts",
   "node/src/agent/workloads/runtime/container/docker/api.ts",
   "node/src/agent/workloads/runtime/vm/firecracker.ts",

@@ -46,6 +46,7 @@ const entries = [
   ["InstanceAccepted", { noun: "instance", times: [] }],
   ["InstanceRunning", { noun: "instance", times: [] }],
   ["InstanceEnrolled", { noun: "instance", times: [] }],
+  ["InstanceDescribed", { noun: "instance", times: [] }],
   ["InstanceRefused", { noun: "instance", times: [] }],
   ["InstanceRetried", { noun: "instance", times: [] }],
   ["InstanceStopWanted", { noun: "instance", times: [] }],

@@ -93,7 +93,8 @@ export function aws(machines: Machines) {
 }
 
 export function gcp(machines: Machines) {
-  const fake = new FakeGcp({ ...quick, machines, operationMs: 20, deleteMs: 30, stopMs: 30 });
+  const room = Object.fromEntries(["b", "c", "d"].map((letter) => [`${gcpRegion}-${letter}`, 50]));
+  const fake = new FakeGcp({ ...quick, machines, room, operationMs: 20, deleteMs: 30, stopMs: 30 });
   return {
     fake,
     prefix: "",

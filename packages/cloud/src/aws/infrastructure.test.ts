@@ -191,7 +191,7 @@ it("a source that EC2 spells differently stays open", async () => {
 it("the load balancer covers every zone, and the group's deletion waits for a terminating machine", async () => {
   const { id } = await startLeader();
   expect([...world.fake.balancers.all.values()]).toMatchObject([
-    { isCrossZone: true, subnets: ["subnet-0a1b2c3d", "subnet-1b2c3d4e"] },
+    { isCrossZone: true, subnets: ["subnet-0a1b2c3d", "subnet-1b2c3d4e", "subnet-5f607182"] },
   ]);
   world.fake.vanish(id);
   await deleteAll(world.provider);

@@ -83,9 +83,9 @@ describe("preflight on AWS", () => {
       hint: 't4g.large has 2 vCPU, 8 GB: [cloud] instance_type = "t4g.large"',
     });
     expect(others).toEqual([]);
-    expect(await told([{}, second, { size: "m7i.large" }, { ...second, size: "m7i.large" }])).toEqual([
-      "the instance type warning: m7i.large, 2 vCPU, 8 GB; not in eu-central-1b",
-      "the image no: ami-0123456789abcdef0 is for arm64, and m7i.large has x86_64",
+    expect(await told([{}, second, { size: "t3.large" }, { ...second, size: "t3.large" }])).toEqual([
+      "the instance type warning: t3.large, 2 vCPU, 8 GB; not in eu-central-1b",
+      "the image no: ami-0123456789abcdef0 is for arm64, and t3.large has x86_64",
     ]);
   });
 

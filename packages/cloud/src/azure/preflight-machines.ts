@@ -59,7 +59,12 @@ const allowedZones = ({ restrictions = [], locationInfo = [] }: Sku): readonly s
 };
 
 /** The zones in which this subscription may have the size, sorted. Where there is none, the region stands for them. */
-export async function listZones(api: Place["api"], region: string, size: string, signal: AbortSignal): Promise<readonly string[]> {
+export async function listZones(
+  api: Place["api"],
+  region: string,
+  size: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   const sku = (await api.sizes(signal)).find(({ name }) => name === size);
   if (sku === undefined) return [];
   const zones = allowedZones(sku);

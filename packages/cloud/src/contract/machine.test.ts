@@ -60,8 +60,14 @@ describe("the machine of a node", () => {
     expect(imageOf(guide("gcp"))).toContain("ubuntu-os-cloud/");
   });
 
-  it("is not made in a zone that the settings do not have", () => {
-    expect(() => buildMachineSpec(settingsOf("gcp"), { zone: "us-east1-b", size: "s" })).toThrow(RangeError);
+  it("may return to a zone that the settings do not have, and never leaves their network for that", () => {
+    const aws = settingsOf("aws");
+    const machine = buildMachineSpec(aws, { zone: "eu-west-1z", size: "m7i.large" });
+    expect(machine).toMatchObject({ zone: "eu-west-1z", networks: [aws.aws.subnets[0]] });
+  });
+
+  it("has its zone in Azure's own word, however the file writes it", () => {
+    expect(zonesOf({ ...settingsOf("azure"), region: "westeurope", zones: ["westeurope-2", "3"] })).toEqual(["2", "3"]);
   });
 });
 

@@ -16,7 +16,16 @@ const images: Readonly<Record<CloudSettings["provider"], string>> = {
   azure: "Canonical:ubuntu-24_04-lts:server:latest",
 };
 
-export const imageOf = (settings: CloudSettings): string => settings.image ?? images[settings.provider];
+/** At the other vendors, one name stands for the images of both processors. */
+const armImages: Partial<typeof images> = {
+  gcp: "ubuntu-os-cloud/ubuntu-2404-lts-arm64",
+  azure: "Canonical:ubuntu-24_04-lts:server-arm64:latest",
+};
+
+export function imageOf({ image, processor, provider }: CloudSettings): string {
+  const forArm = processor === "arm64" ? armImages[provider] : undefined;
+  return image ?? forArm ?? images[provider];
+}
 
 /** The wanted size first, then those to try where there is no room for it. Never empty. */
 export const sizesOf = (settings: CloudSettings): readonly string[] => [

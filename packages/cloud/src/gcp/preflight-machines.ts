@@ -58,7 +58,12 @@ export async function machineChecks(place: Place, region: Region, signal: AbortS
 }
 
 /** The zones of the region that sell the machine type, sorted. */
-export async function listZones(api: Place["api"], region: string, size: string, signal: AbortSignal): Promise<readonly string[]> {
+export async function listZones(
+  api: Place["api"],
+  region: string,
+  size: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
   const { zones = [] } = await api.region(region, signal);
   const names = zones.map(lastPart).filter((zone) => regionOf(zone) === region);
   const offers = await Promise.all(names.toSorted().map((zone) => findOffer(api, size, zone, signal)));

@@ -48,7 +48,10 @@ const ofKey: Readonly<Record<string, Change>> = {
 };
 
 /** `key`: "section.name". */
-export const changeOf = (key: string): Change => ofKey[key] ?? ofSection[key.split(".")[0] ?? ""] ?? "now";
+export function changeOf(key: string): Change {
+  if (/^pools\..+\.labels$/.test(key)) return "now";
+  return ofKey[key] ?? ofSection[key.split(".")[0] ?? ""] ?? "now";
+}
 
 export type Value = string | number | boolean | readonly string[];
 

@@ -25,7 +25,7 @@ export function cloudFaults(tree: Tree): readonly RuleFault[] {
       message: `section [${name}] stands there, and the provider is ${provider}`,
       expected: !inCloud ? "no section of a cloud's" : `[${provider}], or [cloud] provider = "${name}"`,
     }));
-  faults.push(...poolFaults(tree["pools"], provider, inCloud));
+  faults.push(...poolFaults(tree, provider, inCloud));
   if (!inCloud) return faults;
   const fault = (key: string, message: string, expected: string) => faults.push({ path: ["cloud", key], message, expected });
   if (provider === "hetzner" && cloud["node_credentials"] === "identity")
@@ -49,7 +49,8 @@ export function cloudFaults(tree: Tree): readonly RuleFault[] {
 
 const poolsMax = 32;
 
-function poolFaults(list: unknown, provider: string, inCloud: boolean): readonly RuleFault[] {
+function poolFaults(tree: Tree, provider: string, inCloud: boolean): readonly RuleFault[] {
+  const list: unknown = tree["pools"];
   if (!Array.isArray(list) || list.length === 0 || !list.every(isTable)) return [];
   if (!inCloud) {
     const expected = "no [[pools]]; to put a node into a pool: aether node label NODE --pool NAME";
@@ -58,17 +59,30 @@ function poolFaults(list: unknown, provider: string, inCloud: boolean): readonly
   if (list.length > poolsMax)
     return [{ path: ["pools", poolsMax], message: "there are too many pools", expected: `at most ${poolsMax}` }];
   const faults: RuleFault[] = [];
-  for (const [at, { name, spot }] of list.entries()) {
+  for (const [at, { name, spot, zones, processor, bundle_url: bundleUrl }] of list.entries()) {
+    const fault = (key: string, message: string, expected: string) =>
+      faults.push({ path: ["pools", at, key], message, expected });
     if (name !== undefined && list.slice(0, at).some((earlier) => earlier["name"] === name))
-      faults.push({ path: ["pools", at, "name"], message: "an earlier pool has this name", expected: "a name of its own" });
-    if (provider === "hetzner" && spot === true)
-      faults.push({
-        path: ["pools", at, "spot"],
-        message: "spot is true, and hetzner has no such machines",
-        expected: "spot = false",
-      });
+      fault("name", "an earlier pool has this name", "a name of its own");
+    if (provider === "hetzner" && spot === true) fault("spot", "spot is true, and hetzner has no such machines", "spot = false");
+    if (typeof processor === "string" && bundleUrl === undefined) {
+      const command = `aether cloud bundle FILE --arch ${processor}`;
+      fault(
+        "processor",
+        "the members have the program only for their own processor",
+        `a bundle_url in this pool, from: ${command}`,
+      );
+    }
+    if (Array.isArray(zones) && zones.some((zone) => lacksSubnet(tree, zone)))
+      fault("zones", "[aws] subnets has none in one of these zones", "only zones that [cloud] zones names too");
   }
   return faults;
+}
+
+function lacksSubnet({ cloud, aws }: Tree, zone: unknown): boolean {
+  if (!isTable(aws) || countOf(aws["subnets"]) === 0) return false;
+  const zones = isTable(cloud) ? cloud["zones"] : undefined;
+  return !Array.isArray(zones) || !zones.includes(zone);
 }
 
 function awsFaults(cloud: Tree, aws: Tree): readonly RuleFault[] {

@@ -28,7 +28,6 @@ const agentPortNote = " Agents must reach `node_port` + 1000 on the members.";
 const sizesMax = 8;
 const zonesMax = 16;
 const listMax = 32;
-const poolNodesMax = 1_000;
 const healRangeMs = [10_000, 604_800_000] as const;
 
 const regionPattern = /^[a-z0-9][a-z0-9-]{0,62}$/;
@@ -39,10 +38,11 @@ const sizeRule = "1 to 63 letters, digits and _ . -";
 const bundleGrammar =
   /^(?:https:\/\/|http:\/\/(?:127(?:\.\d{1,3}){3}|localhost|\[::1\])[:/])[!-"$-~]{1,1900}#sha256=[0-9a-f]{64}$/;
 const bundleRule = "https://…#sha256= and 64 hex digits, as `aether cloud bundle` prints it";
+export const bundleExample = `"https://files.example.com/aether.tar.gz#sha256=${"0123456789abcdef".repeat(4)}"`;
 const idRule = "a number, as the vendor's lists show it";
 
 /** A list of different texts that all match `pattern`, empty by default. `of` describes one of them for error messages. */
-const list = (pattern: RegExp, of: string, max = listMax) => {
+export const list = (pattern: RegExp, of: string, max = listMax) => {
   const expected = `a list of at most ${max} different texts, each ${of}`;
   const fits = (items: readonly string[]): boolean =>
     items.length <= max && new Set(items).size === items.length && items.every((item) => pattern.test(item));
@@ -50,6 +50,7 @@ const list = (pattern: RegExp, of: string, max = listMax) => {
   return { ...defaulted(texts, []), rule: `at most ${max} of them, each ${of}` };
 };
 const vendorName = optionalText(/^[^\s\0]{1,256}$/, "1 to 256 characters without spaces");
+export const imageName = optionalText(/^[^\s\0]{1,512}$/, "1 to 512 characters without spaces");
 const healFits = (value: string): boolean => {
   if (value === "off") return true;
   const ms = parseDurationMs(value);
@@ -69,6 +70,12 @@ export const diskSize = optional(
   checked("text", Schema.String, diskFits, `a size from ${diskRangeGiB[0]}GiB to ${diskRangeGiB[1]}GiB`),
 );
 
+/** The values that `[[pools]]` has in common with `[cloud]`. */
+export const sizeName = optionalText(sizePattern, sizeRule);
+export const sizeNames = list(sizePattern, sizeRule, sizesMax);
+export const zoneNames = list(regionPattern, regionRule, zonesMax);
+export const bundleUrl = optionalText(bundleGrammar, bundleRule);
+
 export const cloud = struct({
   provider: key(
     choice(providers, `one of ${providers.join(", ")}`),
@@ -78,26 +85,21 @@ export const cloud = struct({
       "A file that has these may leave the key out.",
   ),
   region: key(optionalText(regionPattern, regionRule), '"fsn1"', "none; needed in a cloud", "The provider's region or location."),
-  instance_type: key(
-    optionalText(sizePattern, sizeRule),
-    '"cx33"',
-    "none; needed in a cloud",
-    "The provider's name for the kind of machine.",
-  ),
+  instance_type: key(sizeName, '"cx33"', "none; needed in a cloud", "The provider's name for the kind of machine."),
   other_instance_types: key(
-    list(sizePattern, sizeRule, sizesMax),
+    sizeNames,
     '["cx43", "cpx32"]',
     "none other is tried",
     "Fallback types, tried in this order when no zone has capacity for `instance_type`.",
   ),
   zones: key(
-    list(regionPattern, regionRule, zonesMax),
+    zoneNames,
     '["fsn1", "nbg1"]',
     "hetzner: the region; else three zones that offer `instance_type` in a new cluster, and a running one keeps what it has",
     "Zones to spread the nodes over, in order of preference. For hetzner other locations, for the others zones of the region.",
   ),
   image: key(
-    optionalText(/^[^\s\0]{1,512}$/, "1 to 512 characters without spaces"),
+    imageName,
     '"debian-12"',
     "Debian 12, by the vendor's own name for it; on gcp and azure Ubuntu 24.04, because Debian's images there do not guarantee cloud-init",
     "The vendor's name or id of an image with systemd, cloud-init and curl.",
@@ -128,8 +130,8 @@ export const cloud = struct({
     "Further packages that each new machine installs with apt or dnf. `aether node check --fix` installs them on running machines.",
   ),
   bundle_url: key(
-    optionalText(bundleGrammar, bundleRule),
-    `"https://files.example.com/aether.tar.gz#sha256=${"0123456789abcdef".repeat(4)}"`,
+    bundleUrl,
+    bundleExample,
     "the environment variable AETHER_BUNDLE_URL; with neither, Aether comes from the image's /opt/aether, or from bootstrap and the members",
     "Where a new machine fetches Aether from, and the digest that it must have.",
   ),
@@ -210,37 +212,6 @@ export const cloud = struct({
     "false",
     "Cheaper machines that the vendor may take away at any time, for the members too: prefer `spot` in `[[pools]]`. Not for hetzner, which has none.",
   ),
-});
-
-/** One `[[pools]]` entry. A name has no dot, because the stored keys are "POOL.KEY". */
-export const pools = struct({
-  name: key(
-    text(/^[A-Za-z0-9](?:[\w-]{0,61}[A-Za-z0-9])?$/, "1 to 63 letters, digits and inner _ -"),
-    '"batch"',
-    null,
-    "What `cluster scale --pool` and a workload's `pool` name. The pool `default` has the agents that are made without `--pool`.",
-  ),
-  instance_type: key(
-    optionalText(sizePattern, sizeRule),
-    '"cx43"',
-    "as in `[cloud]`",
-    "The kind of machine of the pool's agents. It must have the members' kind of processor.",
-  ),
-  other_instance_types: key(
-    list(sizePattern, sizeRule, sizesMax),
-    '["cx53"]',
-    "none if the pool has an `instance_type`, else as in `[cloud]`",
-    "Fallback types, tried in this order when no zone has capacity.",
-  ),
-  min: key(optional(whole([0, poolNodesMax])), "1", "0", "The fewest agents that a pool with `max` keeps."),
-  max: key(
-    optional(whole([0, poolNodesMax])),
-    "5",
-    "only `cluster scale` adds and removes agents",
-    "The most agents. The leader adds one when instances wait for room, and removes one whose work fits elsewhere.",
-  ),
-  disk_size: key(diskSize, '"160GiB"', "as in `[cloud]`", "The disk of each of the pool's machines."),
-  spot: key(optional(truth), "false", "as in `[cloud]`", "Whether the pool has spot machines. Not for hetzner, which has none."),
 });
 
 const idPattern = /^[1-9]\d{0,14}$/;

@@ -23,6 +23,8 @@ export interface CloudSettings {
   readonly zones: readonly string[];
   /** Null: the provider's default image. */
   readonly image: string | null;
+  /** Only in the settings of a pool that names one. */
+  readonly processor?: "amd64" | "arm64";
   /** Absent: the default. */
   readonly diskGiB?: number;
   /** Where new volumes lie. Absent in a stored configuration: local. */
@@ -188,5 +190,16 @@ export function settingsOfPool(settings: CloudSettings, name: string | undefined
     otherInstanceTypes: hasOwnTypes ? pool.other_instance_types : settings.otherInstanceTypes,
     spot: pool.spot ?? settings.spot,
     ...(pool.disk_size !== undefined && { diskGiB: parseDiskGiB(pool.disk_size) }),
+    ...(pool.zones.length > 0 && inZones(settings, pool.zones)),
+    // The members' image is made for their processor.
+    ...(pool.processor !== undefined && { processor: pool.processor, image: null }),
+    ...(pool.image !== undefined && { image: pool.image }),
+    bundleUrl: pool.bundle_url ?? settings.bundleUrl,
   };
+}
+
+/** Each zone keeps its subnet. The file's rules make sure that it has one. */
+function inZones(settings: CloudSettings, zones: readonly string[]): Pick<CloudSettings, "zones" | "aws"> {
+  const subnets = zones.flatMap((zone) => settings.aws.subnets[settings.zones.indexOf(zone)] ?? []);
+  return { zones, aws: { ...settings.aws, subnets } };
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { providers, type Provider } from "../kernel/grammar.ts";
 import { compareConfigurations } from "./changes.ts";
 import { parseClusterFile, redactConfiguration } from "./cluster-file.ts";
-import { keepOmittedKeys, withDefaultKeys } from "./default-keys.ts";
+import { keepOmittedKeys, withDefaultKeys, withZones } from "./default-keys.ts";
 import { withMemberRoles } from "./member-roles.ts";
 import { clusterFileTemplate } from "./template.ts";
 import { renderClusterFile } from "./write-cluster-file.ts";
@@ -78,4 +78,17 @@ it("the rebuild of an older cluster creates no identity, which its operator may 
 it("a running cluster turns a key off that its file declines", () => {
   const declining = fileOf("aws").replace(/^# agent_login.*/m, "agent_login = false");
   expect(apply(declining, withDefaultKeys(read(fileOf("aws"))))).toMatchObject({ cloud: { agent_login: false } });
+});
+
+describe("the zones that bootstrap has chosen", () => {
+  const zones = ["eu-west-1a", "eu-west-1b", "eu-west-1c"];
+  const cluster = withZones(withDefaultKeys(read(fileOf("aws"))), zones);
+  const zonesAfter = (text: string) => (apply(text, cluster) as { cloud: { zones?: unknown } }).cloud.zones;
+
+  it("stay while the file names none", () => expect(zonesAfter(fileOf("aws"))).toEqual(zones));
+
+  it("yield to the file's zones, and to a subnet", () => {
+    expect(zonesAfter(fileOf("aws").replace(/# zones = .*/, 'zones = ["eu-west-1b"]'))).toEqual(["eu-west-1b"]);
+    expect(zonesAfter(fileOf("aws").replace(/# subnets = .*/, 'subnets = ["subnet-0a1b2c3d"]'))).toBeUndefined();
+  });
 });

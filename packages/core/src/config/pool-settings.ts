@@ -1,7 +1,7 @@
 /** `[[pools]]`: the agents whose machines differ from the members', and the form of that section in the log. */
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
-import { pools } from "./cloud-sections.ts";
+import { pools } from "./pool-section.ts";
 
 export type MachinePool = typeof pools.Type;
 type Stored = Readonly<Record<string, string | number | boolean | readonly string[]>>;
@@ -15,6 +15,12 @@ export const storedPoolsIn = (configuration: unknown): Stored =>
 
 export const hasMachinePool = (configuration: unknown, name: string): boolean =>
   storedPoolsIn(configuration)[`${name}.name`] === name;
+
+/** The labels of the pool's agents. A member has no pool. */
+export function labelsOfPool(configuration: unknown, name: string | undefined): Readonly<Record<string, string>> {
+  const pairs = name === undefined ? undefined : storedPoolsIn(configuration)[`${name}.labels`];
+  return Array.isArray(pairs) ? Object.fromEntries(pairs.map((pair: string) => pair.split("="))) : {};
+}
 
 const decodePools = Schema.decodeUnknownOption(Schema.Array(pools));
 

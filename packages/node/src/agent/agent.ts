@@ -184,6 +184,7 @@ export class Agent {
       volumeFaults = [],
       logSinks = [],
       foundDatabases = [],
+      isReclaimed,
     } = this.#ports.work?.observe() ?? {};
     if (running.length >= manyWorkloads) this.#pauseReports(running.length / 2);
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
@@ -217,6 +218,7 @@ export class Agent {
       ...(volumeUsage.length > 0 && { volumeUsage }),
       ...(levelSupports(this.#featureLevel, "guardedVolumes") && volumeFaults.length > 0 && { volumeFaults }),
       ...(levelSupports(this.#featureLevel, "databases") && foundDatabases.length > 0 && { foundDatabases }),
+      ...(isReclaimed && { isReclaimed }),
       ...(logSinks.length > 0 && { logSinks }),
       ...(drbd !== undefined && lacksRestic && { lacksRestic }),
     };

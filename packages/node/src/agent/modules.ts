@@ -2,6 +2,7 @@
 import { deliveryModule } from "./delivery/module.ts";
 import { hostCheckModule } from "./maintenance/host-check/module.ts";
 import { maintenanceModule } from "./maintenance/module.ts";
+import { spotNoticeModule } from "./maintenance/spot-notice/module.ts";
 import type { AgentModule, AgentPart, AgentServices } from "./module-contract.ts";
 import { logSinkModule } from "./monitoring/log-sink/module.ts";
 import { monitoringModule } from "./monitoring/module.ts";
@@ -29,6 +30,7 @@ const modules: readonly AgentModule[] = [
   logSinkModule,
   maintenanceModule,
   hostCheckModule,
+  spotNoticeModule,
   factsModule,
 ];
 

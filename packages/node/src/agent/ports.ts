@@ -79,6 +79,7 @@ export interface Work {
     | "volumeFaults"
     | "logSinks"
     | "foundDatabases"
+    | "isReclaimed"
   > & {
     readonly running: readonly string[];
     readonly states: Readonly<Record<string, unknown>>;

@@ -20,6 +20,7 @@ const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsM
   ["tenants-not-filtered", { endedBy: "tenants-filtered" }],
   ["ports-not-private", { endedBy: "ports-private" }],
   ["metadata-not-closed", { endedBy: "metadata-closed" }],
+  ["spot-notice-unreadable", { endedBy: "spot-notice-readable" }],
   ["ssh-not-limited", { endedBy: "ssh-limited" }],
   ["forwarding-blocked", { endedBy: "forwarding-open" }],
   ["volume-not-deleted", { lastsMs: 60_000 }],

@@ -127,7 +127,10 @@ async function bootstrap(
 ): Promise<ReadyCluster> {
   await refuseHalfRecovered(folder, written.name);
   const journal = await readJournal(folder.journal);
-  const file = written.cloud === null ? written : await (await import("../cloud/default-zones.ts")).withDefaultZones(written, journal, shell);
+  const file =
+    written.cloud === null
+      ? written
+      : await (await import("../cloud/default-zones.ts")).withDefaultZones(written, journal, shell);
   const wanted = planToBootstrap(file, journal, asked.restored);
   await steps.open(wanted, folder);
   const plan = planInForce(wanted, steps.journal);

@@ -54,7 +54,12 @@ export async function checkCloud(
   const ofSizes = mayBeInImage ? [] : account.flatMap(({ processors = [] }) => processors);
   const ofBundle = settings.bundleUrl === null ? ofMembers : head && readBundleProcessor(head);
   const processor = checkProcessors(ofBundle, ofSizes);
-  const pools = await checkPools(settings, account, (ofPool) => checkAccount(plan, ofPool, shell, 1, makes));
+  const pools = await checkPools(
+    settings,
+    account,
+    (ofPool) => checkAccount(plan, ofPool, shell, 1, makes),
+    (ofPool, ofAccount) => checkPoolBundle(ofPool, ofAccount, shell),
+  );
   const checks = [
     clock,
     ...account,
@@ -70,6 +75,17 @@ export async function checkCloud(
     hint: check.hint ?? (check.ok ? "" : hintFor(check.check, settings)),
     verdict: verdictOf(check),
   }));
+}
+
+/** A pool's own bundle must be there, and be made for the processor of the pool's sizes. */
+async function checkPoolBundle(
+  settings: CloudSettings,
+  ofAccount: readonly PreflightCheck[],
+  shell: Shell,
+): Promise<readonly PreflightCheck[]> {
+  const { head, ...bundle } = await checkBundle(settings, shell);
+  const ofSizes = ofAccount.flatMap(({ processors = [] }) => processors);
+  return [bundle, ...checkProcessors(head && readBundleProcessor(head), ofSizes)];
 }
 
 async function checkAccount(

@@ -32,9 +32,11 @@ export async function prepareAgents(
   const pools = [...(await readAgents(s)).values()].flatMap((agent) => agent.pool ?? []);
   const missing = count - pools.filter((each) => each === pool).length;
   const total = pools.length + missing;
+  // A pool with a bundle of its own may have another processor.
+  const runningSize = ofPool.bundleUrl === settings.bundleUrl ? settings.instanceType : undefined;
   if (missing > 0 && hasMachinePool(configuration, pool))
     await requireMachines(
-      { cluster: name, settings: ofPool, count: missing, isOfPool: true, runningSize: settings.instanceType },
+      { cluster: name, settings: ofPool, count: missing, isOfPool: true, runningSize },
       ignoredChecks,
       s.shell,
     );

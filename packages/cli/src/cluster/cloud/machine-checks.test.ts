@@ -9,5 +9,12 @@ it("the hint for a pool's size names the pool's key, and not that of the members
   const parsed = parseClusterFile(text, { env: {}, readSecret: () => undefined });
   const settings = "ok" in parsed ? parsed.ok.machines! : expect.unreachable();
   const withdrawn = refused("the server type", "cx31 is withdrawn", '[cloud] instance_type = "cx33"');
-  expect(await checkPools(settings, [], async () => [withdrawn])).toMatchObject([{ hint: '[[pools]] instance_type = "cx33"' }]);
+  expect(
+    await checkPools(
+      settings,
+      [],
+      async () => [withdrawn],
+      async () => [],
+    ),
+  ).toMatchObject([{ hint: '[[pools]] instance_type = "cx33"' }]);
 });

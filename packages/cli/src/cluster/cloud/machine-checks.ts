@@ -30,13 +30,16 @@ export async function checkPools(
   settings: CloudSettings,
   ofMembers: Checks,
   preflight: (settings: CloudSettings) => Promise<Checks>,
+  checkBundle: (settings: CloudSettings, ofAccount: Checks) => Promise<Checks>,
 ): Promise<Checks> {
   const checks: PreflightCheck[] = [];
   for (const { name } of settings.pools ?? []) {
     const machines = settingsOfPool(settings, name);
     if (isSameJson(machines, settings)) continue;
     const ofPool = await preflight(machines);
-    const findings = [...ofPool, ...compareProcessors(ofMembers, ofPool)].filter((check) => verdictOf(check) !== "ok");
+    const hasOwnBundle = machines.bundleUrl !== settings.bundleUrl;
+    const ofProgram = hasOwnBundle ? await checkBundle(machines, ofPool) : compareProcessors(ofMembers, ofPool);
+    const findings = [...ofPool, ...ofProgram].filter((check) => verdictOf(check) !== "ok");
     const own = findings.filter(
       ({ check, detail }) => !ofMembers.some((other) => other.check === check && other.detail === detail),
     );
@@ -51,7 +54,10 @@ function withPoolKeys(check: PreflightCheck): PreflightCheck {
   if (check.hint === undefined) return check;
   return {
     ...check,
-    hint: check.hint.replaceAll(/\[cloud\] (?=instance_type|other_instance_types|disk_size|spot)/g, "[[pools]] "),
+    hint: check.hint.replaceAll(
+      /\[cloud\] (?=instance_type|other_instance_types|disk_size|spot|zones|image|bundle_url)/g,
+      "[[pools]] ",
+    ),
   };
 }
 
@@ -87,5 +93,5 @@ function compareProcessors(ofRunning: Checks, ofNew: Checks): Checks {
   const other = ofNew.flatMap(({ processors = [] }) => processors).find((processor) => !running.includes(processor));
   if (running[0] === undefined || other === undefined) return [];
   const detail = `the machines would have ${other}, and the cluster's program is for ${running[0]}`;
-  return [refused("the processor", detail, `choose a type with ${running[0]}`)];
+  return [refused("the processor", detail, `choose a type with ${running[0]}, or see: docs/guides/cluster/processors.md`)];
 }

@@ -1,5 +1,6 @@
 /** The table columns of `aether node list`. A node whose `member` id is 0 is only an agent. */
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import { allLabelsOf } from "@aether/core/internal/maintenance/nodes/filter";
 import type { NodeAnswer } from "../../base/context/api.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Column } from "../../base/terminal/table.ts";
@@ -18,7 +19,7 @@ export const nodeColumns: readonly Column<NodeAnswer>[] = [
   { title: "VERSION", cell: ({ version }) => String(version), right: true, wide: true },
   { title: "INDEX", cell: ({ index }) => String(index), right: true, wide: true },
   { title: "AGENT", cell: ({ agent }) => printable(agent?.version ?? "-"), wide: true },
-  { title: "LABELS", cell: ({ agent }) => labelsText(agent?.labels ?? {}), wide: true },
+  { title: "LABELS", cell: (node) => labelsText(allLabelsOf(node)), wide: true },
 ];
 
 export function dutyText({ member, duty, left, agent }: NodeAnswer): string {

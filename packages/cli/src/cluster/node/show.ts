@@ -21,6 +21,7 @@ import { contactText, dutyText } from "./columns.ts";
 import { poolText } from "./top-text.ts";
 import { labelsText, limitsText } from "../../base/nodes/profile.ts";
 import { withRoles } from "../../base/nodes/roster.ts";
+import { allLabelsOf } from "@aether/core/internal/maintenance/nodes/filter";
 
 const eventsShown = 10;
 const engineReasons = {
@@ -101,6 +102,7 @@ const describeNode = (node: NodeAnswer): Record<string, string> => ({
   deadline: node.agent?.deadline === undefined ? "" : momentText(node.agent.deadline),
   "drain waits": node.agent?.drainWaits ?? "",
   ...(node.agent && agentFacts(node.agent, node.duty)),
+  ...(node.machineLabels && { labels: labelsText(allLabelsOf(node)) }),
   version: `${node.version}, of index ${node.index}`,
 });
 

@@ -21,7 +21,7 @@ const types: Readonly<Record<string, FakeType>> = {
   "t4g.large": { cpus: 2, memoryMb: 8192, architecture: "arm64", zones: ["a", "b"] },
   "t3.medium": { cpus: 2, memoryMb: 4096, architecture: "x86_64", zones: ["a", "b"] },
   "t3.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a"] },
-  "m7i.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a"], attachmentsMax: 32 },
+  "m7i.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a", "b", "c"], attachmentsMax: 32 },
   "m4.large": { cpus: 2, memoryMb: 8192, architecture: "x86_64", zones: ["a"], attachmentsMax: 40, isXen: true },
 };
 export const typeOf = (name: string): FakeType | undefined => types[name];
@@ -83,10 +83,11 @@ const subnets: Readonly<Record<string, FakeSubnet>> = {
   "subnet-0a1b2c3d": { letter: "a", free: 250, vpc },
   "subnet-1b2c3d4e": { letter: "b", free: 250, vpc },
   "subnet-2c3d4e5f": { letter: "b", free: 0, vpc },
+  "subnet-5f607182": { letter: "c", free: 250, vpc },
   "subnet-3d4e5f60": { letter: "a", free: 250, vpc },
 };
 
-const defaultSubnets = new Set(["subnet-0a1b2c3d", "subnet-1b2c3d4e"]);
+const defaultSubnets = new Set(["subnet-0a1b2c3d", "subnet-1b2c3d4e", "subnet-5f607182"]);
 
 /** By what the internet is reached. The first table is the main one. */
 const routes: readonly (readonly [target: string, id: string, subnets: readonly string[]])[] = [

@@ -10,6 +10,8 @@ export class FakeMetadata implements VendorFake {
   readonly calls: string[] = [];
   /** The instance's role, null when it has none. */
   role: string | null = "aether-node";
+  /** Whether EC2 has given notice that it terminates the instance. */
+  isReclaimed = false;
   /** What a container must show. */
   containerToken = "container-token-0123456789";
   readonly #sts: FakeSts;
@@ -28,6 +30,8 @@ export class FakeMetadata implements VendorFake {
       return headers["x-aws-ec2-metadata-token-ttl-seconds"] === "21600" ? say(200, imdsToken) : say(400, "");
     }
     if (headers["x-aws-ec2-metadata-token"] !== imdsToken) return say(401, "");
+    if (url.pathname === "/latest/meta-data/spot/instance-action" && this.isReclaimed)
+      return say(200, '{"action": "terminate", "time": "2027-01-06T08:22:00Z"}');
     if (this.role === null) return say(404, "<html>not found</html>");
     if (url.pathname === folder) return say(200, this.role);
     return url.pathname === `${folder}${this.role}` ? say(200, this.#credentials(this.role)) : say(404, "");

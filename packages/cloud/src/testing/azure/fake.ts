@@ -130,6 +130,7 @@ export class FakeAzure implements VendorFake {
     if (call.path.endsWith("/oauth2/v2.0/token") && call.method === "POST") {
       return this.#response(this.directory.token(call.path, new URLSearchParams(Buffer.from(request.body ?? "").toString())));
     }
+    if (call.path === "/metadata/scheduledevents") return this.#listScheduledEvents(request);
     if (call.path === "/metadata/identity/oauth2/token")
       return this.#response(
         this.directory.machineToken(request, this.#principalOf(this.objects.ofType("userAssignedIdentities").at(-1)?.id ?? "")),
@@ -174,6 +175,7 @@ export class FakeAzure implements VendorFake {
   /** The metadata service of one machine, which gives out the identity that the machine was ordered with. */
   metadataOf(vmId: string): VendorFake {
     const handle = (request: HttpRequest): HttpResponse => {
+      if (request.url.pathname === "/metadata/scheduledevents") return this.#listScheduledEvents(request);
       const machine = [...this.compute.machines.values()].find((one) => one.vmId === vmId);
       const identity = machine === undefined ? undefined : orderOf(machine.request).identity;
       return this.#response(
@@ -181,6 +183,16 @@ export class FakeAzure implements VendorFake {
       );
     };
     return { handle, refusal: this.refusal };
+  }
+
+  /** The types of the events that every machine that asks is told of, such as `Freeze` or `Preempt`. */
+  readonly scheduledEvents: string[] = [];
+
+  #listScheduledEvents({ url, headers }: HttpRequest): HttpResponse {
+    if (headers["metadata"] !== "true" || !url.searchParams.has("api-version"))
+      return this.#response({ status: 400, body: { error: "Bad request. Required metadata header not specified" } });
+    const events = this.scheduledEvents.map((type) => ({ EventType: type, EventStatus: "Scheduled", EventSource: "Platform" }));
+    return this.#response({ status: 200, body: { DocumentIncarnation: events.length, Events: events } });
   }
 
   #principalOf(identity: string): FakePrincipal | undefined {

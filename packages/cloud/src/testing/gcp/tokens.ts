@@ -143,9 +143,13 @@ export class FakeTokens {
     return isRight ? [200, this.#give("exchange")] : invalidGrant("the subject token is not from this provider");
   }
 
+  /** What every machine that asks is told. */
+  isPreempted = false;
+
   /** For a machine with this service account, or without one. */
   metadata(path: string, headers: Readonly<Record<string, string>>, email: string | null): Reply {
     if (headers["metadata-flavor"] !== "Google") throw new Refused(403, "forbidden", "no Metadata-Flavor header");
+    if (path === "/computeMetadata/v1/instance/preempted") return [200, this.isPreempted ? "TRUE" : "FALSE"];
     if (email === null) throw new Refused(404, "notFound", path);
     switch (path.slice("/computeMetadata/v1/".length)) {
       case "instance/service-accounts/default/token":

@@ -19,5 +19,6 @@ function follow({ name, duty, reason }: NodeRow, agent: AgentRow | undefined): r
   if (duty === "shutting-down") return [ShutDownAgent.of(name, { force: true, reason: "its member was shut down" })];
   if (agentLifecycle(agent) !== "active") return [];
   if (isDrained(duty) && agent.duty === "on-duty") return [DrainAgent.of(name, { reason })];
+  if (agent.report?.state.isReclaimed === true) return [];
   return duty === "on-duty" && isDrained(agent.duty) ? [UndrainAgent.of(name, {})] : [];
 }

@@ -28,6 +28,7 @@ import { contactEvent, dutyWord } from "../member/transitions.ts";
 import * as commands from "./commands.ts";
 import { completionEvents, isEvacuated, needsEvacuation } from "./drain.ts";
 import * as events from "./events.ts";
+import { reclaimEvents } from "./reclaim.ts";
 import { agents, dueOf, isMonitored, agentLifecycle, takesLease, type AgentRow } from "./state.ts";
 import { allows, isDrained } from "./transitions.ts";
 
@@ -58,7 +59,9 @@ export const agentRules = [
 ];
 
 /** Wraps a rule that needs the row of an agent that has not left. An agent speaks only for itself, and only until it is revoked. */
-function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: World) => Decision): Decide<C> {
+function withRow<C extends Command>(
+  rule: (row: AgentRow, command: C, world: World, context: DecideContext) => Decision,
+): Decide<C> {
   return (world, command, context) => {
     const { id } = command;
     const row = world.get(agents, id)?.row;
@@ -68,7 +71,7 @@ function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: Wor
     }
     const { role, name } = context.actor;
     if (role === "agent" && (name !== id || row.revoked)) return reject("forbidden", `agent ${name} may not act for node ${id}`);
-    return rule(row, command, world);
+    return rule(row, command, world, context);
   };
 }
 
@@ -76,11 +79,13 @@ function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: Wor
  * Records the agent's report about itself. The first report puts a joining agent on duty. A later report completes a drain (`AgentDrained`)
  * or a shutdown (a confirmed `AgentLeft`), if it names the entry of that very order and says that nothing runs: see `completionEvents`.
  */
-function decideReport(row: AgentRow, { id, stamp, state }: typeof commands.ReportAgent.Type): Decision {
+function decideReport(row: AgentRow, command: typeof commands.ReportAgent.Type, world: World, { at }: DecideContext): Decision {
+  const { id, stamp, state } = command;
   // A newer receipt has a higher epoch, or the same epoch and boot with a higher sequence number.
   if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `node ${id} has sent a newer receipt`);
   const reported = events.AgentReported.of(id, { stamp, state });
   if (row.duty === "joining") return { events: [reported, events.AgentAdmitted.of(id, {})] };
+  if (row.duty === "on-duty" && state.isReclaimed === true) return { events: [reported, ...reclaimEvents(world, id, at)] };
 
   // The previous boot may still hold the lease and run work, so the completion waits for `CompleteHandover`.
   // `takesLease` begins a handover: the last report came from another boot, and the agent is not lost.

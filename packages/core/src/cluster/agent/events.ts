@@ -99,6 +99,8 @@ export const Report = Schema.Struct({
   logSinks: Schema.optionalKey(listOf(LogSinkReport, 16)),
   /** The kernel's name of its host, which restic writes into its locks. */
   hostName: Schema.optionalKey(text(255)),
+  /** The vendor has given notice that it takes this spot machine back. Feature level 9. */
+  isReclaimed: Schema.optionalKey(Schema.Literal(true)),
 });
 export type Report = typeof Report.Type;
 

@@ -28,4 +28,6 @@ export interface OwnView extends Profile {
   readonly shared?: true;
   /** As the cluster has recorded it. A fence may rely on it. */
   readonly watchdog?: Report["watchdog"];
+  /** On a spot machine: the vendor whose notice the agent is to poll for. */
+  readonly spotVendor?: string;
 }

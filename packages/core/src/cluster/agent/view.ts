@@ -1,5 +1,7 @@
 /** What an agent is told of itself. */
 import type { NounView } from "../../kernel/view.ts";
+import { spotVendorField } from "./machine-labels.ts";
+import { cloudInstances } from "../cloud-instance/state.ts";
 import { ReportAgent } from "./commands.ts";
 import type { Report } from "./events.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
@@ -12,7 +14,8 @@ export const isNameShared = (state: Report | undefined): boolean =>
 export const agentView: NounView<AgentRow, OwnView> = {
   key: agentsInView,
   to: "self",
-  render: ({ profile, duty, evacuating, since, report, handover }): OwnView => ({
+  followsById: cloudInstances.name,
+  render: ({ profile, duty, evacuating, since, report, handover }, _level, world, node = ""): OwnView => ({
     ...profile,
     duty,
     carries: duty === "joining" || duty === "on-duty" || evacuating,
@@ -21,6 +24,7 @@ export const agentView: NounView<AgentRow, OwnView> = {
     ...(handover !== null && { handover: true }),
     ...(isNameShared(report?.state) && { shared: true }),
     ...(report?.state.watchdog && { watchdog: report.state.watchdog }),
+    ...spotVendorField(world, node),
   }),
   receipt: ReportAgent.type,
   sharesEntry: true,

@@ -21,9 +21,9 @@ describe("the states of a machine", () => {
     expect(Object.fromEntries(legal)).toEqual({
       none: ["Wanted", "Adopted"],
       wanted: ["Accepted", "Refused", "Gone"],
-      accepted: ["Running", "StopWanted", "RemovalWanted", "Gone"],
-      running: ["Enrolled", "StopWanted", "RemovalWanted", "Gone"],
-      enrolled: ["StopWanted", "RemovalWanted", "Gone", "ReplacementOrdered"],
+      accepted: ["Running", "Described", "StopWanted", "RemovalWanted", "Gone"],
+      running: ["Enrolled", "Described", "StopWanted", "RemovalWanted", "Gone"],
+      enrolled: ["Described", "StopWanted", "RemovalWanted", "Gone", "ReplacementOrdered"],
       stopping: ["Stopped", "RemovalWanted", "Gone"],
       stopped: ["RemovalWanted", "Gone"],
       removing: ["Gone"],

@@ -83,7 +83,9 @@ export class Guards {
     const heardIn = this.#world.count(generations) === 0 ? undefined : agent.report?.stamp.epoch.generation;
     if (heardIn !== undefined && heardIn !== currentGeneration(this.#world)?.generation)
       return { hold: "recovery", evidence: "it has not spoken since the recovery, and may serve the cluster before" };
-    if (isDrained(agent.duty)) return { hold: "maintenance", evidence: "it is being drained for maintenance" };
+    // A drain on the vendor's notice is no maintenance: nobody will bring the node back.
+    if (isDrained(agent.duty) && agent.report?.state.isReclaimed !== true)
+      return { hold: "maintenance", evidence: "it is being drained for maintenance" };
     const protection = whyProtected(this.#world, node);
     if (protection !== null) return { hold: "maintenance", evidence: protection };
     const [staying] = this.#world.by(placements, "staying", node);

@@ -13,7 +13,8 @@ export interface NodeFilter {
   readonly labels: readonly string[];
 }
 
-export function isListed({ roles, contact, agent }: NodeAnswer, filter: NodeFilter): boolean {
+export function isListed(node: NodeAnswer, filter: NodeFilter): boolean {
+  const { roles, contact, agent } = node;
   return (
     agent?.left !== true &&
     (filter.role === "all" || roles.some((role) => role === filter.role)) &&
@@ -21,7 +22,9 @@ export function isListed({ roles, contact, agent }: NodeAnswer, filter: NodeFilt
     (filter.pool === undefined || filter.pool === agent?.pool) &&
     (filter.contact === undefined || filter.contact === contact || filter.contact === agent?.contact) &&
     filter.labels.every((wanted) =>
-      Object.entries(agent?.labels ?? {}).some(([key, value]) => wanted === key || wanted === `${key}=${value}`),
+      Object.entries(allLabelsOf(node)).some(([key, value]) => wanted === key || wanted === `${key}=${value}`),
     )
   );
 }
+
+export const allLabelsOf = ({ machineLabels, agent }: NodeAnswer) => ({ ...machineLabels, ...agent?.labels });

@@ -68,6 +68,8 @@ export const NodeAnswer = named(
     agent: Schema.optionalKey(AgentAnswer),
     /** The public IP address of its cloud machine. */
     publicHost: Schema.optionalKey(Schema.String),
+    /** `zone`, `size` and `spot` of its cloud machine, and the labels of its `[[pools]]` entry. Those in `agent.labels` go first. */
+    machineLabels: Schema.optionalKey(Profile.fields.labels),
     deletedMachine: Schema.optionalKey(DeletedMachine),
     /** Only in lists. */
     findings: Schema.optionalKey(ListedFindings),

@@ -33,6 +33,7 @@ import { operatorAddressIn } from "../../config/hosts-settings.ts";
 import { RetryInstance } from "../../cluster/cloud-instance/commands.ts";
 import { listStandbysOn } from "../../storage/standby/state.ts";
 import { whyDrainAwaitsStandby } from "../../storage/standby/maintenance.ts";
+import { machineLabelsOf } from "../../cluster/agent/machine-labels.ts";
 
 export const NodesAnswer = named("Nodes", Schema.Struct({ index: Count, nodes: Schema.Array(NodeAnswer), ...nextPage }));
 export const DrainRequest = named(
@@ -172,8 +173,10 @@ function chooseDrain(world: World, name: string, request: typeof DrainRequest.Ty
 const inItsPool = (world: World, node: NodeAnswer | undefined): NodeAnswer | undefined =>
   node?.agent === undefined ? node : { ...node, agent: { ...node.agent, pool: poolOf(world, node.agent) } };
 
-function withMachine(world: World, node: NodeAnswer | undefined): NodeAnswer | undefined {
-  if (node === undefined) return undefined;
+function withMachine(world: World, shown: NodeAnswer | undefined): NodeAnswer | undefined {
+  if (shown === undefined) return undefined;
+  const machineLabels = machineLabelsOf(world, shown.name);
+  const node = { ...shown, ...(machineLabels && { machineLabels }) };
   const deletedMachine = node.contact === "lost" ? describeDeletedMachine(world, node.name) : undefined;
   if (deletedMachine !== undefined) return { ...node, deletedMachine };
   const publicHost = node.left ? undefined : observedPublicHost(world, node.name);

@@ -19,6 +19,7 @@ import { carriesPrimary } from "./service-order.ts";
 import { holderOf, holderOfThing, operations, targetId } from "./state.ts";
 import { singleOperatorRefusal, twoPeopleFields } from "./two-people.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
+import { machineLabelsOf } from "../../cluster/agent/machine-labels.ts";
 
 export interface OperationRequest<Spec = unknown, Params = unknown> {
   readonly spec: Spec;
@@ -56,7 +57,8 @@ export function planOperation<S, P>(world: World, kind: Kind<S, P>, request: Ope
     const refusal = targetRefusal(world, kind, node) ?? smallClusterRefusal(world, kind, request.spec, node);
     if (refusal !== null) return refusal;
     const agent = world.get(agents, node)?.row;
-    const domain = policy.failureDomain === null ? "" : (agent?.profile.labels[policy.failureDomain] ?? "");
+    const labels = { ...machineLabelsOf(world, node), ...agent?.profile.labels };
+    const domain = policy.failureDomain === null ? "" : (labels[policy.failureDomain] ?? "");
     planned.push({ node, incarnation: agent?.incarnation ?? 0, domain, ...(params !== undefined && { params }) });
   }
   const putsPrimariesLast = stopsInstances(kind, request.spec);

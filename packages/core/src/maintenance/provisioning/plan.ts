@@ -26,6 +26,7 @@ import { ReplaceFencedMachine, RequestHealingFence } from "../../fencing/fence/c
 import { Guards } from "../../fencing/fence/guards.ts";
 import { mayHealDeletedAgent, nextHealingStep } from "../../fencing/fence/healing.ts";
 import { lostSince, isStaying, nextToHeal } from "./replace-lost-member.ts";
+import { isReclaimed, memberHealAfterMs } from "./reclaimed.ts";
 import { silentAgentPollMs, silentPollMs } from "./silent-nodes.ts";
 import { machinePoolOf } from "../../cluster/agent/machine-pool.ts";
 import { RequestPower } from "../../fencing/power/commands.ts";
@@ -33,6 +34,8 @@ import { RequestPower } from "../../fencing/power/commands.ts";
 export interface ProvisioningSettings extends Places {
   /** Null: lost nodes are not replaced. */
   readonly healAfterMs: number | null;
+  /** Whether `[cloud] spot` is set. Lost members are then replaced also without `healAfterMs`. */
+  readonly hasSpotMembers?: boolean;
   /** A factor for the polling intervals; 1 when absent. It is lower only with a fake vendor, whose time runs faster. */
   readonly pace?: number;
 }
@@ -127,10 +130,11 @@ export function planNodes(
   const others = named.filter((name) => world.get(members, name) === undefined).toSorted();
   const withMembers = names === "all" || others.length < named.length;
   const nodes = withMembers ? [...world.all(members)].toSorted((a, b) => (a.id < b.id ? -1 : 1)) : [];
+  const healAfterMs = memberHealAfterMs(settings);
   const memberToHeal =
-    settings.healAfterMs === null
+    healAfterMs === null
       ? null
-      : nextToHeal({ world, leadingSince: facts.steadySince ?? facts.leadingSince }, nodes, settings.healAfterMs, now);
+      : nextToHeal({ world, leadingSince: facts.steadySince ?? facts.leadingSince }, nodes, healAfterMs, now);
   const planner = new Planner(facts, settings, now, memberToHeal);
   return [...nodes.map(({ id }) => id), ...others].map((name) => planner.plan(name));
 }
@@ -187,7 +191,7 @@ class Planner {
     this.#nextAt = Infinity;
     const node = this.#world.get(members, name);
     const row = this.#world.get(cloudInstances, name)?.row;
-    const { healAfterMs } = this.#settings;
+    const healAfterMs = memberHealAfterMs(this.#settings);
     // Only the side effect is wanted: plan again when this member is due to be healed.
     if (healAfterMs !== null && node?.row.contact === "lost")
       this.#reached(lostSince(node, row, this.#steadySince) + healAfterMs);
@@ -245,7 +249,11 @@ class Planner {
   #healAgent(row: CloudInstanceRow): Act | null {
     const agent = this.#world.get(agents, row.node);
     const { healAfterMs } = this.#settings;
-    if (healAfterMs === null || agent?.row.contact !== "lost" || !isStaying(agent.row)) return null;
+    if (agent?.row.contact !== "lost") return null;
+    // Such a machine never returns, so there is nothing to wait for. The notice has drained its agent as a rule.
+    if (agent.row.duty !== "shutting-down" && isReclaimed(this.#world, row, this.#observationOf(row)?.state))
+      return this.#heal(row);
+    if (healAfterMs === null || !isStaying(agent.row)) return null;
     return this.#reached(lostSince(agent, row, this.#steadySince) + healAfterMs) ? this.#heal(row) : null;
   }
 

@@ -98,12 +98,13 @@ function selectNodes(world: World, plan: MovePlan) {
   const { from, to } = plan;
   if (to !== null) return { nodes: [to], others: [] };
   const constraints = constraintsOfMove(world, plan);
+  const storages = plan.volumes.map((move) => move.to);
   const nodes: string[] = [];
   const others = new Tallies();
   for (const { id } of world.by(agents, "standing", "active")) {
     const candidate = findCandidate(world, id);
     if (id === from || candidate === undefined) continue;
-    const reason = ineligibilityForNew(candidate, constraints);
+    const reason = ineligibilityForNew(candidate, constraints, storages);
     if (reason === null) nodes.push(id);
     else others.add({ reason });
   }

@@ -376,7 +376,8 @@ export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" |
   const candidate = findCandidate(world, node);
   if (candidate === undefined) return "it has left the cluster";
   // A node is ineligible if it is silent or off duty, takes no new work, or does not meet the workload's constraints.
-  const reason = ineligibilityForNew(candidate, plan.spec?.constraints);
+  const storages = plan.volumes.map(({ to }) => to);
+  const reason = ineligibilityForNew(candidate, plan.spec?.constraints, storages);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
   const unfit = whyAgentIsUnfit(world, node);
   if (unfit !== null) return `its agent ${unfit}`;

@@ -26,6 +26,8 @@ import { spotWarning } from "../../config/pool-settings.ts";
 import { failsOver } from "../../workloads/spec/failover.ts";
 import { zoneOfNode } from "../../cluster/cloud-instance/zone.ts";
 import { joinedMembers } from "../../cluster/member/state.ts";
+import { spotVendorField } from "../../cluster/agent/machine-labels.ts";
+import { isLostWithSpotMachine } from "../../workloads/placement/spot.ts";
 
 const namesMax = 3;
 
@@ -39,6 +41,7 @@ const items: readonly (readonly [find: (world: World) => string | null, section:
   [findUnfencedNodes, "docs/handbook/production.md#fencing"],
   [findMissingReceivers, "docs/handbook/production.md#alerts"],
   [findQuorumInOneZone, "docs/guides/cluster/cloud-machines.md#zones"],
+  [findVolumesOnSpot, "docs/guides/cluster/cloud-machines.md#spot-machines"],
   [findSpotMembers, "docs/guides/cluster/cloud-machines.md#spot-machines"],
 ];
 
@@ -121,6 +124,15 @@ function findQuorumInOneZone(world: World): string | null {
 /** A region of Hetzner has no zones. Bootstrap stores one of Azure that has none as the cluster's only zone. */
 const isSinglePlace = ({ provider, region, zones }: CloudSettings): boolean =>
   provider === "hetzner" ? zones.length < 2 : zones.length === 1 && zones[0] === region;
+
+function findVolumesOnSpot(world: World): string | null {
+  const names = [...world.all(volumes)].flatMap(({ id, row }) => {
+    const { spotVendor } = spotVendorField(world, row.node);
+    const isAtRisk = spotVendor !== undefined && row.wanted === "kept" && isLostWithSpotMachine(spotVendor, row.driver);
+    return isAtRisk ? `${volumeFullName(world, id)} on ${row.node}` : [];
+  });
+  return names.length === 0 ? null : `volumes that would be lost with their spot machines: ${someOf(names.toSorted(), namesMax)}`;
+}
 
 function findSpotMembers(world: World): string | null {
   return parseCloudSettings(theCluster(world)?.row.configuration)?.spot === true ? spotWarning.detail : null;

@@ -17,6 +17,7 @@ import { assessLoss, indexDependents } from "./assess-loss.ts";
 import type { Bids } from "./play-scheduler.ts";
 import type { Loss, Rehearsal } from "./routes.ts";
 import { findSubject, type Subject } from "./subjects.ts";
+import { machineLabelsOf } from "../../cluster/agent/machine-labels.ts";
 
 export interface RehearsalPorts {
   readonly registry: Registry;
@@ -80,7 +81,9 @@ function listScenarios(world: World, selectors: readonly string[]): readonly (re
   const nodes = listNodes(world);
   if (selectors.length === 0) return nodes.map((node) => [node]);
   const labelsOf = (node: string): readonly string[] =>
-    Object.entries(world.get(agents, node)?.row.profile.labels ?? {}).map((pair) => pair.join("="));
+    Object.entries({ ...machineLabelsOf(world, node), ...world.get(agents, node)?.row.profile.labels }).map((pair) =>
+      pair.join("="),
+    );
   const pairs = nodes.flatMap((node) => [node, ...labelsOf(node)].map((selector) => ({ node, selector })));
   const bySelector = Map.groupBy(pairs, ({ selector }) => selector);
   const unmatched = selectors.find((selector) => !bySelector.has(selector));

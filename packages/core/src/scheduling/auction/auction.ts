@@ -44,6 +44,7 @@ import { findKeptNode, fitsInto, isLackOfRoom, lowestScore, withKeptDisk } from 
 import { ownRoomOf, preferredNodeOf, type PendingInstance } from "../plan/pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { findReplicaShortage } from "./replica-growth.ts";
+import { isSpotBarred } from "./spot-bar.ts";
 import { Spread, spreadKeyOf } from "./spread.ts";
 import { findSuccessor } from "../plan/succession.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
@@ -369,6 +370,8 @@ export class WorkloadAuction {
     const isBoundToNode = contender.node !== undefined || contender.held?.row.node === bidder.name;
     const hostBar = isBoundToNode ? null : barOfChangingHost(bidder);
     if (hostBar !== null) return hostBar;
+    if (!isBoundToNode && isSpotBarred(this.#batch.world, bidder, this.#workload.id, this.#spec, contender.group))
+      return { reason: "spot", detail: bidder.name };
     // An instance avoids, among others, the nodes that have just refused it, and the node that it was asked to leave.
     if (contender.avoid.includes(bidder.name)) return { reason: "avoided" };
     if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };

@@ -17,7 +17,6 @@ import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { plus } from "../../workloads/bid/protocol.ts";
-import { poolOf } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
@@ -99,7 +98,7 @@ function requestRefusal(actor: Identity, request: VolumeRequest): Rejection | nu
 /** An operator who is revoked is refused. A tenant's people may name no location, and no node outside the pools that their policy allows. */
 function callerRefusal(world: World, context: DecideContext, request: VolumeRequest): Rejection | null {
   const host = request.node === undefined ? undefined : findCandidate(world, request.node);
-  const pool = host === undefined ? undefined : poolOf(world, host.profile);
+  const pool = host?.pool;
   return actorRefusal(world, context) ?? storageRefusal(world, context.actor, request, pool);
 }
 

@@ -250,7 +250,8 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
     if ((nodeOfSet ?? node) !== node) return [];
     // A node that has a migration's copy of the volume must not get another.
     if (allCopyHolders(world, volume.id).includes(node)) return [];
-    if (node === primary || candidate === undefined || ineligibilityForNew(candidate, constraints) !== null) return [];
+    if (node === primary || candidate === undefined || ineligibilityForNew(candidate, constraints, [volume.row]) !== null)
+      return [];
     if (findMismatch(group, candidate) !== undefined) return [];
     if (!isBidAnswer(bid) || Object.keys(bid.lacks).some((need) => !backupNeeds.includes(need))) return [];
     const backupLack = findBackupLack(bid, backupNeeds);
@@ -266,7 +267,7 @@ function assignReplica(world: World, volume: Volume, spec: WorkloadSpec, bids: R
     );
     if (typeof score !== "number" && score.reason === "storage-pool") fullPool ||= `; on ${node}, ${score.detail}`;
     const differs = (label: string): number => Number(profile.labels[label] !== labels?.[label]);
-    const preference = 4 * Number(node === formerPrimary) + 2 * differs("failure-domain") + differs("rack");
+    const preference = 4 * Number(node === formerPrimary) + 2 * differs("failure-domain") + (differs("rack") || differs("zone"));
     return typeof score === "number" ? { node, incarnation, score, preference } : [];
   });
   const [best] = eligible.toSorted((a, b) => b.preference - a.preference || b.score - a.score);

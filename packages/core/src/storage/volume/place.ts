@@ -23,7 +23,7 @@ import { attachmentNeeds, whyNoDisks } from "../../workloads/placement/disks.ts"
 import { PlacementDiskOrdered } from "../../workloads/placement/events.ts";
 import { pluggedDisksMax } from "../../workloads/placement/machine-record.ts";
 import { placements, type Placement, instanceOf } from "../../workloads/placement/state.ts";
-import { poolOf, poolRules } from "../../workloads/pool/state.ts";
+import { poolRules } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { isResponding, userOfVolume } from "../failover/volume-failover.ts";
@@ -239,7 +239,7 @@ function planBid(world: World, { id, row }: Volume, node: string, events: Events
   const move = row.node === node ? [] : [VolumeMoved.of(id, { node })];
   return {
     node,
-    pool: poolOf(world, host.profile),
+    pool: host.pool,
     needs: [...attachmentNeeds(row), ...dataNeeds],
     reservation: plus(noReservation, roomFor(row, neededBytes)),
     outcome: [...move, ...events],

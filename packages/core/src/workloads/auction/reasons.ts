@@ -63,6 +63,7 @@ const predicates: Readonly<Record<string, readonly [string, string?]>> = {
   trial: ["is trying a new system", "are trying a new system"],
   role: ["has yet to install its role", "have yet to install their roles"],
   "disk-full": ["has a full disk", "have full disks"],
+  spot: ["is a spot machine, and could lose the data", "are spot machines, and could lose the data"],
   address: ["has the IP address of an earlier node", "have the IP addresses of earlier nodes"],
   contact: ["cannot be reached"],
   "cpu-unknown": unreadable,

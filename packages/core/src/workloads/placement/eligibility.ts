@@ -2,6 +2,7 @@
 import { lacksRole } from "../../bundles/node-role/state.ts";
 import { whyDiskIsFull } from "../../cluster/agent/full-disk.ts";
 import { agents, isGone, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
+import { spotVendorField, withMachineLabels } from "../../cluster/agent/machine-labels.ts";
 import { nodeClasses } from "../../metal/objects/state.ts";
 import { isFencedOff, isProven } from "../../fencing/fence/state.ts";
 import { isOnTrial, isVacating } from "../../maintenance/rollout/state.ts";
@@ -9,6 +10,7 @@ import type { World } from "../../kernel/world.ts";
 import type { PlacementRow } from "./state.ts";
 import { hasLabels, poolOf } from "../pool/state.ts";
 import type { Constraints } from "../spec/spec.ts";
+import { barOfSpot, type Storages } from "./spot.ts";
 
 export interface Candidate extends Pick<AgentRow, "profile" | "incarnation"> {
   readonly name: string;
@@ -23,6 +25,8 @@ export interface Candidate extends Pick<AgentRow, "profile" | "incarnation"> {
   readonly lacksRole?: boolean;
   /** Its disk is full. It keeps its instances and volumes, and gets no others. */
   readonly hasFullDisk?: boolean;
+  /** On a spot machine: the vendor that may take it back. */
+  readonly spotVendor?: string;
 }
 
 /** Undefined unless the node is an agent of this cluster now, and does more than observe. */
@@ -36,7 +40,8 @@ export function findCandidate(world: World, name: string): Candidate | undefined
   const unavailable = duty === "on-duty" ? silent : "duty";
   return {
     name,
-    profile,
+    // A pool's selector sees only the node's own labels, because fences and rollouts find its pool by these.
+    profile: withMachineLabels(world, name, profile),
     incarnation,
     pool,
     unavailable,
@@ -44,6 +49,7 @@ export function findCandidate(world: World, name: string): Candidate | undefined
     ...((isOnTrial(world, name) || isVacating(world, name)) && { isOnTrial: true }),
     ...(lacksRole(world, name) && { lacksRole: true }),
     ...(whyDiskIsFull(row) !== undefined && { hasFullDisk: true }),
+    ...spotVendorField(world, name),
   };
 }
 
@@ -54,8 +60,10 @@ export function mayKeepWork(world: World, name: string, wanted: Constraints): bo
   return matchesProfile(world, name, row.profile, wanted);
 }
 
-export const matchesProfile = (world: World, name: string, profile: AgentRow["profile"], wanted: Constraints): boolean =>
-  mismatch({ name, profile, pool: poolOf(world, profile), isIdle: hasIdleClass(world, profile) }, wanted) === null;
+export function matchesProfile(world: World, name: string, own: AgentRow["profile"], wanted: Constraints): boolean {
+  const profile = withMachineLabels(world, name, own);
+  return mismatch({ name, profile, pool: poolOf(world, own), isIdle: hasIdleClass(world, own) }, wanted) === null;
+}
 
 const isWorker = (row: AgentRow): boolean => agentLifecycle(row) === "active" && !row.observeOnly;
 
@@ -76,9 +84,9 @@ export function mismatch(
 /** Why the node is not asked, or null. */
 export const ineligibility = (node: Candidate, wanted: Constraints): string | null => mismatch(node, wanted) ?? node.unavailable;
 
-/** The same for an instance or a volume that is not on the node yet. */
-export const ineligibilityForNew = (node: Candidate, wanted: Constraints | undefined): string | null =>
-  (wanted ? ineligibility(node, wanted) : node.unavailable) ?? whyNoNewWork(node);
+/** The same for an instance or a volume that is not on the node yet. `storages`: those of the volumes that the node would get. */
+export const ineligibilityForNew = (node: Candidate, wanted: Constraints | undefined, storages: Storages = []): string | null =>
+  (wanted ? ineligibility(node, wanted) : node.unavailable) ?? whyNoNewWork(node) ?? barOfSpot(node.spotVendor, wanted, storages);
 
 /** Why a node that is on duty keeps what it has and gets nothing more, or null. */
 export function whyNoNewWork({ lacksRole: isWithoutRole, hasFullDisk }: Candidate): "role" | "disk-full" | null {

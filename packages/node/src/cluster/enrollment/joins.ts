@@ -32,6 +32,8 @@ export interface JoinsGiven {
   readonly settings: { readonly nodePort: number; readonly bundleUrl: string | null; readonly agentLogin?: boolean };
   /** The machine to request for a zone and size; absent for machines that exist already. */
   readonly machineOf?: (place: Place & { readonly node?: string }) => MachineSpec;
+  /** In place of `settings.bundleUrl`, where a node's pool may have its own. */
+  readonly bundleUrlOf?: (node: string) => string | null;
   /** The daemon's own settings, as the node's file has them. */
   readonly daemon: Pick<Encoded, "raft" | "history" | "backup">;
   /** What the nodes get beside the cluster secret. */
@@ -93,8 +95,7 @@ const memberDays = 3650;
 export async function makeJoins(g: JoinsGiven): Promise<Joins> {
   const ca = await deriveCa(reveal(g.secret), g.cluster.name);
   const caFingerprint = certificateFingerprint(ca.certificate);
-  const bundle = g.settings.bundleUrl === null ? null : parseBundleUrl(g.settings.bundleUrl);
-  if (bundle === null && g.settings.bundleUrl !== null) throw new RangeError("bundle_url is not https://…#sha256=HEX");
+  const usualBundle = bundleAt(g.settings.bundleUrl);
   const joinFileOf: Joins["joinFileOf"] = ({ node, attempt }) => ({
     cluster: g.cluster,
     node,
@@ -122,6 +123,7 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
       const named = hostSpecOf(who);
       const machine = g.machineOf?.({ zone, size, node });
       const agent = who.agent && { name: node, join: who.agent.join, token: redact(agentToken(who).text) };
+      const bundle = g.bundleUrlOf === undefined ? usualBundle : bundleAt(g.bundleUrlOf(node));
       const start = { who, joinFile: joinFileOf(who), agent, bundle };
       const { userData, labels } = buildBoot(g, start, ca);
       if (agent === undefined) return { ...named, ...(machine && { machine }), labels: { ...named.labels, ...labels }, userData };
@@ -146,6 +148,12 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
       files: { ...g.files, clusterSecret: g.secret },
     }),
   };
+}
+
+function bundleAt(url: string | null): Bundle | null {
+  const bundle = url === null ? null : parseBundleUrl(url);
+  if (bundle === null && url !== null) throw new RangeError("bundle_url is not https://…#sha256=HEX");
+  return bundle;
 }
 
 /** What a machine's node starts from. `agent` is undefined for a member. */

@@ -17,7 +17,7 @@ import type { Cloud } from "./executor.ts";
 import type { CloudConnection, CloudRequest } from "./controller.ts";
 import { offerProgram, withRecordedProgram } from "./program-offer.ts";
 import { entranceBalancers } from "./entrance-balancer.ts";
-import { machineInPool, placesIn } from "./pools.ts";
+import { machineInPool, placesIn, settingsOfNode } from "./pools.ts";
 import { makeOrphanScan } from "./orphan-scan.ts";
 import { strayCertificates } from "./stray-certificates.ts";
 import { ownerIdOf } from "@aether/core/internal/cluster/cluster/state";
@@ -66,6 +66,7 @@ const prepareJoins = (p: ConnectParts, settings: CloudSettings, { clusterSecret,
     secret: clusterSecret,
     settings,
     machineOf: (place) => machineInPool(p.world, settings, place),
+    bundleUrlOf: (node) => settingsOfNode(p.world, settings, node).bundleUrl,
     daemon: { raft, history, backup: { ...backup, remoteToken: null } },
     files: { backupToken: p.settings.token, providerEnv },
     memberAgents: memberRolesIn(p.machines).agents,
@@ -122,7 +123,7 @@ function createCloud(p: ConnectParts, settings: CloudSettings, provider: CloudPr
   const diskCalls =
     provider.disks && new DiskCalls({ cluster: owner, world, disks: provider.disks, compute: provider.compute, now });
   return {
-    settings: { ...places, healAfterMs: settings.healAfterMs, pace },
+    settings: { ...places, healAfterMs: settings.healAfterMs, hasSpotMembers: settings.spot, pace },
     specDigest: (who) => specDigest(joins.specOf(who)),
     agentTokenHash: joins.agentTokenHash,
     call: (call, signal) => makeCall(parts, call, signal),

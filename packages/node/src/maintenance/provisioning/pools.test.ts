@@ -1,12 +1,16 @@
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
-import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { machineLabelsOf } from "@aether/core/internal/cluster/agent/machine-labels";
+import { VolumeBound } from "@aether/core/internal/storage/volume/events";
+import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
+import { InstanceAdopted, InstanceDescribed } from "@aether/core/internal/cluster/cloud-instance/events";
+import { parseCloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
 import { parseClusterFile, redactConfiguration } from "@aether/core/internal/config/cluster-file";
 import { planProvisioning } from "@aether/core/internal/maintenance/provisioning/testing/plan-provisioning";
 import { withChecklistNotes } from "@aether/core/internal/monitoring/health/checklist";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { initialise, memberOf, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { expect, it } from "vitest";
-import { machineInPool, placesIn } from "./pools.ts";
+import { machineInPool, placesIn, settingsOfNode } from "./pools.ts";
 
 const head = `[cluster]\nname = "home"\n[security]\ncluster_secret = "long-enough"\n[cloud]\nprovider = "gcp"\nregion = "r"
 instance_type = "small"\nother_instance_types = ["tiny"]\ndisk_size = "50GiB"\n`;
@@ -18,10 +22,10 @@ function stored(more: string) {
   return "ok" in parsed ? redactConfiguration(parsed.ok) : expect.unreachable(JSON.stringify(parsed));
 }
 
-function clusterWith(more: string) {
+function clusterWith(more: string, size = 1) {
   const bench = new RulesBench();
-  bench.try({ ...initialise(1), provider: "gcp", configuration: stored(more) });
-  bench.try({ type: "AdmitNode", id: "n1", member: 1 }, memberOf("n1"));
+  bench.try({ ...initialise(size), provider: "gcp", configuration: stored(more) });
+  for (let member = 1; member <= size; member++) bench.try({ type: "AdmitNode", id: `n${member}`, member }, memberOf("n1"));
   bench.try({ type: "MarkClusterReady", id: "home" });
   const settings = parseCloudSettings(theCluster(bench.world)?.row.configuration) ?? expect.unreachable();
   const scale = (count: number, pool = "default") => bench.try({ type: "ScaleAgents", id: "home", count, pool });
@@ -61,6 +65,9 @@ it.each([
   [head + batch.replace("200GiB", "1GiB"), "disk_size does not fit"],
   [`${head}[[pools]]\nspot = true`, "name is missing in [[pools]]"],
   [head.replace("gcp", "hetzner") + batch, "hetzner has no such machines"],
+  [`${head}${batch}labels = ["GPU"]`, "labels does not fit"],
+  [`${head}${batch}processor = "arm64"`, "only for their own processor"],
+  [`${head.replace("gcp", "aws")}[aws]\nsubnets = ["subnet-0a1b2c3d"]\n${batch}zones = ["rb"]`, "subnets has none"],
   [head.replace("gcp", "local") + batch, "the provider is local"],
 ])("a wrong pool is refused (%#)", (text, message) => {
   expect(parse(text)).toMatchObject({ errors: [{ message: expect.stringContaining(message) }] });
@@ -73,4 +80,52 @@ it.each([
   const { world } = clusterWith(more);
   const { status, notes = [] } = withChecklistNotes(world, evaluateHealth(world, 0));
   expect([status, notes.some((note) => note.includes("spot machines"))]).toEqual(["healthy", isNoted]);
+});
+
+function describeMachine({ world }: Pick<RulesBench, "world">, node: string, zone: string, spot = false): void {
+  const place = { attempt: 1, zone, size: "large", instance: node, address: "10.0.0.1:7400", provider: "gcp" } as const;
+  world.apply([InstanceAdopted.of(node, place), InstanceDescribed.of(node, { attempt: 1, zone, spot })]);
+}
+
+it("a pool has its own zones, labels, image and program", () => {
+  const bundleUrl = `https://example.com/arm.tar.gz#sha256=${"0".repeat(64)}`;
+  const own = `zones = ["r-d"]\nlabels = ["gpu=yes"]\nprocessor = "arm64"\nbundle_url = "${bundleUrl}"`;
+  const { world, settings, scale } = clusterWith(`image = "for-amd64"\n${batch}${own}`);
+  scale(1, "batch");
+  const acts = planProvisioning({ world, seen: new Map(), leadingSince: 0 }, { ...placesIn(settings), healAfterMs: null }, 0);
+  expect(acts).toMatchObject([{ command: { id: "a1", zone: "r-d" } }]);
+  const images = ["a1", "n1"].map((node) => machineInPool(world, settings, { node, zone: "r-d", size: "" }).image);
+  expect(images).toEqual(["ubuntu-os-cloud/ubuntu-2404-lts-arm64", "for-amd64"]);
+  expect(["a1", "n1"].map((node) => settingsOfNode(world, settings, node).bundleUrl)).toEqual([bundleUrl, null]);
+  describeMachine({ world }, "a1", "r-d", true);
+  expect(machineLabelsOf(world, "a1")).toEqual({ zone: "r-d", size: "large", spot: "true", gpu: "yes" });
+});
+
+it("a pool's zone at AWS keeps its subnet", () => {
+  const subnets = '[aws]\nsubnets = ["subnet-0000000a", "subnet-0000000b"]';
+  const parsed = parse(`${head.replace("gcp", "aws")}zones = ["ra", "rb"]\n${subnets}\n${batch}zones = ["rb"]`);
+  const settings = settingsOfPool("ok" in parsed ? parsed.ok.machines! : expect.unreachable(), "batch");
+  expect(buildMachineSpec(settings, { zone: "rb", size: "" }).networks).toEqual(["subnet-0000000b"]);
+});
+
+it.each([
+  ["", ["r-b", "r-c", "r-b"], "the members n1, n3 are in the zone r-b"],
+  ["", ["r", "r", "r"], "the members n1, n2, n3 may be in one zone"],
+  ["", ["r-b", "r-c", "r-d"], undefined],
+  ['zones = ["r"]', ["r", "r", "r"], undefined],
+])("health notes a quorum in one zone where the region has more (%#)", (more, zones, note) => {
+  const { world } = clusterWith(more, 3);
+  for (const [at, zone] of zones.entries()) describeMachine({ world }, `n${at + 1}`, zone);
+  const { notes = [] } = withChecklistNotes(world, evaluateHealth(world, 0));
+  expect(notes.find((each) => each.includes("#zones"))?.split(", whose")[0]).toBe(note);
+});
+
+it("health names the local volumes on spot machines", () => {
+  const { world } = clusterWith("", 3);
+  for (const node of ["n1", "n2"]) {
+    describeMachine({ world }, node, "r-b", node === "n2");
+    world.apply([VolumeBound.of(`${node}-db.0.data`, { node, driver: "folder", sizeBytes: 1, tenant: null })]);
+  }
+  const { notes = [] } = withChecklistNotes(world, evaluateHealth(world, 0));
+  expect(notes).toContainEqual(expect.stringContaining("would be lost with their spot machines: n2-db.0.data on n2;"));
 });

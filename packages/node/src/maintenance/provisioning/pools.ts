@@ -19,7 +19,8 @@ const ownPlaces = (settings: CloudSettings): Places => ({
 });
 
 /** An agent that is only expected cannot change its pool, so every leader asks for the same machine. */
-export function machineInPool(world: World, settings: CloudSettings, place: Place & { readonly node?: string }): MachineSpec {
-  const pool = machinePoolOf(world, place.node ?? "");
-  return buildMachineSpec(settingsOfPool(settings, pool), place);
-}
+export const settingsOfNode = (world: World, settings: CloudSettings, node: string): CloudSettings =>
+  settingsOfPool(settings, machinePoolOf(world, node));
+
+export const machineInPool = (world: World, settings: CloudSettings, place: Place & { readonly node?: string }): MachineSpec =>
+  buildMachineSpec(settingsOfNode(world, settings, place.node ?? ""), place);

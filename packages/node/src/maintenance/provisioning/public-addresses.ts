@@ -32,7 +32,10 @@ export function publicAddressScan({ cluster, world, compute, now }: PublicAddres
     if (!asked.ok) return later(toCondition(asked.error));
     listedAt = now();
     listedFor = boots;
-    return { ...nothing, receipts: asked.value.flatMap((instance) => [...recordIfNew(world, instance), ...describeIfNew(world, instance)]) };
+    return {
+      ...nothing,
+      receipts: asked.value.flatMap((instance) => [...recordIfNew(world, instance), ...describeIfNew(world, instance)]),
+    };
   };
   const nextAt = (): number => listedAt + (describeBoots(world) === listedFor ? pollEveryMs : listGapMs);
   return { name: "public addresses", nextAt, due: () => (now() >= nextAt() ? work : null) };

@@ -59,7 +59,8 @@ export function aws(seed: number, options: object = {}): Vendor {
   };
 }
 
-function gcp(seed: number, options: object = {}): Vendor {
+/** `crash`: the machine of this id stops without being asked to. */
+export function gcp(seed: number, options: object = {}): Vendor & { readonly crash: (id: string) => void } {
   const world = makeGcpWorld(options, seed % 1_000_000);
   const { fake, clock } = world;
   const staying = () => [...fake.machines.all].filter(([, { isBeingDeleted }]) => !isBeingDeleted);
@@ -68,6 +69,10 @@ function gcp(seed: number, options: object = {}): Vendor {
     clock,
     client: (plan) => world.client(plan),
     machine: gcpMachine,
+    crash: (id) => {
+      const [zone = "", name = ""] = id.split("/");
+      fake.machines.crash(zone, name);
+    },
     living: () => staying().map(([, { labels }]): Labels => labels),
     made: () => fake.machines.made.length,
     isRunning: (id) => fake.isRunning(id),
