@@ -82,11 +82,13 @@ async function ensure(parts: DiskParts, spec: DiskSpec, signal: AbortSignal): Pr
 }
 
 async function describeDisk(parts: DiskParts, row: ManagedDisk, signal: AbortSignal): Promise<VendorDisk> {
+  const sizeGiB = row.properties.diskSizeGB;
+  if (sizeGiB === undefined) throw fault({ _tag: "Protocol", op: `read disk ${row.name}`, message: "the answer has no size" });
   return {
     ref: row.name,
     name: row.name,
     zone: row.zones?.[0] ?? row.location,
-    sizeGiB: row.properties.diskSizeGB ?? 0,
+    sizeGiB,
     kind: row.sku?.name ?? diskKind,
     labels: row.tags ?? {},
     machine: row.managedBy === undefined ? null : await findMachine(parts, row.managedBy, signal),

@@ -1,7 +1,7 @@
 import { callName } from "../testing/azure/call-name.ts";
 import { azureSpec, makeAzureWorld, noFaults } from "../testing/azure/world.ts";
 import { droppedFields } from "../testing/dropped-fields.ts";
-import { balancerStory, infrastructureStory, machineStory, preflightStory } from "../testing/field-stories.ts";
+import { balancerStory, diskStory, infrastructureStory, machineStory, preflightStory } from "../testing/field-stories.ts";
 
 function withoutGroup() {
   const world = makeAzureWorld();
@@ -13,6 +13,7 @@ droppedFields("Azure", {
   stories: {
     preflight: preflightStory(makeAzureWorld),
     machine: machineStory(makeAzureWorld, azureSpec("n1")),
+    disk: diskStory(makeAzureWorld, azureSpec("n1")),
     infrastructure: infrastructureStory(withoutGroup),
     balancer: balancerStory(makeAzureWorld, azureSpec("n1")),
   },
@@ -22,6 +23,8 @@ droppedFields("Azure", {
     / (access_token|expires_in|status)$/,
     /virtualMachines.*\.(vmId|provisioningState|timeCreated|instanceView(\.statuses(\.code)?)?)$/,
     /virtualMachines\/\{name\} tags$/,
+    /\.storageProfile(\.dataDisks(\.lun|\.managedDisk)?)?$/,
+    /^GET disks.*[ .](location|diskSizeGB)$/,
     /permissions value\.actions$/,
     /virtualNetworks.* (location|properties\.subnets)$/,
     /\.securityRules\.properties\.(priority|access|direction|protocol)$/,
@@ -31,6 +34,8 @@ droppedFields("Azure", {
   absentWhenEmpty: [
     // A stranger's object has no tags.
     /^(?!GET virtualMachines).* (value\.)?tags$/,
+    // A data disk has no system, and a detached one no machine.
+    /^GET disks.*[ .](osType|managedBy)$/,
     // A machine that is being made has no addresses yet, and callers wait for them.
     /\.networkProfile(\.networkInterfaces)?$/,
     /\.ipConfigurations(\.properties(\.privateIPAddress|\.publicIPAddress(\.properties(\.ipAddress)?)?)?)?$/,

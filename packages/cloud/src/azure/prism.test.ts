@@ -5,6 +5,7 @@ import { clusterLabels } from "../contract/labels.ts";
 import type { HttpResponse } from "../http/transport.ts";
 import { azureModel } from "../testing/azure/fake.ts";
 import { azureSpec, makeServedWorld, noFaults, cluster, type AzureWorld } from "../testing/azure/world.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { conformance } from "../testing/conformance.ts";
 import { serveFake } from "../testing/http-fake.ts";
 import type { ModelSlice, OperationModel } from "../testing/openapi-check.ts";
@@ -25,14 +26,19 @@ const progress: OperationModel = {
     "200": { type: "object", required: ["status"], properties: { name: text, status: text, error: { type: "object" } } },
   },
 };
-const progressOf = (space: string): readonly [string, OperationModel] => [
-  `GET /subscriptions/{subscription}/providers/${space}/locations/{location}/operations/{id}`,
+const progressOf = (space: string, kind = "operations"): readonly [string, OperationModel] => [
+  `GET /subscriptions/{subscription}/providers/${space}/locations/{location}/${kind}/{id}`,
   progress,
 ];
 const managed = Object.entries(azureModel.operations).filter(([name]) => name.includes(" /subscriptions/"));
 const model: ModelSlice = {
   ...azureModel,
-  operations: Object.fromEntries([...managed, progressOf("Microsoft.Compute"), progressOf("Microsoft.Network")]),
+  operations: Object.fromEntries([
+    ...managed,
+    progressOf("Microsoft.Compute"),
+    progressOf("Microsoft.Compute", "DiskOperations"),
+    progressOf("Microsoft.Network"),
+  ]),
 };
 const watch = new PrismWatch(documentOf(model, { error }));
 
@@ -50,9 +56,10 @@ async function makeWorld(): Promise<AzureWorld> {
 conformance("azure behind Prism", makeWorld);
 
 describe("Prism before the Resource Manager", () => {
-  it("has seen load balancers too, and all of it", async () => {
+  it("has seen disks and load balancers too, and all of it", async () => {
     const world = await makeWorld();
     const { compute, loadBalancers: lbs } = world.provider;
+    await diskLifeCycle(world.provider, azureSpec("n2"));
     await world.edge.addBalancer("edge");
     const { instance } = await runPromise(compute.ensure(azureSpec("n1")));
     if (lbs === undefined) throw new Error("Azure has load balancers");

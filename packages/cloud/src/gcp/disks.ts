@@ -77,6 +77,7 @@ async function ensure(parts: ComputeParts, spec: DiskSpec, signal: AbortSignal):
 async function create(parts: ComputeParts, name: string, spec: DiskSpec, op: string, signal: AbortSignal): Promise<GcpDisk> {
   const { api, operations, clock, random, times } = parts;
   const instance = await own(parts, op, spec.beside, signal);
+  if (instance.machineType === "") throw fault({ _tag: "Protocol", op, message: `${instance.name} has no machine type` });
   const zone = lastPart(instance.zone);
   const type = `zones/${zone}/diskTypes/${diskTypeFor(lastPart(instance.machineType))}`;
   const body = { name, description: spec.name, type, sizeGb: String(spec.sizeGiB), labels: spec.labels };
@@ -90,6 +91,8 @@ async function create(parts: ComputeParts, name: string, spec: DiskSpec, op: str
 /** Boot disks carry the cluster's labels too, and are the only ones made from an image. */
 async function list(parts: ComputeParts, selector: Labels, signal: AbortSignal): Promise<readonly Disk[]> {
   const found = await parts.api.disks(formatLabelFilter(selector), signal);
+  if (found.some(({ labels }) => labels === undefined))
+    throw fault({ _tag: "Protocol", op: "list disks", message: "a disk that was found by its labels has none" });
   const rows = found.filter(({ labels = {}, sourceImage }) => sourceImage === undefined && carries(labels, selector));
   return Promise.all(rows.map((row) => describeDisk(parts, row, signal)));
 }
@@ -122,8 +125,12 @@ async function attach(parts: ComputeParts, disk: Disk, machine: InstanceId, sign
 async function detach(parts: ComputeParts, disk: Disk, machine: InstanceId, signal: AbortSignal): Promise<void> {
   const op = `detach disk ${disk.name}`;
   const instance = await own(parts, op, machine, signal).catch(absentAsNull);
-  const attachment = instance === null ? undefined : findAttachment(instance, disk);
-  if (instance === null || attachment === undefined) return;
+  if (instance === null) return;
+  const attachment = findAttachment(instance, disk);
+  if (attachment === undefined) {
+    if (disk.machine !== machine) return;
+    throw fault({ _tag: "Transient", maybeApplied: false, op, message: `the disk still names ${instance.name} as its machine` });
+  }
   const at = placeOf(instance);
   const begun = await parts.api.detachDisk(at, attachment.deviceName, drawnRequestId(parts.random), signal);
   await parts.operations.done(op, at.zone, begun, signal);

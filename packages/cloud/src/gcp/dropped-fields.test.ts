@@ -1,6 +1,7 @@
 import type { HttpRequest } from "../http/transport.ts";
 import { decisionStories } from "../testing/decision-stories.ts";
 import { droppedFields } from "../testing/dropped-fields.ts";
+import { diskStory } from "../testing/field-stories.ts";
 import { callOf } from "../testing/gcp/fake.ts";
 import { gcpSpec, makeGcpWorld } from "../testing/gcp/world.ts";
 
@@ -18,17 +19,24 @@ function kindOfAnswer(request: HttpRequest): string {
 
 droppedFields("Google Cloud", {
   callOf: kindOfAnswer,
-  stories: decisionStories(makeWorld, gcpSpec("n1")),
+  stories: { ...decisionStories(makeWorld, gcpSpec("n1")), disk: diskStory(makeWorld, gcpSpec("n1")) },
   coveredElsewhere: { infrastructure: /^operation |\/(instances|family|token)\b| quotas/ },
   needed: [
     /^POST \/token /,
     /^operation (name|status)$/,
     /instances(\/\{x\} |\.)(id|name|zone|status|creationTimestamp|labels|labelFingerprint)$/,
     /aggregated.* items\.(instances|networkEndpointGroups(\.name|\.zone)?|warning\.code)$/,
+    /instances\/\{x\} (machineType|disks(\.source|\.deviceName)?)$/,
+    /disks(\/\{x\} |\.)(name|status|zone|type|sizeGb|labels|labelFingerprint|selfLink)$| items\.disks$/,
     /:getIamPolicy (etag|bindings)/,
     / (network|zones|address|items\.networkEndpoint(\.instance)?)$/,
     /(\/\{x\} name| (items|roles)\.name)$/,
   ],
-  // An object without a description is a stranger's, and is left alone.
-  absentWhenEmpty: [/ (nextPageToken|items|roles|permissions|autoCreateSubnetworks|bindings\.condition)$/, /\bdescription$/],
+  absentWhenEmpty: [
+    / (nextPageToken|items|roles|permissions|autoCreateSubnetworks|bindings\.condition)$/,
+    // An object without a description is a stranger's, and is left alone.
+    /\bdescription$/,
+    // A data disk has no image, and a detached one no machine.
+    /\.disks\.(sourceImage|users)$/,
+  ],
 });

@@ -2,6 +2,7 @@
 import { runPromise } from "effect/Effect";
 import { describe, expect, it } from "vitest";
 import { clusterLabels } from "../contract/labels.ts";
+import { diskLifeCycle } from "../testing/disk-conformance.ts";
 import { conformance } from "../testing/conformance.ts";
 import type { HttpResponse } from "../http/transport.ts";
 import { serveFake } from "../testing/http-fake.ts";
@@ -39,9 +40,10 @@ async function makeWorld(): Promise<GcpWorld> {
 conformance("gcp behind Prism", makeWorld);
 
 describe("Prism before Compute Engine", () => {
-  it("has seen load balancers too, and all of it", async () => {
+  it("has seen disks and load balancers too, and all of it", async () => {
     const world = await makeWorld();
     const { compute, loadBalancers: lbs } = world.provider;
+    await diskLifeCycle(world.provider, gcpSpec("n2"));
     await world.edge.addBalancer("edge");
     const { instance } = await runPromise(compute.ensure(gcpSpec("n1")));
     if (lbs === undefined) throw new Error("GCP has load balancers");

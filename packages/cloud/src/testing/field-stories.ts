@@ -2,6 +2,7 @@
 import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import type { CloudProvider, Instance, InstanceSpec } from "../contract/provider.ts";
+import { startMachine } from "./disk-conformance.ts";
 import type { Story } from "./dropped-fields.ts";
 import type { VendorFake } from "./http-fake.ts";
 import { changePorts, deleteAll, ensureAll, startTarget, testOwner } from "./infrastructure-conformance.ts";
@@ -43,6 +44,22 @@ export const machineStory =
     await runPromise(compute.power(id, "start"));
     seen.push(await runPromise(compute.get(id)), ...(await runPromise(compute.list(testOwner))));
     return [seen.map(decisionsOn), await runPromise(compute.delete(id)), fake.leftovers()];
+  };
+
+export const diskStory =
+  (makeWorld: () => World, spec: InstanceSpec): Story =>
+  async (intercept) => {
+    const { provider, fake } = makeWorld();
+    const disks = provider.disks!;
+    const { id } = await startMachine(provider, spec);
+    intercept(fake);
+    const { ref } = await runPromise(disks.ensure({ name: "data", beside: id, sizeGiB: 20, labels: testOwner }));
+    const paths = await runPromise(disks.attach(ref, id));
+    await runPromise(disks.grow(ref, 30));
+    await runPromise(disks.relabel(ref, { "aether-ring": "blue" }));
+    const listed = await runPromise(disks.list(testOwner));
+    await runPromise(disks.detach(ref, id));
+    return [paths, listed, await runPromise(disks.delete(ref)), fake.leftovers()];
   };
 
 export const infrastructureStory =
