@@ -12,7 +12,7 @@ import { guardAdminActs } from "./identity/admin/guard.ts";
 import type { CommandType } from "./kernel/command.ts";
 import type { Guard } from "./kernel/guard.ts";
 import { AdvanceRollout } from "./maintenance/rollout/commands.ts";
-import { ReportVolumeMigration, ReviewVolumeMigration } from "./migration/volume/commands.ts";
+import { ReportVolumeMigration, ReviewVolumeMigration, MoveCloudDisks } from "./migration/volume/commands.ts";
 import { guardEntranceReach, guardNetworkSettings, guardRoutedPorts } from "./network/mode/guard.ts";
 import { explainObservedNode, guardObservedNodes } from "./sites/observer/guard.ts";
 import { guardSiteProfile } from "./sites/profile/gates.ts";
@@ -68,7 +68,7 @@ export const guards: readonly Guard[] = [
   { check: guardUnsealedProposals, covers: only(RaiseFeatureLevel) },
 
   // Would a deployment blame its release for it? This too only adds events.
-  { check: guardStages, covers: only(ReconcileWorkload, ReportVolumeMigration, ReviewVolumeMigration) },
+  { check: guardStages, covers: only(ReconcileWorkload, ReportVolumeMigration, ReviewVolumeMigration, MoveCloudDisks) },
 
   // Which repositories may its jobs open? This only amends events.
   { check: guardOperatorJobs, covers: peoplesCommands },

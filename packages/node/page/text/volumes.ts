@@ -18,6 +18,8 @@ export interface Loss {
 export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefined, now: number): Loss {
   const { driver, node, copies = [], replication } = volume;
   if (isShared(driver)) return { tone: "idle", text: "nothing", why: "its data is on shared storage" };
+  if (volume.disk !== undefined && volume.lost === undefined)
+    return { tone: "good", text: "nothing", why: `its cloud disk outlives the node, but not the zone ${volume.disk.zone}` };
   const copy = copies.find((each) => each.node !== node && each.state === "current" && !each.onTrial);
   if (copy !== undefined) return { tone: "good", text: "nothing", why: `${copy.node} has a synchronous copy` };
   if (replication?.standby?.isInSync === true)
@@ -34,6 +36,10 @@ export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefi
   const isFailing = isReplicaBest ? replication?.fault != null : catalog!.problems.length > 0;
   return { tone: isFailing ? "warn" : "good", text: ms === 0 ? "nothing" : `${durationText(ms)} of writes`, why };
 }
+
+/** "disk-3f9a01c2, 10 GiB in eu-west-1a, mounted". */
+export const diskText = ({ id, sizeBytes, zone, state, why }: NonNullable<VolumeShown["disk"]>): string =>
+  `${id}, ${sizeText(sizeBytes)} in ${zone}, ${state}${why === null ? "" : `: ${why}`}`;
 
 /** "39 MiB (195 %)". Undefined if the volume's node has not measured it. */
 export function usageText({ usedBytes, sizeBytes }: VolumeShown): string | undefined {

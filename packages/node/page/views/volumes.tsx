@@ -19,7 +19,7 @@ import { MachineSnapshots } from "../parts/volumes/machine-snapshots.tsx";
 import { WhyCard } from "../parts/why.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
-import { estimateLoss, usageText, volumeState } from "../text/volumes.ts";
+import { estimateLoss, usageText, volumeState, diskText } from "../text/volumes.ts";
 import { sentenceCase, sizeText } from "../text/words.ts";
 import { nameCell, shownName } from "@aether/core/internal/workloads/names/words";
 import { toneOf } from "../text/tones.ts";
@@ -198,7 +198,8 @@ function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly c
             Size: volumeSizeText(sizeBytes) + (standalone?.growingTo ? `, growing to ${sizeText(standalone.growingTo)}` : ""),
             Used: usageText(volume),
             Driver: driver,
-            Location: location,
+            Location: volume.disk === undefined ? location : undefined,
+            "Cloud disk": volume.disk && diskText(volume.disk),
             Tenant: tenant,
             "Read by": volume.readers?.join(", "),
             Serial: standalone?.serial,

@@ -11,6 +11,7 @@ import { relayCopy } from "./replication/relay.ts";
 import { StreamService } from "../workloads/exec/service.ts";
 import type { AuctionPorts } from "../workloads/scheduler/controller.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
+import { diskMoveController } from "./migration/disk-moves.ts";
 
 interface Needs extends AuctionPorts {
   readonly access: StreamService;
@@ -28,6 +29,11 @@ export const storageModule = defineModule({
       }),
     ],
   }),
-  controllers: (p: AuctionPorts) => [volumeJobController(p), attachmentController(p), volumeTargetController(p)],
+  controllers: (p: AuctionPorts) => [
+    volumeJobController(p),
+    attachmentController(p),
+    volumeTargetController(p),
+    diskMoveController(p),
+  ],
   handlers: (serve) => serve([...volumeBackupHandlers, ...passwordHandlers], (s) => ({ ...s.operations, secrets: s.secrets })),
 });

@@ -47,7 +47,8 @@ export async function confirmRevocation(
   if (agent == null || agent.revoked) return [];
   const { items } = await allItems(api, volumesRoute, {});
   const held = items.filter(
-    ({ node, replication, driver, deleting }) => [node, replication?.node].includes(name) && !isShared(driver) && !deleting,
+    ({ node, replication, driver, disk, deleting }) =>
+      [node, replication?.node].includes(name) && !isShared(driver) && disk === undefined && !deleting,
   );
   const data = held[0] === undefined ? "" : `the data of ${held[0].id}${held.length > 1 ? ` and ${held.length - 1} more` : ""}`;
   if (agent.managed && (await hasMachine(api, name))) {

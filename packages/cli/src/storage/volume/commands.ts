@@ -35,6 +35,7 @@ export const volumeCommands: readonly CommandSpec[] = [
     examples: [
       { line: "aether volume migrate db.0.data --to a2", about: "the instance follows it" },
       { line: "aether volume migrate db.0.data --driver zfs", about: "on the same node" },
+      { line: "aether volume migrate db.0.data --driver cloud", about: "onto a disk of the vendor, which outlives the machine" },
       { line: "aether volume migrate db.0.data --dry-run", about: "what a move to any node would do" },
     ],
     args: [volumeArgument],
@@ -46,7 +47,7 @@ export const volumeCommands: readonly CommandSpec[] = [
         about: "to this node (the best; with --driver its own)",
         completion: "node",
       },
-      { name: "driver", kind: "text", placeholder: "NAME", about: "to folder, qcow2, zfs, lvm, drbd, shared or nfs" },
+      { name: "driver", kind: "text", placeholder: "NAME", about: "to cloud, folder, qcow2, zfs, lvm, drbd, shared or nfs" },
       { name: "location", kind: "text", placeholder: "PLACE", about: "a folder's disk, or SERVER:/EXPORT" },
       { name: "options", kind: "text", placeholder: "TEXT", about: "of the NFS mount" },
       { name: "cold", kind: "switch", about: "stop the instance before anything is copied" },

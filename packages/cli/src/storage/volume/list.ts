@@ -20,6 +20,15 @@ import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 type Row = VolumeShown & { readonly backup: CatalogShown | null };
 
+const diskColumns: readonly Column<Row>[] = [
+  { title: "ZONE", cell: ({ disk }) => disk?.zone ?? "-", spare: 1 },
+  {
+    title: "DISK",
+    cell: ({ disk }) => (disk === undefined ? "-" : `${disk.id}, ${volumeSizeText(disk.sizeBytes)}, ${disk.state}`),
+    wide: true,
+  },
+];
+
 const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
   { title: "ID", cell: nameCell(rows, ({ id }) => id) },
   { title: "NODE", cell: ({ node }) => node || "-" },
@@ -37,6 +46,7 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
   { title: "MAY LOSE", cell: (volume) => mayLoseCell(volume, volume.backup) },
   { title: "USED", cell: (volume) => usageText(volume) ?? "-", right: true },
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
+  ...(rows.some(({ disk }) => disk !== undefined) ? diskColumns : []),
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
   findingColumn(rows),

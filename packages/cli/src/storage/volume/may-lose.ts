@@ -10,8 +10,9 @@ type Catalog = Pick<CatalogShown, "backups"> | null;
 const hasBackup = (catalog: Catalog): boolean => catalog !== null && catalog.backups.length > 0;
 
 /** For `volume list`. A replica comes before a backup, because a failover takes the replica. */
-export function mayLoseCell({ driver, replication, copies = [] }: VolumeShown, catalog: Catalog): string {
+export function mayLoseCell({ driver, disk, lost, replication, copies = [] }: VolumeShown, catalog: Catalog): string {
   if (isShared(driver)) return "-";
+  if (disk !== undefined && lost === undefined) return "nothing";
   if (copies.slice(1).some(({ state }) => state === "current") || replication?.standby?.isInSync === true) return "nothing";
   if (replication?.lossMs != null) return spanText(replication.lossMs);
   return hasBackup(catalog) ? "since backup" : "all";

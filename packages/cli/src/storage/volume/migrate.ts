@@ -16,8 +16,9 @@ import { watchProgress } from "../../workloads/migration/follow.ts";
 import { confirmLeftBehind, leftBehindLines } from "../../base/placement/left-behind.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 import { withConnection } from "../../base/context/connection.ts";
-import { driverNames } from "@aether/core/internal/workloads/spec/drivers";
+import { driverNames, isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
+import { requireVolume } from "../../base/placement/volumes.ts";
 
 export const run: Run = async (call, shell) => {
   const volume = call.arg("volume");
@@ -39,7 +40,7 @@ export const run: Run = async (call, shell) => {
     if (call.switched("detach"))
       return printResult(call, shell, { id }, `${volume} migrates; follow it: aether operation show ${id} --watch`);
     shell.err(`${planText(plan)}\n`);
-    await follow(api, id, volume, call, shell);
+    await (plan.mode === "disk" ? followDisk : follow)(api, id, volume, call, shell);
   };
   await withConnection(call, shell, ({ api }) => migrate(api));
   return exit.done;
@@ -63,7 +64,8 @@ function parseKeep(call: Invocation): number | undefined {
   throw usage("--keep-source takes a time from 0s to 30d", "for example --keep-source 72h");
 }
 
-const storageText = ({ driver, location }: Storage): string => (location === undefined ? driver : `${driver} at ${location}`);
+const storageText = ({ driver, location }: Storage): string =>
+  location === undefined || isOnCloudDisk(driver) ? driver : `${driver} at ${location}`;
 
 function planText(plan: MovePlanShown): string {
   const { mode, from, to, volumes } = plan;
@@ -72,6 +74,7 @@ function planText(plan: MovePlanShown): string {
     cold: `${instance === null ? "nothing can use it" : `${instance} does not run`} until all is copied`,
     precopy: `${instance} runs while most is copied, and then stops for the rest`,
     mirror: `${instance} runs on, and pauses for the switch`,
+    disk: `nothing is copied; ${instance === null ? "nothing can use it" : `${instance} stops`} while the vendor moves the cloud disk`,
     live: `${instance} migrates live, with its memory, and pauses for the switch`,
   };
   return [
@@ -81,6 +84,22 @@ function planText(plan: MovePlanShown): string {
     ),
     how[mode],
   ].join("\n");
+}
+
+async function followDisk(api: Api, id: string, volume: string, call: Invocation, shell: Shell): Promise<void> {
+  const startedAt = Date.now();
+  const ended = await watchProgress(api, id, shell);
+  if (ended.state !== "completed") {
+    const hint = `to copy it to a new disk, name a node in another zone: aether volume migrate ${volume} --to NODE`;
+    throw new Failure(exit.failed, `${volume} has not moved: ${ended.targets[0]?.why || ended.why}`, hint);
+  }
+  const moved = await requireVolume(api, volume);
+  printResult(
+    call,
+    shell,
+    moved,
+    `${volume} has moved to ${moved.node} with its cloud disk in ${humanDuration(Date.now() - startedAt)}`,
+  );
 }
 
 async function follow(api: Api, id: string, volume: string, call: Invocation, shell: Shell): Promise<void> {

@@ -45,7 +45,7 @@ export const run: Run = (call, shell) =>
           ? ""
           : `perhaps on ${volume.rival}; to go on there: aether volume choose ${id} ${volume.rival}`,
       driver,
-      location: volume.location ?? "",
+      ...(volume.disk === undefined ? { location: volume.location ?? "" } : diskFacts(volume.disk)),
       writer: volume.users === undefined ? (volume.workload ?? "") : "",
       users: volume.users?.join(", ") ?? "",
       readers: volume.readers?.join(", ") ?? "",
@@ -75,6 +75,13 @@ export const run: Run = (call, shell) =>
     );
     return exit.done;
   });
+
+function diskFacts({ id, zone, sizeBytes, state, vendorId, why }: NonNullable<VolumeShown["disk"]>): Record<string, string> {
+  return {
+    disk: `${id}${vendorId === null ? "" : ` (${vendorId})`}, ${bytesText(sizeBytes)} in ${zone}, ${state}${why === null ? "" : `: ${why}`}`,
+    "may lose": state === "lost" ? "" : `nothing with its node; it cannot be used while the zone ${zone} is down`,
+  };
+}
 
 function leftoverText({ id, replication }: VolumeShown, node: string, folder: string): string {
   const time = asideTimeOf(folder);

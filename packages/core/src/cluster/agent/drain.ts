@@ -13,6 +13,7 @@ import { agents, type AgentRow } from "./state.ts";
 import { standbys } from "../../storage/standby/state.ts";
 import { balancers, entrances } from "../../delivery/ingress/state.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
+import { cloudDisks } from "../../storage/cloud-disk/state.ts";
 
 const hasPlacements = (world: World, id: string): boolean => world.countBy(placements, "node", id) > 0;
 
@@ -39,6 +40,7 @@ export function findDeregistrationEnd(world: World, id: string): number {
 export const needsEvacuation = (world: World, id: string): boolean =>
   hasPlacements(world, id) ||
   isBehindBalancer(world, id) ||
+  world.countBy(cloudDisks, "node", id) > 0 ||
   world.countBy(volumes, "is", `drbd/on/${id}`) > 0 ||
   world.countBy(standbys, "view", id) > 0;
 

@@ -12,7 +12,6 @@ import { members } from "../member/state.ts";
 import type { CloudInstanceRow } from "./state.ts";
 import { VolumeLost } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { supports } from "../cluster/state.ts";
 
 /** Volumes stay bound to the name. A node never makes a used volume again, so no instance starts on an empty one. */
@@ -27,7 +26,7 @@ export function recordLostVolumes(world: World, node: string): readonly DomainEv
   if (!supports(world, "lostVolumes") || !isProvided(world, node)) return [];
   return world
     .by(volumes, "kept", node)
-    .filter(({ row }) => row.used && row.lost === undefined && row.drbd === undefined && !isOnCloudDisk(row.driver))
+    .filter(({ row }) => row.used && row.lost === undefined && row.drbd === undefined)
     .map(({ id }) => VolumeLost.of(id, {}));
 }
 

@@ -17,7 +17,7 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { laid } from "./stages.ts";
 import { readList, readTable } from "./tables.ts";
 
-const { size, seed, driver, location, options, owner, replicate_every, max_loss, max_pause } = volumesSection.keys;
+const { size, seed, driver, local, location, options, owner, replicate_every, max_loss, max_pause } = volumesSection.keys;
 
 export const applicationVolumeKeys = {
   name: key(is.name, '"uploads"', null, "Services and jobs mount it by this name. Another name is another volume."),
@@ -29,6 +29,7 @@ export const applicationVolumeKeys = {
     '`"folder"`',
     "On `shared` or `nfs` its users run anywhere; otherwise all on one node. Not `drbd` or `qcow2`.",
   ),
+  local,
   location,
   options,
   owner: key(owner, '"www-data"', "the user of its writers", "Who owns its top folder."),

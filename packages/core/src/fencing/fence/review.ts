@@ -19,6 +19,8 @@ import { stragglersMs } from "./times.ts";
 import { pendingStates } from "./transitions.ts";
 import { proveByDeletion } from "./deletion.ts";
 import { awaitsFailover } from "../../storage/failover/automatic.ts";
+import { cloudDisks } from "../../storage/cloud-disk/state.ts";
+import { placementsOnDisk } from "../../storage/cloud-disk/users.ts";
 
 /** The next event of this node's fence, or null. */
 export function review(world: World, guards: Guards, node: string, now: number): FenceEvent | null {
@@ -77,17 +79,27 @@ function trialDelayMs(world: World, node: string): number {
   return isAgentOnTrial(world, node) ? lostMs - suspectedMs : 0;
 }
 
-/** A host is switched off only for work that could run elsewhere; one that the cluster has given up, only for singletons. */
+/** A host is switched off only for work that could run elsewhere; one that the cluster has given up, only for singletons and cloud disks. */
 export function needsProof(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
   if (agent === undefined || !isMonitored(agent)) return false;
   const host = hostKey(node, agent.incarnation);
+  if (holdsUnusedDisk(world, node, agent.incarnation)) return true;
   if (agentLifecycle(agent) !== "active") return world.countBy(placements, "singleton", host) > 0;
   // Only exclusive placements have volumes, which spares reading the rows of most nodes.
   if (world.countBy(placements, "movable", host) > world.countBy(placements, "exclusive", node)) return true;
   const hasMovableWork = world.by(placements, "movable", host).some(({ row }) => !isTiedByData(world, row));
   return hasMovableWork || awaitsFailover(world, node, agent.incarnation);
 }
+
+/** Whether the host may have a cloud disk mounted that none of its instances uses. Only a proof lets another node have that disk. */
+const holdsUnusedDisk = (world: World, node: string, incarnation: number): boolean =>
+  world
+    .by(cloudDisks, "view", node)
+    .some(
+      (disk) =>
+        disk.row.attachment?.incarnation === incarnation && placementsOnDisk(world, disk).every(({ row }) => row.node !== node),
+    );
 
 function findClosure(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
   const { state, cause, incarnation } = row;

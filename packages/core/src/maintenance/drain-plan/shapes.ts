@@ -13,6 +13,8 @@ export const PlannedMove = named(
     users: Schema.Array(Text),
     /** The best bidder at this moment. It is absent if they cannot move, or a migration that has them has no target yet. */
     to: Schema.optionalKey(Text),
+    /** They are on cloud disks, which move without a copy. Without `to` these wait for a new node in their zone. */
+    movesDisk: Schema.optionalKey(Schema.Boolean),
     /** Present if they cannot move. */
     whyNot: Schema.optionalKey(Text),
     ...leftBehindFields,

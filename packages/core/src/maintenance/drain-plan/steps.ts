@@ -68,7 +68,10 @@ export async function planSteps(reads: DrainReads, { nodes, pool, keepsVolumes }
     const fit = await reads.fit(node);
     for (const each of fit?.unplaced ?? []) unplaced.set(each.instance, each);
     if (fit?.complete === false) uncheckedNodes.add(node);
-    if (!keepsVolumes) volumeMoves.push(...(fit?.volumeMoves ?? []));
+    // A cloud disk moves with any drain, because nothing is copied.
+    volumeMoves.push(
+      ...(fit?.volumeMoves ?? []).filter(({ movesDisk, to }) => !keepsVolumes || (movesDisk === true && to !== undefined)),
+    );
   }
   const steps = new Array<DrainStep>();
   for (const name of [...names].toSorted()) {
@@ -85,10 +88,12 @@ export async function planSteps(reads: DrainReads, { nodes, pool, keepsVolumes }
 }
 
 /** "db.0.data (1 GiB) moves to n3", or why it does not. */
-export function formatMove({ volumes, to = "another node", whyNot }: PlannedMove): string {
+export function formatMove({ volumes, to, whyNot, movesDisk }: PlannedMove): string {
   if (whyNot !== undefined) return `${volumes.map(({ id }) => id).join(", ")} cannot move: ${whyNot}`;
   const names = volumes.map(({ id, sizeBytes }) => `${id} (${bytesText(sizeBytes)})`).join(", ");
-  return `${names} ${volumes.length === 1 ? "moves" : "move"} to ${to}`;
+  const verb = volumes.length === 1 ? "moves" : "move";
+  if (movesDisk !== true) return `${names} ${verb} to ${to ?? "another node"}`;
+  return `${names} ${verb} to ${to ?? "a new node in the same zone"} with the cloud disk, and nothing is copied`;
 }
 
 const needsWarning = ({ kind, action, staysDown, stayingSnapshots }: DrainStep): boolean =>
@@ -152,6 +157,7 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced?: U
 }
 
 function describeMove({ node }: InstanceShown, { volumes }: WorkloadShown, volumeMove: PlannedMove | undefined): string {
+  if (volumeMove?.movesDisk === true) return "stops while its cloud disk moves, and starts there";
   if (volumeMove !== undefined) return "moves with its volumes, and stops only while their last changes are copied";
   // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.
   const followsCopy = volumes.some((each) => each.node === node && each.hasCurrentCopy === true);

@@ -36,7 +36,7 @@ import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
 import type { Constraints } from "../../workloads/spec/spec.ts";
-import { roomFor, storageKey } from "../../workloads/spec/storage.ts";
+import { roomFor, storageKey, driverNeed, lacksDisk } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { decideMigrate } from "../vm/choose.ts";
 import { operatorsOnly, tenantChoiceRefusal } from "../vm/tenants.ts";
@@ -50,6 +50,8 @@ import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import { needsOfGroup, portsOfGroup, roomOfMembers } from "../../storage/claim/volume-group.ts";
 import { cannotBackUp, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { roomBytesOf } from "../../storage/volume/usage.ts";
+import { DiskAllocator, requestOfVolumes, type DiskRequest } from "../../storage/cloud-disk/allocate.ts";
+import { diskMove, findRequestedSet, specOfDiskMove } from "../disk/request.ts";
 
 /** What the nodes are asked about a migration. */
 export interface MoveDemand {
@@ -84,13 +86,18 @@ const patienceMs = 15_000;
 /** How many nodes the reason of a failed auction names. */
 const namedNodesMax = 3;
 
-/** A running machine that changes only its node gets a live migration under the same id, and no operation of this kind. */
+/** A running machine that changes only its node, and a cloud disk that stays in its zone, get an operation of another kind under the same id. */
 export function decideMove(world: World, command: typeof MigrateVolume.Type, context: DecideContext): Decision {
   const { id, to, bytesPerSecond, keepMs = defaultKeepMs } = command;
   // The operation stores the request, without the command's type and id.
   const request = Object.fromEntries(Object.entries(command).filter(([key]) => key in MoveRequest.fields)) as MoveRequest;
   const tenantRefusal = tenantMoveRefusal(world, request, context);
   if (tenantRefusal !== null) return tenantRefusal;
+  const disks = findRequestedSet(world, request);
+  if (disks !== undefined) {
+    const spec = specOfDiskMove(disks, request);
+    return startOperation(world, diskMove, id, { spec, targets: [{ node: spec.from }], policy: { waves: [] } });
+  }
   const plan = planMove(world, request);
   if ("rejected" in plan) return plan;
   // A migration's row can outlast its operation, so the check of the id in `startOperation` is not enough.
@@ -159,9 +166,11 @@ export function describeDemand(world: World, plan: MovePlan): MoveDemand {
   const instanceNeeds = allNeeds.filter((need) => !need.startsWith("driver:") && (needsSecrets || !need.startsWith("secret:")));
   // A bidder needs each volume's new storage, and must have no data of the volume there: a migration overwrites nothing.
   const storageNeeds = plan.volumes.flatMap((move) => [
-    `driver:${storageKey(move.to)}`,
-    // An image that is made in the raw disk's own folder is checked by the node itself.
-    ...(plan.to === plan.from && convertsInFolder(move) ? [] : [`no-volume:${storageKey(move.to)}:${move.id}`]),
+    driverNeed(move.to),
+    // An image that is made in the raw disk's own folder is checked by the node itself. So is a cloud disk, which is not chosen yet.
+    ...(lacksDisk(move.to) || (plan.to === plan.from && convertsInFolder(move))
+      ? []
+      : [`no-volume:${storageKey(move.to)}:${move.id}`]),
   ]);
   const needs = [...new Set([...instanceNeeds, ...storageNeeds, ...copierNeeds(plan)])];
   if (movingSpec === undefined) return { plan, needs, backupNeeds: [], reservation: noReservation };
@@ -203,7 +212,7 @@ export function decideTarget(world: World, command: typeof ChooseVolumeTarget.Ty
 
   const pass: Pass = { world, operation: readOperation(world, [volumeMigration], stored), now };
   const chosen = chooseNode(world, lot, { selection, answers, ledger: new Ledger(world) });
-  if ("node" in chosen) return { events: [beginMove(world, id, lot, chosen.node), ...beginStep(pass, lot.target, copy)] };
+  if ("node" in chosen) return { events: [...beginMove(world, id, lot, chosen.node), ...beginStep(pass, lot.target, copy)] };
 
   const heard = [lot.plan.from, ...listCandidates(lot.plan, selection)].map((node) => answers[node]);
   if (!heard.every(isBidAnswer) && now < lot.target.since + patienceMs) return nothing;
@@ -257,6 +266,9 @@ function evaluateAnswer(world: World, ledger: Ledger, demand: MoveDemand, node: 
   // `whyProtected` refuses one whose network an operation is changing.
   const obstacle = whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? findLack(answer, needs);
   if (obstacle !== null) return noBid(obstacle);
+  const diskRequest = findDiskRequest(world, plan);
+  const diskObstacle = diskRequest === undefined ? null : new DiskAllocator(world, node).whyNotOn(node, diskRequest);
+  if (diskObstacle !== null) return noBid(diskObstacle);
   const candidate = findCandidate(world, node);
   // `findLack` has refused an invalid answer already. It is tested again for its type.
   if (candidate === undefined || !isBidAnswer(answer)) return noBid("it has left the cluster");
@@ -289,8 +301,20 @@ function countSiblings(world: World, { workload, slot, spec }: MovePlan, node: C
   return new Spread(world, spreadKeyOf(spec), others).countAt(node);
 }
 
-/** The event that writes the migration's row. Both nodes see that row, and it reserves the room on the winner. */
-function beginMove(world: World, id: string, { plan, spec, reservation }: MoveLot, winner: string): DomainEvent {
+function findDiskRequest(world: World, plan: MovePlan): DiskRequest | undefined {
+  const wanted = plan.volumes.filter(({ to }) => lacksDisk(to)).map(({ id }) => ({ id, sizeBytes: roomBytesOf(world, id) }));
+  return wanted.length === 0 ? undefined : requestOfVolumes(world, wanted);
+}
+
+/** The order for a new cloud disk, and the migration's row. Both nodes see that row, and it reserves the room on the winner. */
+function beginMove(
+  world: World,
+  id: string,
+  { plan, spec, target, reservation }: MoveLot,
+  winner: string,
+): readonly DomainEvent[] {
+  const diskRequest = findDiskRequest(world, plan);
+  const disk = diskRequest && new DiskAllocator(world, `${id}/${target.since}`).take(winner, diskRequest);
   const { cpuMillis, memoryBytes, diskBytes } = reservation;
   const { bytesPerSecond = null, keepMs: requestedKeepMs = defaultKeepMs } = spec.request;
   // The data that a restore has replaced stays in the source's copy. That copy is then kept for at least a day, whatever the request says.
@@ -299,15 +323,16 @@ function beginMove(world: World, id: string, { plan, spec, reservation }: MoveLo
       world,
       plan.volumes.filter((move) => !keepsImage(move)),
     ).length > 0;
-  return VolumeMigrationBegun.of(id, {
+  const begun = VolumeMigrationBegun.of(id, {
     source: identifyHost(world, plan.from),
     target: identifyHost(world, winner),
     mode: plan.mode,
-    volumes: plan.volumes,
+    volumes: plan.volumes.map((move) => (disk !== undefined && lacksDisk(move.to) ? { ...move, to: disk.storage } : move)),
     instance: { cpuMillis, memoryBytes, diskBytes },
     bytesPerSecond,
     keepMs: leavesReplacedData ? Math.max(requestedKeepMs, replacedKeptMs) : requestedKeepMs,
   });
+  return [...(disk?.events ?? []), begun];
 }
 
 /** The incarnation tells this host from a later one of the same name. The stream's TLS is pinned to the key. */

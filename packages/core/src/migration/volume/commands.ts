@@ -7,6 +7,7 @@ import { consentFields } from "../../cluster/consent/commands.ts";
 import { Selection } from "../../workloads/auction/commands.ts";
 import { VolumeStorage } from "../../workloads/spec/spec.ts";
 import { Bandwidth, KeepMs, Receipt } from "./events.ts";
+import { DiskId } from "../../storage/cloud-disk/events.ts";
 
 const id = hex(8, 8);
 const optional = Schema.optionalKey;
@@ -53,3 +54,15 @@ export const DiscardVolumeSource = defineCommand({ type: "DiscardVolumeSource", 
 
 /** Takes the next step for the volumes of a node that drains. Its id is the node's name. */
 export const MoveDrainedVolumes = defineCommand({ type: "MoveDrainedVolumes", roles: ["member"], id: NodeName, fields: {} });
+
+/** Takes the next step of the cloud disks that move with this one. With `isPatient`, a node that has not answered fails no search. */
+export const MoveCloudDisks = defineCommand({
+  type: "MoveCloudDisks",
+  roles: ["member"],
+  id: DiskId,
+  fields: {
+    needs: Schema.Array(Schema.String),
+    answers: Schema.Record(Schema.String, Schema.Unknown),
+    isPatient: Schema.Boolean,
+  },
+});

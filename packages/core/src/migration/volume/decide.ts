@@ -43,6 +43,7 @@ import { decideMove, decideTarget } from "./choose.ts";
 import { decideDrainStep, findStopHold } from "./drain.ts";
 import { whyDrainEnded, type MoveSpec } from "./kind.ts";
 import { findOwner, findUsers, volumeRefusal, whyNotTarget } from "./plan.ts";
+import { decideDiskStep } from "../disk/move.ts";
 
 export const volumeMigrationRules = [
   commands.MigrateVolume.decidedBy(decideMove),
@@ -50,6 +51,7 @@ export const volumeMigrationRules = [
   commands.ReportVolumeMigration.decidedBy(decideReceipt),
   commands.ReviewVolumeMigration.decidedBy(decideReview),
   commands.MoveDrainedVolumes.decidedBy((world, { id }, { at }) => ({ events: decideDrainStep(world, id, at) })),
+  commands.MoveCloudDisks.decidedBy(decideDiskStep),
   commands.DiscardVolumeSource.decidedBy(decideDiscard),
 ];
 

@@ -22,11 +22,17 @@ import { keepsImage } from "./protocol.ts";
 import { openMoveOf } from "./state.ts";
 import { roomBytesOf } from "../../storage/volume/usage.ts";
 import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
+import { chooseNode as chooseDiskNode, describeLot, type DiskLot } from "../disk/choose.ts";
+import { reviewWithoutTarget } from "../disk/drain.ts";
+import { findDisk } from "../../storage/cloud-disk/users.ts";
+import { findDiskSet, roomOfSet } from "../../scheduling/disks/disk-set.ts";
 
 /** A set with a `demand` needs an auction. For any other, `move` is complete. */
 export interface VolumeSet {
   readonly move: PlannedMove;
   readonly demand?: MoveDemand;
+  /** Of volumes on cloud disks. They are copied only if the disks cannot move. */
+  readonly lot?: DiskLot;
 }
 
 /** In the order in which the drain would move them. */
@@ -35,7 +41,8 @@ export function listVolumeSets(world: World, node: string): readonly VolumeSet[]
   const listed = new Set<string>();
   for (const volume of listTiedVolumes(world, node).toSorted((a, b) => byText(a.id, b.id))) {
     if (listed.has(volume.id) || explainComingSwitchover(world, volume) !== null) continue;
-    const set = findSet(world, volume);
+    const lot = findDiskLot(world, volume);
+    const set = { ...findSet(world, volume), ...(lot && { lot }) };
     for (const { id } of set.move.volumes) listed.add(id);
     sets.push(set);
   }
@@ -45,8 +52,12 @@ export function listVolumeSets(world: World, node: string): readonly VolumeSet[]
 /** Whom to ask for a bid, and about what. The node itself must be able to send. */
 export function listMoveBidders(world: World, node: string, sets: readonly VolumeSet[]) {
   const demands = sets.flatMap(({ demand }) => demand ?? []);
-  const names = demands.flatMap(({ plan }) => [node, ...selectNodes(world, plan).nodes]);
-  const needs = demands.flatMap((demand) => [...demand.needs, ...demand.backupNeeds]);
+  const lots = sets.flatMap(({ lot }) => lot ?? []);
+  const names = [
+    ...demands.flatMap(({ plan }) => [node, ...selectNodes(world, plan).nodes]),
+    ...lots.flatMap(({ nodes }) => nodes),
+  ];
+  const needs = [...demands, ...lots].flatMap((demand) => [...demand.needs, ...demand.backupNeeds]);
   return { names: [...new Set(names)], needs: [...new Set(needs)] };
 }
 
@@ -56,13 +67,41 @@ export function estimateMoves(
   answers: Record<string, unknown>,
 ): readonly PlannedMove[] {
   const ledger = new Ledger(world);
-  return sets.map(({ move, demand }) => {
+  const movedDisks = new Set<string>();
+  return sets.flatMap(({ move, demand, lot }) => {
+    if (lot !== undefined) {
+      if (movedDisks.has(lot.set.first.id)) return [];
+      const ofDisks = estimateDiskMove(world, lot, answers, ledger);
+      if (ofDisks !== null) {
+        movedDisks.add(lot.set.first.id);
+        return ofDisks;
+      }
+    }
     if (demand === undefined) return move;
     const chosen = chooseNode(world, demand, { selection: selectNodes(world, demand.plan), answers, ledger });
     if ("why" in chosen) return { volumes: move.volumes, users: move.users, whyNot: chosen.why };
     ledger.charge("node", chosen.node, roomOfMove(world, demand));
     return { ...move, to: chosen.node };
   });
+}
+
+function findDiskLot(world: World, { row }: Volume): DiskLot | undefined {
+  const disk = findDisk(world, row);
+  if (disk?.row.state !== "kept") return undefined;
+  const lot = describeLot(world, findDiskSet(world, disk));
+  return { ...lot, nodes: lot.nodes.filter((node) => node !== row.node) };
+}
+
+/** Null if the volumes would be copied. A move without `to` waits for a new node. */
+function estimateDiskMove(world: World, lot: DiskLot, answers: Record<string, unknown>, ledger: Ledger): PlannedMove | null {
+  const move = { ...showVolumes(world, lot.set.volumes), movesDisk: true };
+  const chosen = chooseDiskNode(world, lot, answers, ledger);
+  if ("node" in chosen) {
+    ledger.charge("node", chosen.node, roomOfSet(world, lot.set));
+    return { ...move, to: chosen.node };
+  }
+  const outcome = reviewWithoutTarget(world, lot.set, chosen.why);
+  return outcome && (outcome.state === "staying" ? { ...move, whyNot: outcome.detail } : move);
 }
 
 function findSet(world: World, volume: Volume): VolumeSet {

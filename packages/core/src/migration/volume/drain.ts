@@ -5,6 +5,7 @@
  * - It is known not to move before anything is copied: the rows refuse it, or no node bids. That is recorded, and its instances then stop
  *   like any that can run nowhere else.
  * - Its migration fails or is cancelled. No plan has warned of that, so the drain stops no instance of it, and waits for a person.
+ * A volume on a cloud disk is copied only if its disk cannot move (../disk/drain.ts).
  */
 import * as Schema from "effect/Schema";
 import { hash } from "node:crypto";
@@ -17,19 +18,16 @@ import type { World } from "../../kernel/world.ts";
 import { cutWhy } from "../../maintenance/operation/move-target.ts";
 import { holderOfThing, operations, targetId, targets } from "../../maintenance/operation/state.ts";
 import { holdRefusal } from "../../maintenance/operation/wave-plan.ts";
-import { AvailabilityBudget } from "../../scheduling/plan/availability-budget.ts";
 import { hasInputs } from "../../scheduling/plan/succession.ts";
 import { riskClassOf } from "../../sites/profile/state.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import { usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { VolumeLeftByDrain } from "../../storage/volume/events.ts";
 import { listTiedVolumes, unbound, volumesOf, type Volume } from "../../storage/volume/state.ts";
-import { listInstances } from "../../workloads/placement/instances.ts";
 import { instanceOf, isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findDataFolder, hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { successors } from "../../workloads/successor/state.ts";
-import { workloads } from "../../workloads/workload/state.ts";
 import { migrations } from "../vm/state.ts";
 import { specOfMove, startMove } from "./choose.ts";
 import type { MoveRequest } from "./commands.ts";
@@ -37,6 +35,9 @@ import { describeMove, holdsOfMove, volumeMigration, whyWait, type MoveSpec } fr
 import { findOwner, findUsers, planMove, type MovePlan } from "./plan.ts";
 import { volumeMigrations, type VolumeMigrationRow } from "./state.ts";
 import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
+import { whyUsersRunOn } from "../../scheduling/plan/held-drain.ts";
+import { hasLeavingDisk, reviewDrainedDisk } from "../disk/drain.ts";
+import { findDisk } from "../../storage/cloud-disk/users.ts";
 
 export const DrainMove = Schema.Struct({
   volumes: Schema.Array(Schema.String),
@@ -59,7 +60,7 @@ export const listDrainMoves = (world: World, node: string, now: number): readonl
 
 /** Whether the node's evacuation has to wait for its volumes. */
 export const hasOpenMoves = (world: World, node: string, now: number): boolean =>
-  reviewMoves(world, node, now).some(({ state }) => state !== "staying");
+  hasLeavingDisk(world, node) || reviewMoves(world, node, now).some(({ state }) => state !== "staying");
 
 /** Records the volumes that cannot move, or else starts the next migration. With no events, the drain waits or has done its part. */
 export function decideDrainStep(world: World, node: string, now: number): readonly DomainEvent[] {
@@ -175,6 +176,9 @@ function describeCopy(world: World, id: string, row: VolumeMigrationRow, now: nu
 function reviewVolume(world: World, volume: Volume, order: number, now: number): Reviewed {
   const { id, row } = volume;
   if (row.leftByDrain?.order === order) return { volumes: [id], state: "staying", detail: row.leftByDrain.why };
+  const disk = findDisk(world, row);
+  const ofDisk = disk?.row.state === "kept" ? reviewDrainedDisk(world, disk, now) : null;
+  if (ofDisk !== null) return ofDisk;
   const passing = whyNotYet(world, volume);
   if (passing !== null) return { volumes: [id], state: "waiting", detail: passing };
   const planned = planDrainMove(world, volume);
@@ -208,23 +212,6 @@ function whyNotYet(world: World, volume: Volume): string | null {
   return machine === undefined
     ? explainComingSwitchover(world, volume)
     : `the machine ${instanceOf(machine.id)} has yet to migrate or to stop`;
-}
-
-/** The same limits as for any instance that a drain stops. */
-function whyUsersRunOn(world: World, users: readonly Placement[], now: number): string | null {
-  const active = users.filter(({ row }) => isActive(row));
-  const job = active.find(({ row }) => row.workloadType === "job");
-  if (job !== undefined) return `${instanceOf(job.id)} runs to its end`;
-  for (const [name, own] of Map.groupBy(active, ({ row }) => row.workload)) {
-    const workload = world.get(workloads, name);
-    if (workload === undefined) continue;
-    const budget = new AvailabilityBudget(world, workload, listInstances(world, workload), now);
-    for (const placement of own) budget.tryTakeDown(placement, "move");
-    // Instances that share a volume can only stop together, so nothing but `min_available` holds them.
-    const hold = [...budget.holds.values()].find(({ by }) => own.length === 1 || by === "min-available");
-    if (hold !== undefined) return hold.why;
-  }
-  return null;
 }
 
 /** An instance that reads another workload's volume can only run where that has gone. */

@@ -16,8 +16,6 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import type { MoveRequest } from "./commands.ts";
 import { convertsImage, type MoveMode, type VolumeMove } from "./protocol.ts";
-import { volumeMigrations } from "./state.ts";
-import { formatSnapshotRemoval } from "../../storage/vm-snapshot/state.ts";
 import { entryOfVolume, replicationOf } from "../../storage/volume/replicas.ts";
 import { volumes, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { tallyText } from "../../workloads/auction/reasons.ts";
@@ -28,7 +26,6 @@ import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/placement/eligibility.ts";
 import { whyImmovable } from "../../scheduling/mobility/migratable.ts";
 import { listTravelling } from "../../scheduling/mobility/travelling-snapshots.ts";
-import { readersOf } from "../../storage/claim/volume-claims.ts";
 import { isResponding, userOfVolume, usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { workloadOfVolume, isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 import { findRival, rivalText } from "../../storage/failover/volume-rival.ts";
@@ -45,6 +42,8 @@ import {
   volumeIdOf,
   type Storage,
   type VolumeUse,
+  anyCloudDisk,
+  lacksDisk,
 } from "../../workloads/spec/storage.ts";
 import { locationFaults, whyNotDrbd, whyNotShared } from "../../workloads/spec/volume-rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -59,10 +58,14 @@ import {
   type Member,
 } from "../../storage/claim/volume-group.ts";
 import { validateConversion, validateFirmware, whyNotReceiver } from "./conversion.ts";
-import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { rootDiskRefusal } from "./root-disk.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
-import { abilitiesOf, isImage, isMirrored } from "../../workloads/spec/drivers.ts";
+import { abilitiesOf, isImage, isMirrored, isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { noCloudRefusal } from "../../workloads/workload/volume-refusals.ts";
+import { describeLoss } from "../../storage/volume/loss.ts";
+import { supports } from "../../cluster/cluster/state.ts";
+import { refuseFeature } from "../../kernel/features.ts";
+import { validateNoKeptCopy, validateNoLeftovers, validateNoReaders, validateSnapshots, volumeConflict } from "./other-copies.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -108,7 +111,7 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
   if (requestRefusal !== null) return requestRefusal;
   const ownRefusal = volumeRefusal(world, volume, destination.storage);
   if (ownRefusal !== null) return ownRefusal;
-  // Companions change only their node, and keep their storage.
+  // Companions change only their node, and keep their driver.
   for (const companion of companions) {
     const companionRefusal = volumeRefusal(world, companion, companion.row);
     if (companionRefusal !== null) return companionRefusal;
@@ -116,7 +119,7 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
 
   const moves = [
     describeMove(volume, owner, destination.changesStorage ? destination.storage : undefined),
-    ...companions.map((companion) => describeMove(companion, owner)),
+    ...companions.map((companion) => describeMove(companion, owner, storageElsewhere(companion.row))),
   ];
   if (moves.length > movedMax)
     return reject("too_large", `${moves.length} volumes would go with ${id}, and at most ${movedMax} can`, "run fewer instances");
@@ -136,10 +139,15 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
 
 /** A request that names no node goes to the best bidder. If it names a storage, the volume stays on its node instead. */
 function resolveDestination({ row }: Volume, request: MoveRequest): Destination {
-  const storage = request.storage ?? storageOf(row);
-  const defaultNode = request.storage === undefined ? null : row.node;
-  return { node: request.to ?? defaultNode, storage, changesStorage: !isSamePlace(storage, row) };
+  const node = request.to ?? (request.storage === undefined ? null : row.node);
+  const named = request.storage ?? storageElsewhere(row);
+  const keepsDisk = node === row.node && lacksDisk(named) && isOnCloudDisk(row.driver);
+  const storage = keepsDisk ? storageOf(row) : named;
+  return { node, storage, changesStorage: !isSamePlace(storage, row) };
 }
+
+/** A copy of a volume on a cloud disk gets another disk, which is chosen with the node. */
+const storageElsewhere = (storage: Storage): Storage => (isOnCloudDisk(storage.driver) ? anyCloudDisk : storageOf(storage));
 
 /** The other local volumes of the instance and of its group on the same node, without those that it only reads from another workload. */
 function findCompanions(world: World, owner: Owner, volume: Volume): readonly Volume[] {
@@ -216,6 +224,8 @@ function validateRequest(world: World, { id, row }: Volume, { spec }: Owner, des
     return reject("not_found", `there is no node ${to} with an agent`, "see: aether node list");
   if (!changesNode && !changesStorage)
     return reject("conflict", `${id} is on ${to} already, with the driver ${row.driver}`, "name another node or driver");
+  const diskRefusal = isOnCloudDisk(storage.driver) ? validateCloudDisk(world, storage, spec) : null;
+  if (diskRefusal !== null) return diskRefusal;
   if (changesNode && isShared(storage.driver))
     return reject(
       "invalid",
@@ -229,6 +239,13 @@ function validateRequest(world: World, { id, row }: Volume, { spec }: Owner, des
     return reject("conflict", `${id} is on ${row.node}, which does not answer`, `see: aether volume show ${id}`);
   const unfit = whyAgentIsUnfit(world, row.node);
   return unfit === null ? null : reject("conflict", `the agent of ${row.node} ${unfit}`, `see: aether node show ${row.node}`);
+}
+
+function validateCloudDisk(world: World, storage: Storage, spec: WorkloadSpec | undefined): Rejection | null {
+  if (!supports(world, "cloudDisks")) return refuseFeature("cloudDisks");
+  if (spec?.type === "daemon") return reject("conflict", "a daemon's instance never leaves its node", "name another driver");
+  const [fault] = locationFaults(storage);
+  return noCloudRefusal(world) ?? (fault === undefined ? null : reject("invalid", fault[1], fault[2]));
 }
 
 /** Why the volume cannot leave its place for this storage now, or null. decide.ts asks again until the commit, and aborts on a refusal. */
@@ -254,6 +271,8 @@ function validateVolumeState(world: World, volume: Volume): Rejection | null {
       `to move among them: aether node drain ${row.node}; else first: aether volume remove ${id} --copy NODE`,
     );
   if (!row.used) return noDataYet(id);
+  const loss = describeLoss(world, row);
+  if (loss !== undefined) return volumeConflict(id, `${id} is lost: ${loss}`);
   // A rival is another node that, after a recovery, claims to have newer data of the volume than its row knows.
   const rival = findRival(world, volume);
   if (rival !== undefined) return volumeConflict(id, rivalText(volume, rival));
@@ -265,7 +284,8 @@ function validateVolumeState(world: World, volume: Volume): Rejection | null {
 function validateNewStorage(world: World, volume: Volume, storage: Storage): Rejection | null {
   const { id, row } = volume;
   const { spec } = findOwner(world, volume);
-  const [locationFault] = locationFaults(storage);
+  // The leader has chosen the location of a cloud disk.
+  const [locationFault] = isOnCloudDisk(storage.driver) ? [] : locationFaults(storage);
   if (locationFault !== undefined) {
     const [, message] = locationFault;
     return reject("invalid", message, "see: aether volume migrate --help");
@@ -281,6 +301,8 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
       "leave replicate_every out, migrate it, and then write the new driver and replicate_every",
     );
   const entry = entryOfVolume(world, id);
+  if (entry?.isLocal === true && isOnCloudDisk(storage.driver))
+    return reject("conflict", `the file of ${id} says local = true`, "run the file again without that");
   const firmwareRefusal = spec === undefined || entry === undefined ? null : validateFirmware(volume, spec, entry, storage);
   if (firmwareRefusal !== null) return firmwareRefusal;
   // DRBD and shared storage need a workload that can move, and is a singleton. DRBD also needs a workload's file that names the volume.
@@ -316,57 +338,6 @@ function whyNotOn(world: World, members: readonly Member[], node: string): strin
   const candidate = findCandidate(world, node);
   const unmet = candidate && findMismatch({ members }, candidate);
   return unmet === undefined ? null : `${unmet.member.id} shares the volume, and cannot run on ${node} (${unmet.reason})`;
-}
-
-/**
- * Leftovers are earlier data of the volume that a node has set aside. Such a node also sets aside whatever else it finds at the volume's
- * place, as it would do with data that has become shared.
- */
-function validateNoLeftovers(world: World, { id, row }: Volume, changesStorage: boolean): Rejection | null {
-  const leftover = changesStorage ? row.leftovers.find(({ node }) => findCandidate(world, node) !== undefined) : undefined;
-  if (leftover === undefined) return null;
-  return reject(
-    "conflict",
-    `${leftover.node} has set earlier data of ${id} aside`,
-    `delete that first; see: aether volume show ${id}`,
-  );
-}
-
-function validateNoReaders(world: World, volume: Volume): Rejection | null {
-  const [reader] = readersOf(world, volume);
-  if (reader === undefined) return null;
-  return reject(
-    "conflict",
-    `${reader.id} reads ${volume.id}`,
-    `stop it first: aether workload stop ${stopTargetOf(world, reader)}`,
-  );
-}
-
-/** DRBD's copies are made by its kernel module, which knows no snapshots. */
-function validateSnapshots(world: World, { id, row }: Volume, storage: Storage): Rejection | null {
-  const [snapshot] = [row.driver, storage.driver].includes("drbd") ? listTravelling(world, id) : [];
-  if (snapshot === undefined) return null;
-  const hint = `remove each first, as with: ${formatSnapshotRemoval(world, id, snapshot)}`;
-  return reject("conflict", `${id} has snapshots, which cannot move from or to DRBD`, hint);
-}
-
-/**
- * A volume has one spare copy at most. Only a person gives a kept copy up early, because the new request may come when the new data is gone.
- * A copy that is being deleted, or is kept for no time, is no reason to refuse: the operation waits for its deletion (kind.ts).
- */
-function validateNoKeptCopy(world: World, { id }: Volume): Rejection | null {
-  for (const { id: migration, row: earlier } of world.by(volumeMigrations, "volume", id)) {
-    if (earlier.phase === "committed")
-      return volumeConflict(id, `migration ${migration} of ${id} has not passed its full verification`);
-    const keepsCopy = earlier.phase === "disputed" || (earlier.phase === "verified" && earlier.keepMs > 0);
-    if (keepsCopy)
-      return reject(
-        "conflict",
-        `${earlier.source.node} keeps its copy of ${id} from migration ${migration}`,
-        `if the present data is intact, first: aether volume remove ${id} --kept-copy`,
-      );
-  }
-  return null;
 }
 
 /** Why the node cannot take the volumes, or null. Its room is not checked: its bid tells that. */
@@ -436,6 +407,7 @@ function chooseMode(world: World, plan: Omit<MovePlan, "mode">, { changesStorage
 
 function whyNoMirror(world: World, { from, to }: Omit<MovePlan, "mode">, { row }: Placement, move: VolumeMove): string | null {
   if (row.report?.state.phase !== "running") return "it is not running";
+  if (isOnCloudDisk(move.to.driver)) return "a machine starts anew on a cloud disk";
   if (to !== from) return "a running machine changes its node and a driver in two steps";
   if (templateOf(world, row)?.vm?.engine !== "qemu") return "only QEMU mirrors a disk";
   if (isImage(move.to.driver)) return "a qcow2 image cannot be compared while a mirror writes to it";
@@ -457,8 +429,6 @@ const localVolumesOn = (
   entries: readonly VolumeUse[],
   node: string,
 ): readonly Volume[] => volumesOf(world, workload, slot, entries).filter(({ row }) => row.node === node && !isShared(row.driver));
-
-const volumeConflict = (id: string, message: string): Rejection => reject("conflict", message, `see: aether volume show ${id}`);
 
 const noDataYet = (id: string): Rejection =>
   reject("conflict", `${id} has no data yet`, "remove it, and make it where you want it");

@@ -16,6 +16,10 @@ import { tenantMoveRefusal } from "./choose.ts";
 import { DrainMove, listDrainMoves } from "./drain.ts";
 import { findUsers, planMove } from "./plan.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
+import { findRequestedSet } from "../disk/request.ts";
+import { storageOf } from "../../workloads/spec/storage.ts";
+import { instanceOf } from "../../workloads/placement/state.ts";
+import type { DiskSet } from "../../scheduling/disks/disk-set.ts";
 
 const Text = Schema.String;
 const CountOrNull = Schema.NullOr(Count);
@@ -23,15 +27,15 @@ const CountOrNull = Schema.NullOr(Count);
 const PlanShown = named(
   "VolumeMigrationPlan",
   Schema.Struct({
-    /** `live`: the machine's live migration takes the volumes along. */
-    mode: Schema.Literals(moveModes),
+    /** `live`: the machine's live migration takes the volumes along. `disk`: their cloud disk moves, and nothing is copied. */
+    mode: Schema.Literals([...moveModes, "disk"]),
     from: Text,
     /** Null: the best bidder. */
     to: Schema.NullOr(Text),
     volumes: Schema.Array(Move),
     /** The instance that uses them now. */
     instance: Schema.NullOr(Text),
-    /** If one is an application's volume: all instances that use them now. `instance` is then the first of these. */
+    /** If one is an application's volume, or their disk moves: all instances that use them now. `instance` is then the first of these. */
     users: Schema.optionalKey(Schema.Array(Text)),
     ...leftBehindFields,
   }),
@@ -149,6 +153,8 @@ export const volumeMigrationRoutes = routeGroup("volumeMigrations", "Volumes tha
 });
 
 function showPlan(world: World, request: MoveRequest): MovePlanShown | Rejection {
+  const disks = findRequestedSet(world, request);
+  if (disks !== undefined) return showDiskPlan(world, disks, request);
   const plan = planMove(world, request);
   if ("rejected" in plan) return plan;
   const { mode, from, to, volumes, instance, user } = plan;
@@ -163,4 +169,15 @@ function showPlan(world: World, request: MoveRequest): MovePlanShown | Rejection
   if (!ids.some((id) => isApplicationVolume(world, id))) return shown;
   const users = [...new Set(findUsers(world, volumes).map(({ row }) => `${row.workload}.${row.slot}`))].toSorted();
   return { ...shown, instance: users[0] ?? null, users };
+}
+
+function showDiskPlan(world: World, { first, volumes, placements }: DiskSet, { to }: MoveRequest): MovePlanShown | Rejection {
+  const held = holdRefusal(world, { things: volumes.map(({ id }) => `volume/${id}`) });
+  if (held !== null) return held;
+  const moves = volumes.map(({ id, row }) => {
+    const { sizeBytes, tenant } = row;
+    return { id, from: storageOf(row), to: storageOf(row), sizeBytes, tenant, isMachine: false };
+  });
+  const users = placements.map(({ id }) => instanceOf(id)).toSorted();
+  return { mode: "disk", from: first.row.node ?? "", to: to ?? null, volumes: moves, instance: users[0] ?? null, users };
 }

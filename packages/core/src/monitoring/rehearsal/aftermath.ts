@@ -22,6 +22,8 @@ import { Stage } from "./stage.ts";
 
 export interface Aftermath extends Delays {
   readonly nodes: readonly string[];
+  /** The zones that are down as a whole, so that no new machine starts there. */
+  readonly zones?: readonly string[];
   readonly before: World;
   /** The nodes are lost, and nothing has moved yet. */
   readonly silent: World;

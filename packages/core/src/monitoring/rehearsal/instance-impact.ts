@@ -11,7 +11,7 @@ import { stopsWhenCutOff } from "../../workloads/placement/cut-off.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { isExclusive, isReady } from "../../workloads/placement/instances.ts";
 import { holdsPrimaryRole } from "../../workloads/placement/roles.ts";
-import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
+import { isActive, placements, type Placement, hasCloudDisk } from "../../workloads/placement/state.ts";
 import { someOf } from "../alert/names.ts";
 import type { Aftermath } from "./aftermath.ts";
 import type { SchedulerPlay } from "./play-scheduler.ts";
@@ -19,6 +19,10 @@ import { returns, serves, unknown, waits, type Impact, type Subject } from "./su
 import { placementFailsOver } from "../../storage/failover/automatic.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
+import { findDisk } from "../../storage/cloud-disk/users.ts";
+import { zoneOfDisk } from "../../storage/cloud-disk/holders.ts";
+import { mayGetNode } from "../../migration/disk/drain.ts";
+import { findDiskSet } from "../../scheduling/disks/disk-set.ts";
 
 /** For the auction, the order and the receipts. */
 const startMsMin = 5_000;
@@ -26,6 +30,9 @@ const startMsMin = 5_000;
 const startMsMax = 300_000;
 /** The program elects its primary by itself. Patroni and Redis Sentinel wait 30 s by default. */
 const electionMs = 45_000;
+/** Estimates of how long a vendor takes to move a disk, and to start a machine that has joined. */
+const diskMoveMs = 30_000;
+const newMachineMs = 180_000;
 /** A promotion verifies and writes the whole copy. This is a slow disk's rate. */
 const unpackedBytesPerMs = 50_000;
 
@@ -70,7 +77,8 @@ function assessPlay(subject: Subject, aftermath: Aftermath, play: SchedulerPlay)
   if (isEnough(subject, left)) return assessSurvivors(subject, left, play.isComplete ? added.length : Infinity);
   if (!aftermath.plays.every(({ isComplete }) => isComplete))
     return [unknown(`the rehearsal reached its limit before it had placed ${name}`, "rehearse fewer nodes at once")];
-  if (!isEnough(subject, [...left, ...added])) return [explainWait(subject, aftermath, play)];
+  if (!isEnough(subject, [...left, ...added]))
+    return [explainWaitingDisk(subject, aftermath, play) ?? explainWait(subject, aftermath, play)];
   if (aftermath.contestedPools.has(workload.row.spec.constraints.pool))
     return [waits(`the other nodes have no room for all instances, and ${name} may be the one that is left over`, moreRoom)];
 
@@ -82,6 +90,8 @@ function assessPlay(subject: Subject, aftermath: Aftermath, play: SchedulerPlay)
 function findDelay({ ready, workload }: Subject, aftermath: Aftermath): { readonly delayMs: number; readonly how: string } {
   const { before, untilLostMs, untilFencedMs, untilFailoverMs } = aftermath;
   if (ready.every(({ row }) => row.exclusive !== true)) return { delayMs: untilLostMs, how: "starts elsewhere" };
+  if (ready.some(({ row }) => hasCloudDisk(row)))
+    return { delayMs: untilFencedMs + diskMoveMs, how: "starts elsewhere with its cloud disk after a fence, and loses nothing" };
   const copied = volumesOfWorkload(before, workload.id).filter(({ row }) => row.replica?.standbySince === undefined);
   const copiedBytes = copied.reduce((sum, { row }) => sum + (row.replica?.copy?.bytes ?? 0), 0);
   const unpackMs = Math.floor(copiedBytes / unpackedBytesPerMs);
@@ -99,6 +109,26 @@ function assessSurvivors({ name, ready, workload }: Subject, left: readonly Plac
   }
   const count = left.length + replaced;
   return count >= ready.length || type === "daemon" ? [] : [serves(`${name} is left with ${count} of ${ready.length} instances`)];
+}
+
+/** Undefined unless no node that is left takes its cloud disk. */
+function explainWaitingDisk(
+  subject: Subject,
+  { zones = [], untilFencedMs }: Aftermath,
+  { stage: { world } }: SchedulerPlay,
+): Impact | undefined {
+  const disks = volumesOfWorkload(world, subject.workload.id).flatMap(({ row }) => findDisk(world, row) ?? []);
+  const disk = disks.find(({ row }) => row.delay !== undefined);
+  if (disk === undefined) return undefined;
+  const zone = zoneOfDisk(world, disk.row);
+  const cause = `${subject.name} loses nothing, and its cloud disk waits for`;
+  if (zones.includes(zone))
+    return waits(`${cause} the zone ${zone}`, "for a copy in another zone, see: docs/guides/fencing/failover.md");
+  const set = findDiskSet(world, disk);
+  if (set.tie !== undefined || !mayGetNode(world, set, zone))
+    return waits(`${cause} a node in ${zone}: ${disk.row.delay}`, moreRoom);
+  const afterMs = untilFencedMs + newMachineMs + diskMoveMs + estimateStartMs(subject);
+  return returns(afterMs, `${cause} the node that its pool adds in ${zone}`, `keep a second node in ${zone}`);
 }
 
 function explainWait(subject: Subject, { nodes, silent }: Aftermath, { stage: { world }, plans }: SchedulerPlay): Impact {

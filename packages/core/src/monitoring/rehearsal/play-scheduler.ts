@@ -19,6 +19,9 @@ import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Stage } from "./stage.ts";
 import { endPromotedStandby } from "../../storage/failover/with-standby.ts";
+import { planDiskStep } from "../../migration/disk/move.ts";
+import { MoveCloudDisks } from "../../migration/volume/commands.ts";
+import { cloudDisks } from "../../storage/cloud-disk/state.ts";
 
 export interface Bids {
   /** By node. Null for one that has not answered. */
@@ -56,7 +59,7 @@ export class SchedulerPlay {
 
   run(): this {
     for (let round = 0; round < roundsMax && !this.isComplete && this.effort <= effortMax; round++) {
-      const hasChanged = this.#plan() || this.#failOverVolumes() || this.#auction();
+      const hasChanged = this.#plan() || this.#failOverVolumes() || this.#moveDisks() || this.#auction();
       this.isComplete = !hasChanged && this.effort <= effortMax;
     }
     return this;
@@ -94,6 +97,17 @@ export class SchedulerPlay {
     const lost = this.#lostNodes.flatMap((node) => this.stage.world.by(volumes, "kept", node));
     const events = lost.flatMap((volume) => (volume.row.drbd ? this.#handOver(volume) : this.#promoteReplica(volume)));
     this.stage.apply(events);
+    return events.length > 0;
+  }
+
+  #moveDisks(): boolean {
+    const { world, now } = this.stage;
+    const disks = this.#lostNodes.flatMap((node) => world.by(cloudDisks, "node", node));
+    const events = disks.flatMap(({ id }) => {
+      const step = planDiskStep(world, id, now);
+      const needs = step !== null && "lot" in step ? step.lot.needs : [];
+      return this.stage.submit(MoveCloudDisks.of(id, { needs, answers: this.#bids.answers, isPatient: false })).events;
+    });
     return events.length > 0;
   }
 

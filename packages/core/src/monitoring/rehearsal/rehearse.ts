@@ -50,6 +50,7 @@ export async function rehearse(ports: RehearsalPorts, selectors: readonly string
   const bids = await collectBids(ports, subjects.length === 0 ? [] : listNodes(world), needs);
   const dependents = indexDependents(subjects);
 
+  const zones = selectors.flatMap((selector) => /^zone=(.+)$/.exec(selector)?.[1] ?? []);
   const losses: Loss[] = [];
   const untried: string[] = [];
   const applications = new Set(subjects.map(({ application }) => application));
@@ -61,7 +62,7 @@ export async function rehearse(ports: RehearsalPorts, selectors: readonly string
       continue;
     }
     await ports.nextTurn();
-    const aftermath = playLoss(registry, world, nodes, bids, now);
+    const aftermath = { ...playLoss(registry, world, nodes, bids, now), zones };
     const loss = assessLoss(aftermath, subjects, dependents, now);
     losses.push(loss);
     for (const { application } of loss.outcomes) applications.add(application);

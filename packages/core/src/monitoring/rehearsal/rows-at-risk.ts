@@ -9,19 +9,21 @@ import { hasPromotableStandby } from "../../storage/standby/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { volumeFullName } from "../../workloads/placement/volume-users.ts";
 import type { Aftermath } from "./aftermath.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 
 /** The log reaches the repository within this time. */
 const logDelayMs = 60_000;
 
 export function describeRowsAtRisk({ before, nodes }: Aftermath, now: number): readonly string[] {
   return nodes
-    .flatMap((node) => before.by(volumes, "kept", node))
+    .flatMap((node) => [...before.by(volumes, "kept", node), ...before.by(volumes, "onCloudDisk", node)])
     .filter(({ id }) => before.get(databases, id) !== undefined)
     .map((volume) => `the database in ${volumeFullName(before, volume.id)} ${describeLoss(before, volume, nodes, now)}`);
 }
 
 function describeLoss(world: World, volume: Volume, lostNodes: readonly string[], now: number): string {
   const { id, row } = volume;
+  if (isOnCloudDisk(row.driver)) return "loses no row: its cloud disk outlives the node";
   const replica = row.replica !== null && !lostNodes.includes(row.replica.node) ? row.replica : undefined;
   if (replica !== undefined && hasPromotableStandby(world, volume)) return `loses no row: its standby on ${replica.node} has all`;
   const copy = peersOf(row).find((peer) => isCurrent(world, peer) && !lostNodes.includes(peer.node));

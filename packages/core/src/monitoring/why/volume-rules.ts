@@ -18,6 +18,7 @@ import { isInNodeFolder } from "../../workloads/spec/drivers.ts";
 import { explainMissingStandby } from "../../storage/failover/standby-status.ts";
 import { wantsStandby } from "../../storage/failover/with-standby.ts";
 import { describeLostVolume } from "../../storage/backup/unavailable.ts";
+import { describeWaitingDisk } from "../../storage/cloud-disk/show.ts";
 
 export const volumeName = ({ world }: Inquiry, id: string): string => fullNameOfPart(world, id) ?? id;
 
@@ -34,7 +35,17 @@ export const lostVolume: Rule<Volume> = (volume, inquiry) => {
   return fault(link(`volume/${volume.id}`, finding.summary, volume.row.lost), next);
 };
 
-export const absentNode: Rule<Volume> = ({ id, row }, inquiry) => {
+export const waitingDisk: Rule<Volume> = (volume, inquiry) => {
+  const finding = describeWaitingDisk(inquiry.world, volume);
+  if (finding === null) return undefined;
+  const next = isTenant(inquiry) ? askOperator : `${finding.next.when}: ${finding.next.command}`;
+  return fault(link(`volume/${volume.id}`, finding.summary), next);
+};
+
+export const absentNode: Rule<Volume> = (volume, inquiry) => {
+  const { id, row } = volume;
+  const ofDisk = waitingDisk(volume, inquiry);
+  if (ofDisk !== undefined) return ofDisk;
   const node = isShared(row.driver) || row.node === unbound ? undefined : explainNode(row.node, inquiry, absenceRules);
   return node && because(link(`volume/${id}`, `volume ${volumeName(inquiry, id)} on ${row.node} cannot be used`), node);
 };

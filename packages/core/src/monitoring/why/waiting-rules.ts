@@ -33,7 +33,7 @@ import { nodeTopic, type Logged } from "./history.ts";
 import { listUnmetNeeds } from "./needs.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
-import { lostVolume } from "./volume-rules.ts";
+import { lostVolume, waitingDisk } from "./volume-rules.ts";
 
 interface Wait {
   readonly workload: Workload;
@@ -75,7 +75,9 @@ const stoppedService: Rule<Wait> = ({ workload, reasons }, inquiry) =>
   reasons.includes("stopped") ? listUnmetNeeds(workload.row.spec.template, [], inquiry)[0] : undefined;
 
 const lostData: Rule<Wait> = ({ workload }, inquiry) =>
-  volumesOfWorkload(inquiry.world, workload.id).flatMap((volume) => lostVolume(volume, inquiry) ?? [])[0];
+  volumesOfWorkload(inquiry.world, workload.id).flatMap(
+    (volume) => lostVolume(volume, inquiry) ?? waitingDisk(volume, inquiry) ?? [],
+  )[0];
 
 const preempted: Rule<Wait> = ({ workload, former: [last], lastPlaced }, inquiry) => {
   if (last?.row.stop !== "preempted") return undefined;

@@ -10,7 +10,6 @@ import { cutOffChooser } from "../../workloads/placement/cut-off.ts";
 import { attachedDisks } from "../../workloads/placement/disks.ts";
 import { PlacementMade } from "../../workloads/placement/events.ts";
 import { chooseProcessUser } from "../../workloads/placement/process-user.ts";
-import type { Placement } from "../../workloads/placement/state.ts";
 import { templateFeatureLevel } from "../../workloads/spec/feature-uses.ts";
 import { isSingleton } from "../../workloads/spec/lease.ts";
 import { SuccessorChosen, SuccessorReleased, type WantedVolume } from "../../workloads/successor/events.ts";
@@ -26,6 +25,9 @@ import { listInputs } from "../plan/succession.ts";
 import { claimEvents, exclusiveIds, listGrowingVolumes, reboundOf, type Claimant } from "../../storage/claim/volume-claims.ts";
 import type { Group } from "../../storage/claim/volume-group.ts";
 import { findHeldSize, hasSeveralUsers, sumGrowth, sumHeldGrowth } from "../../workloads/capacity/volume-growth.ts";
+import { placeOnDisk } from "./new-volumes.ts";
+import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
+import { hasCloudDisk, type Placement } from "../../workloads/placement/state.ts";
 
 /** The awards to the instances of one workload. */
 export class Awards {
@@ -50,9 +52,9 @@ export class Awards {
 
   /**
    * Places the instance, and in the same entry, before that: stops its placement on a lost node, releases its successor (whichever node has
-   * won), and claims its volumes and its addresses. The caller charges the ledger.
+   * won), orders its cloud disk, and claims its volumes and its addresses. The caller charges the ledger.
    */
-  place(id: string, auctionNumber: number, pending: PendingInstance, claimant: Claimant, winner: Bidder, nic?: NicOffer): void {
+  place(id: string, auctionNumber: number, pending: PendingInstance, instance: Claimant, winner: Bidder, nic?: NicOffer): void {
     const batch = this.#batch;
     const lost = findLostPlacement(batch.world, pending);
     if (lost !== undefined) batch.stop(lost, { reason: "replaced" });
@@ -60,6 +62,7 @@ export class Awards {
     const successor = successorId(this.#workload.id, pending.slot);
     if (batch.world.get(successors, successor) !== undefined) batch.add(SuccessorReleased.of(successor, {}));
 
+    const claimant = placeOnDisk(batch, instance, pending.diskRequest, winner.name);
     const claims = [...claimEvents(batch.world, claimant, winner.name)];
     for (const event of claims) batch.add(event);
     // The node that this instance has chosen for its group holds for all of the group's volumes.
@@ -126,11 +129,13 @@ export class Awards {
     const { tenant, template } = spec;
     const vlan = tenant === undefined ? null : (world.get(tenants, tenant)?.row.vlan ?? null);
     const generation = currentGeneration(world)?.generation ?? 1;
-    const singleton = isSingleton(spec);
-    const isExclusiveBySpec = singleton || isExclusive(spec);
-    const whenCutOff = this.#chooseWhenCutOff(node);
-    const disks = attachedDisks(world, `${this.#workload.id}.${slot}`);
     const rebound = reboundOf(world, claimant);
+    // Its disk may go on at another node, so only a receipt or a proof may end it. It needs no lease, since the proof is the vendor's.
+    const followsDisk = hasCloudDisk({ rebound }) && !hasHomeNode(spec);
+    const singleton = isSingleton(spec) || followsDisk;
+    const isExclusiveBySpec = singleton || isExclusive(spec);
+    const whenCutOff = this.#chooseWhenCutOff(node) ?? (followsDisk ? "run" : undefined);
+    const disks = attachedDisks(world, `${this.#workload.id}.${slot}`);
     const takesFilesOf = fileHolders.at(-1)?.row.node === node ? fileHolders.filter(({ row }) => row.node === node) : [];
     // An older agent runs the process as its default user, and the next choice must know that.
     const processUser = isKnownToLack(world.get(agents, node)?.row, "processUsers") ? undefined : this.#processUser;

@@ -54,12 +54,13 @@ import { isGrowing, sumGrowth, sumHeldGrowth } from "../../workloads/capacity/vo
 import { findGroupBar, withGroupDetail } from "./group-auction.ts";
 import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { narrowToBackupNodes } from "./backup-field.ts";
+import { findDiskBar } from "./new-volumes.ts";
 
 /** Why an auction has failed. Its `bidders` are those that lacked only room. `awaitsTrial` is false once that wait is over. */
 export type Failure = Field;
 
 /** The fields of a pending instance that can bar a node. */
-type Contender = Pick<PendingInstance, "node" | "avoid" | "seeks" | "replaces" | "held" | "group">;
+type Contender = Pick<PendingInstance, "node" | "avoid" | "seeks" | "replaces" | "held" | "group" | "diskRequest">;
 
 /** The result of scoring one field for one instance. */
 interface Bidding {
@@ -331,7 +332,7 @@ export class WorkloadAuction {
     const keptBids = field === this.#sharedField && keptNode === undefined ? this.#batch.keptBids(field, demand) : undefined;
     for (const bidder of field.bidders) {
       const siblings = this.#spread.countAt(bidder);
-      const bar = this.#findBar(bidder, siblings, contender);
+      const bar = this.#findBar(bidder, siblings, contender) ?? findDiskBar(this.#batch, bidder, contender.diskRequest, demand);
       if (bar !== null) {
         tallies.add(bar);
         continue;

@@ -13,6 +13,7 @@ import type { Reservation } from "../../workloads/bid/protocol.ts";
 import { Ledger } from "../../workloads/capacity/ledger.ts";
 import { NicAllocator } from "../../workloads/network/allocate.ts";
 import { findBusyRange } from "../../workloads/bid/load.ts";
+import { DiskAllocator } from "../../storage/cloud-disk/allocate.ts";
 
 export const batchBytesMax = 512 * 1024;
 /** More than one auction can add. Events are counted as JSON, which is no smaller than their encoding in the log. */
@@ -29,6 +30,7 @@ export class Batch {
   readonly now: number;
   readonly ledger: Ledger;
   readonly nics: NicAllocator;
+  readonly disks: DiskAllocator;
   readonly bidders: Bidders;
   readonly announced: ReadonlySet<string>;
   readonly events: DomainEvent[] = [];
@@ -53,6 +55,7 @@ export class Batch {
     this.now = now;
     this.ledger = new Ledger(world);
     this.nics = new NicAllocator(world, bits, now, unsure);
+    this.disks = new DiskAllocator(world, bits);
     this.bidders = new Bidders(world, this.ledger, answers);
     this.announced = new Set(needs);
   }

@@ -36,7 +36,7 @@ export const failureWithoutBidders = (reason: Reason): Field => ({
   awaitsTrial: false,
 });
 
-const detailCharsMax = 300;
+export const detailCharsMax = 300;
 
 export class Bidders {
   readonly #heard = new Map<string, Bidder | Reason>();

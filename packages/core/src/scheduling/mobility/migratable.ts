@@ -28,7 +28,7 @@ import { findCopyBehind } from "../../storage/failover/volume-failover.ts";
 import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isUnguarded } from "../../old-data/unguarded-workloads.ts";
 import { isBasicMachine } from "./basic-machine.ts";
-import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { isMirrored, isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 
 export const migrationKind = "vm-migration";
 
@@ -84,6 +84,7 @@ export const whyVolumesStay = (world: World, row: PlacementRow): string | null =
 function whyVolumeStays(world: World, volume: Volume): string | null {
   const { id, row } = volume;
   if (isShared(row.driver)) return null;
+  if (isOnCloudDisk(row.driver)) return `its volume ${id} is on a cloud disk, which one node has at a time`;
   const reader = readersOf(world, volume).find((each) => each.row.workload !== writerOf(volume));
   if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${id}`;
   if (!isMirrored(row.driver)) return null;

@@ -21,12 +21,12 @@ import {
   WorkloadRevisionsDropped,
 } from "../../workloads/workload/events.ts";
 import { keepBackupsOfRenamed } from "../../workloads/names/kept-catalog.ts";
-import { findCandidate, placementPresence } from "../../workloads/placement/eligibility.ts";
+import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { homePlacement, isProvenFor } from "./home.ts";
 import type { Instance, Workload } from "../../workloads/placement/instances.ts";
 import { isFailoverAllowed, placementFailsOver } from "../../storage/failover/automatic.ts";
 import { listFileHolders, listKeptRootDisks } from "../../workloads/placement/own-files.ts";
-import { isLostWithoutCopy } from "../../storage/volume/loss.ts";
+import { canBeErased } from "../../storage/volume/loss.ts";
 
 /** So many ended placements of each instance are kept, so that their logs can be read. */
 const endedKept = 3;
@@ -54,8 +54,7 @@ export function cleanUp(
     if (volume.row.wanted === "kept" && isPurged && live.length === 0)
       events.push(VolumeDeletionOrdered.of(volume.id, {}), ...keepBackupsOfRenamed(world, volume));
     if (volume.row.wanted !== "deleted") continue;
-    if (findCandidate(world, volume.row.node) === undefined || isLostWithoutCopy(world, volume.row))
-      events.push(VolumeReleased.of(volume.id, {}));
+    if (!canBeErased(world, volume.row)) events.push(VolumeReleased.of(volume.id, {}));
   }
   for (const volume of isPurged && live.length === 0 ? world.by(volumes, "user", id) : [])
     events.push(VolumeDisowned.of(volume.id, {}));

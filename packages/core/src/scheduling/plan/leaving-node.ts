@@ -13,6 +13,7 @@ import { mayOverlap } from "./overlap.ts";
 import { findOwnerNode } from "./shared-network.ts";
 import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
 import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
+import { disksOfPlacement } from "../../storage/cloud-disk/users.ts";
 
 /** Whether a move was requested, or the node is no agent that takes work any more, is off duty, or does not match the constraints. */
 export function mustLeaveNode(world: World, workload: Workload, { row }: Placement): boolean {
@@ -39,6 +40,13 @@ export function mayStopWithoutSuccessor(world: World, placement: Placement): boo
 export const awaitsSwitchover = (world: World, { id, row: { spec } }: Workload, { row }: Placement): boolean =>
   spec.template.failoverMs === 0 &&
   volumesOf(world, id, row.slot, spec.template.volumes).some((volume) => explainComingSwitchover(world, volume) !== null);
+
+/** Whether its cloud disks have a target, or may yet find one. Their move then stops it (migration/disk/move.ts). */
+export const awaitsDiskMove = (world: World, placement: Placement): boolean =>
+  disksOfPlacement(world, placement.row).some(({ row }) => {
+    const isUndecided = row.state === "kept" && row.delay === undefined && isOnDrainingNode(world, placement);
+    return row.target !== undefined || isUndecided;
+  });
 
 /** Whether the drain of the volume's node is to move it, and has not found that it cannot. */
 export function isDrainedAway(world: World, { row }: Volume): boolean {

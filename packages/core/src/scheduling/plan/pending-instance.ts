@@ -12,7 +12,7 @@ import { findSetHold, jobsOfSet, restoreOf, volumeJobs } from "../../storage/job
 import { asMigrated, unbound, volumes, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../../storage/vm-snapshot/state.ts";
 import { isSingleton } from "../../workloads/spec/lease.ts";
-import { isPlugged, isShared, stemsOf, storageKey, volumeIdOf } from "../../workloads/spec/storage.ts";
+import { isPlugged, isShared, stemsOf, storageKey, volumeIdOf, driverNeed } from "../../workloads/spec/storage.ts";
 import type { Constraints, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibility, placementPresence } from "../../workloads/placement/eligibility.ts";
 import { explainCopyHold } from "./copy-hold.ts";
@@ -32,6 +32,9 @@ import { findOwnerNode, findOwnerObstacle, findSideNode } from "./shared-network
 import { findDataFolder, hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { findRootDiskNode, listFileHolders } from "../../workloads/placement/own-files.ts";
 import { findSwitchingDisk } from "../../storage/failover/with-standby.ts";
+import { requestOfInstance, type DiskRequest } from "../../storage/cloud-disk/allocate.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { explainDiskWait } from "../../storage/cloud-disk/show.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -53,6 +56,8 @@ export interface PendingInstance {
   readonly held?: Successor;
   /** The instances that will have to follow it to its node, because they share its volumes. It is among them. */
   readonly group?: Group;
+  /** Its new volumes that are to get a cloud disk. */
+  readonly diskRequest?: DiskRequest;
   /** The workload with the earlier revision that the instance is to run again (kept-release.ts). */
   readonly keptRelease?: Workload;
 }
@@ -136,8 +141,7 @@ export function findPendingInstance(
     // A change of another workload's volume does not wake this one.
     const isForeign = (entry.volume ?? entry.ofApplication) !== undefined || (entry.from ?? volume?.row.workload ?? id) !== id;
     if (detail !== null) return { reason: "volume", detail, ...(isForeign && { until: now + foreignVolumeRetryMs }) };
-    if (volume !== undefined && isPlugged(entry)) needs.push(...attachmentNeeds(volume.row));
-    if (volume?.row.used === true) needs.push(`volume:${storageKey(asMigrated(entry, volume.row))}:${volume.id}`);
+    if (volume !== undefined) needs.push(...listVolumeNeeds(entry, volume));
   }
   const away = hasHomeNode(spec) && node !== undefined ? homeObstacle(world, name, node, spec) : null;
   if (away !== null) return away;
@@ -145,6 +149,7 @@ export function findPendingInstance(
     row.ended === null ? row.moving : (row.moving || isRefusal(row)) && now < row.since + avoidedMs;
   // A node that has yet to delete a migration's copy of a purged volume would take that copy for the new one.
   const holders = listCopyHolders(world, id, slot, spec);
+  const diskRequest = requestOfInstance(world, { workload: id, slot, spec });
   return {
     slot,
     serial: (last?.row.serial ?? 0) + 1,
@@ -155,8 +160,16 @@ export function findPendingInstance(
     refusals,
     seeks: leaving === undefined ? "placement" : "successor",
     ...(group && { group }),
+    ...(diskRequest && { diskRequest }),
     ...(fileHolders.length > 0 && { fileHolders }),
   };
+}
+
+function listVolumeNeeds(entry: WorkloadSpec["template"]["volumes"][number], { id, row }: Volume): readonly string[] {
+  // A node cannot look into a cloud disk that is still on its way. Its start refuses a used volume without data.
+  if (isOnCloudDisk(row.driver)) return [driverNeed(row)];
+  const ofData = row.used ? [`volume:${storageKey(asMigrated(entry, row))}:${id}`] : [];
+  return isPlugged(entry) ? [...attachmentNeeds(row), ...ofData] : ofData;
 }
 
 const listCopyHolders = (world: World, workload: string, slot: string, { template }: WorkloadSpec): readonly string[] =>
@@ -274,6 +287,8 @@ function volumeObstacle(
   const { id } = volume;
   const { node, driver, promotion, replica } = volume.row;
   if (isShared(driver) || node === unbound) return null;
+  const diskWait = explainDiskWait(world, volume);
+  if (diskWait !== null) return diskWait;
   const rival = findRival(world, volume);
   if (rival !== undefined) return `${rivalText(volume, rival)}; to go on there: ${choiceCommand(id, rival)}`;
   // A set that is whole on a node that answers starts there, whatever an earlier promotion has met.

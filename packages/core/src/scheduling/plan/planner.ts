@@ -41,6 +41,7 @@ import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { findPendingOfRelease, listKeptReleases } from "./kept-release.ts";
 import {
+  awaitsDiskMove,
   awaitsSwitchover,
   isOnDrainingNode,
   listAwaitedVolumes,
@@ -165,6 +166,7 @@ export class Planner {
     if (instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));
     if (placementPresence(this.#world, current.row) !== "present") return this.#seekNode(instance);
 
+    if (awaitsDiskMove(this.#world, current)) this.#keepSuccessor(instance);
     if (older.length > 0) this.#finishMove(current, older);
     const { spec, run } = this.#workload.row;
     if (isChangeTakenBack(this.#workload, current)) return this.#carryOver(current);
@@ -273,6 +275,7 @@ export class Planner {
     // A job, and a placement that has never started, serve nothing and get none.
     if (!needsSuccessor(this.#workload.row.spec, current)) return "none";
     // No other node can take the instance before its volumes are there.
+    if (awaitsDiskMove(this.#world, current)) return "in-progress";
     const awaited = listAwaitedVolumes(this.#world, this.#workload, current);
     if (awaited.length > 0) return this.#loadAtTarget(instance, awaited);
     // A move is under way. If `current` is ready, the old placement is about to stop, so `current` must stay. Otherwise the old one serves on.

@@ -26,7 +26,7 @@ export const gatedOperations = {
   restoreNew: { title: "a restore to a new volume", classes: safe },
   restore: { title: "a restore over a volume's data", classes: safe },
   migration: { title: "a machine's live migration", classes: inWindow, kinds: ["vm-migration"] },
-  volumeMigration: { title: "a volume's migration", classes: inWindow, kinds: ["volume-migration"] },
+  volumeMigration: { title: "a volume's migration", classes: inWindow, kinds: ["volume-migration", "disk-move"] },
   reboot: { title: "a node's reboot", classes: ["operator", "disabled"] },
   upgrade: { title: "an upgrade of Aether", classes: ["operator", "disabled"], kinds: ["agent-upgrade"] },
   rollout: { title: "a host rollout", classes: approvable, kinds: ["rollout"] },

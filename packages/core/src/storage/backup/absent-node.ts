@@ -13,6 +13,7 @@ import { isOpen, replacesData, type VolumeJobRow } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { planRestore } from "./replaced-data.ts";
 import { needsData } from "./target.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 
 /** A task that needs the present data, or that names the node, waits for that node on purpose. */
 const givesUpNode = (task: JobTask, node: string): boolean =>
@@ -51,8 +52,11 @@ export function explainLapse(world: World, job: VolumeJobRow): string | null {
   const { absent, volume, state } = job;
   if (absent === undefined || !isOpen(job) || state === "swapping") return null;
   const { node, incarnation } = absent;
+  const row = world.get(volumes, volume)?.row;
+  if (row !== undefined && isOnCloudDisk(row.driver) && row.node !== node)
+    return `its cloud disk has moved to ${row.node} with all its data; if you still want to replace that data, restore again`;
   // A host that has joined under the same name does not have the data.
-  if (findCandidate(world, node)?.incarnation !== incarnation || world.get(volumes, volume)?.row.wanted !== "kept") return null;
+  if (findCandidate(world, node)?.incarnation !== incarnation || row?.wanted !== "kept") return null;
   if (!isResponding(world, node) && !hasReportedSince(world, job, node)) return null;
   return `${node} has returned, and its data may be newer; if you still want to replace that data, restore again`;
 }

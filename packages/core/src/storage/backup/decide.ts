@@ -182,7 +182,8 @@ function decideAssignment(world: World, { id, bids }: typeof AssignVolumeJob.Typ
   if (overQuota !== null) return { events: [failure(id, overQuota)] };
 
   // `award` orders the job on the best bidder, or records `why` no node can take it. It gives no event if the job has that reason already.
-  const [event] = award(world, job, bids);
+  const awarded = award(world, job, bids);
+  const [event] = awarded;
   // A drill that waited for room would raise no alert. A node that is only slow to bid is asked again.
   const delay = event === undefined ? job.row.delay : "why" in event && String(event["why"]);
   const hasAllBids = Object.entries(bids).every(([node, bid]) => isFinalAnswer(bid) || !isResponding(world, node));
@@ -194,7 +195,7 @@ function decideAssignment(world: World, { id, bids }: typeof AssignVolumeJob.Typ
   const failsWithoutNode = isMachineJob(job.row) && replacedBy(job.row).length > 0;
   if (failsWithoutNode && "why" in event && Object.values(bids).every(isFinalAnswer))
     return { events: endJob(world, job, failure(id, String(event["why"]))) };
-  return { events: [event] };
+  return { events: awarded };
 }
 
 /** A busy node may not have checked all needs in time, and is asked again. */

@@ -35,7 +35,7 @@ import {
 import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
-import { isShared, roomFor, slotOf, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
+import { isShared, roomFor, slotOf, storageOf, type Storage, driverNeed, anyCloudDisk } from "../../workloads/spec/storage.ts";
 import { runningSpecOf, specOfVolume } from "../volume/replicas.ts";
 import { computeDrillRoom } from "./drills.ts";
 import { secretTerms } from "./data-secrets.ts";
@@ -68,6 +68,10 @@ import { locateRepository, repositoryOf, sharedRepository } from "../job/reposit
 import { findRekeyingMember } from "./repositories/review.ts";
 import { findOwnRepository, findRecord, usesClusterStorage } from "../repository/state.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
+import { explainDiskDelay, placeRestored, requestOfJob } from "./cloud-disks.ts";
+import { isVolumeLost } from "../volume/loss.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { DiskAllocator } from "../cloud-disk/allocate.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -118,7 +122,9 @@ function dispatchFor(world: World, job: VolumeJob, volume: string): Dispatch {
   const moves = [...world.by(migrations, "volume", volume), ...(vm ? world.by(migrations, "instance", vm.instance) : [])];
   const migration = moves.find(({ row }) => isOpen(row)) ?? openMoveOf(world, volume);
   if (migration !== undefined) return { waits: `migration ${migration.id} comes first` };
-  const home = world.get(volumes, volume)?.row.node;
+  const row = world.get(volumes, volume)?.row;
+  // A volume whose cloud disk is gone needs a new one, for which a node must bid.
+  const home = row !== undefined && isOnCloudDisk(row.driver) && isVolumeLost(world, row) ? undefined : row?.node;
   // A drill needs memory and disk, which only a bid can tell.
   if (task.kind === "drill") return { among: null };
   const asked = "node" in task ? task.node : undefined;
@@ -130,6 +136,8 @@ function dispatchFor(world: World, job: VolumeJob, volume: string): Dispatch {
     if (keptCopy !== null) return { waits: keptCopy };
     return isResponding(world, task.node) ? { node: task.node } : { waits: `${task.node} does not answer` };
   }
+  const diskDelay = explainDiskDelay(world, volume, task);
+  if (diskDelay !== null) return { waits: diskDelay };
   if (task.kind === "restore" && isResponding(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
     return { waits: `${volume} is being deleted on ${home}` };
   if (asked !== undefined && asked !== home) return { among: [asked] };
@@ -199,6 +207,7 @@ function findInitialisingJob(world: World, volume: string, node: string): Volume
 /** The events that give the job to the node, with all that the node needs to know. */
 export function orderOn(world: World, job: VolumeJob, node: string): readonly DomainEvent[] {
   const { volume, task, dueAt, vm } = job.row;
+  const placed = placeRestored(world, job, node);
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
   const policy = withHooksOnce(world, job, withSharedPassword(world, job.row, node, resolveBackupPolicy(world, volume, task)));
   const scheduled =
@@ -217,7 +226,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
-    ...storageOf(known),
+    ...storageOf(placed.onNewStorage({ volume, ...known })),
     sizeBytes: known.sizeBytes,
     ...(world.get(volumes, volume)?.row.isLimited && { isLimited: true as const }),
     machine: specOfVolume(world, volume)?.template.kind === "vm",
@@ -227,7 +236,9 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
     ...(root !== undefined && { root }),
     // The oldest scheduled snapshots, which make room for the one that this job takes.
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
-    ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
+    ...((vm !== undefined || task.kind === "clone") && {
+      disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)).map(placed.onNewStorage),
+    }),
     ...(borrowsClusterSecrets(world, volume, repositoryTask) && { usesClusterSecrets: true }),
     ...noted,
     ...(capturesInPasses(world, job.row, node) && { inPasses: true as const }),
@@ -245,7 +256,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): readonly Do
   };
   const withStorage = { ...terms, ...storageTerms(world, job.row, terms) };
   const ordered = VolumeJobOrdered.of(job.id, { terms: { ...withStorage, ...roundTerms(world, job, withStorage) } });
-  return [ordered, ...requestFlush(world, task)];
+  return [...placed.events, ordered, ...requestFlush(world, task)];
 }
 
 function capturesInPasses(world: World, { task, vm }: VolumeJobRow, node: string): boolean {
@@ -266,8 +277,7 @@ function withSharedPassword(world: World, job: VolumeJobRow, node: string, polic
 export function buildBidRequest(world: World, { row }: VolumeJob): { reservation: Reservation; needs: string[] } {
   const { volume, task, vm } = row;
   const disks = diskTermsOf(world, vm?.disks ?? []);
-  if (vm?.clone !== undefined)
-    return { reservation: roomOf(disks), needs: [...new Set(disks.map((disk) => `driver:${storageKey(disk)}`))] };
+  if (vm?.clone !== undefined) return { reservation: roomOf(disks), needs: [...new Set(disks.map(driverNeed))] };
   const spec = specOfVolume(world, volume);
   const drilled = task.kind === "drill" ? runningSpecOf(world, volume) : undefined;
   if (drilled !== undefined)
@@ -292,6 +302,7 @@ export function buildBidRequest(world: World, { row }: VolumeJob): { reservation
       "program:restic",
       ...repositoryNeeds(world, row),
       ...(declared && template ? needsIn(world, { ...spec, template }, workload) : []),
+      ...(requestOfJob(world, row) === undefined ? [] : [driverNeed(anyCloudDisk)]),
     ],
   };
 }
@@ -351,9 +362,12 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   if (protection !== null) return protection;
   const keptCopy = explainKeptCopy(world, job, node);
   if (keptCopy !== null) return keptCopy;
-  const [lack] = Object.values(bid.lacks);
-  if (lack !== undefined) return lack;
+  const request = requestOfJob(world, job.row, node);
+  const [, lack] = Object.entries(bid.lacks).find(([need]) => request !== undefined || need !== driverNeed(anyCloudDisk)) ?? [];
+  const obstacle = lack ?? (request === undefined ? null : new DiskAllocator(world, job.id).whyNotOn(node, request));
+  if (obstacle !== null) return obstacle;
+  const reservation = request === undefined ? buildBidRequest(world, job).reservation : noReservation;
   const supply = { offer: bid.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };
-  const score = computeScore(buildBidRequest(world, job).reservation, supply, poolRules(world, constraints.pool));
+  const score = computeScore(reservation, supply, poolRules(world, constraints.pool));
   return typeof score === "number" ? score : noBidText(score);
 }

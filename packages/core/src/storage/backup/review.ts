@@ -82,6 +82,9 @@ import { recordSharedRepository } from "./repositories/review.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { rebindRestored } from "./cloud-disks.ts";
+import { describeLoss } from "../volume/loss.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -235,7 +238,9 @@ function restoreFault(world: World, { volume, order }: VolumeJobRow): string | n
   if (order === null) return null;
   // A deletion on the job's node would also remove the restored data.
   if (isBeingDeletedOn(world, volume, order.node)) return `${volume} is removed`;
-  return order.driver === declaration.driver ? null : "the volume's driver has changed";
+  // The order chooses between a cloud disk and the node's own.
+  const isChosenByOrder = isOnCloudDisk(order.driver) || isOnCloudDisk(declaration.driver);
+  return isChosenByOrder || order.driver === declaration.driver ? null : "the volume's driver has changed";
 }
 
 /** For a job that must run where the volume's data is: a backup, a rollback, a clone, and the taking or removal of a snapshot. */
@@ -250,6 +255,7 @@ function dataFault(world: World, { volume, task, requested, order }: VolumeJobRo
   const row = world.get(volumes, volume)?.row;
   if (row?.wanted !== "kept") return `${volume} is removed`;
   if (order !== null) return order.node === row.node ? null : `${volume} has moved to ${row.node}`;
+  if (isOnCloudDisk(row.driver)) return describeLoss(world, row) ?? null;
   return findCandidate(world, row.node) === undefined ? `${volume} is on ${row.node}, which is no node any more` : null;
 }
 
@@ -314,7 +320,7 @@ function makePrimary(world: World, volume: string, tenant: string | null, place:
     // The replica has the old data.
     events.push(VolumeReplicaDropped.of(volume, { unwanted: false }));
   }
-  events.push(VolumeRestored.of(volume, { node }));
+  events.push(...rebindRestored(world, volume, place), VolumeRestored.of(volume, { node }));
   return events;
 }
 

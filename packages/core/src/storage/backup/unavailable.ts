@@ -15,10 +15,12 @@ import { catalogOf } from "./state.ts";
 import { volumes, type Volume } from "../volume/state.ts";
 import { isPreview } from "../../delivery/application/state.ts";
 import { describeLoss, isVolumeLost } from "../volume/loss.ts";
+import { describeWaitingDisk } from "../cloud-disk/show.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 
 export const volumeUnavailable: Condition = {
   name: "volume-unavailable",
-  about: "the only copy of a volume in use is on a lost node, or its data is lost or missing",
+  about: "the only copy of a volume in use is on a lost node, its cloud disk waits for a node, or its data is lost or missing",
   severity: "critical",
   effect: "data",
   forMs: 5_000,
@@ -30,11 +32,13 @@ export const volumeUnavailable: Condition = {
     if (row.wanted !== "kept" || !row.used || isShared(row.driver)) return null;
     const hasLostData = isVolumeLost(world, row);
     if (hasLostData && row.replica?.copy) return null;
+    const isOnDisk = !hasLostData && isOnCloudDisk(row.driver);
     const isStranded = !hasLostData && row.drbd === undefined && row.replica?.copy == null && isLost(world, row.node);
-    if (!isStranded && !isDataGone(world, volume)) return null;
+    if (!isOnDisk && !isStranded && !isDataGone(world, volume)) return null;
     const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name) ?? []);
     const user = users.find((each) => wantsInstances(each.row));
     if (user === undefined) return null;
+    if (isOnDisk) return isDownOnPurpose(world, row.node) ? null : describeWaitingDisk(world, volume);
     if (isStranded) return describeStranded(world, id, row.node, user);
     const origin = isLost(world, row.node) ? nodeOrigin(row.node) : `service/${user.row.spec.service ?? user.id}`;
     return { ...describeMissingData(world, id), origin };

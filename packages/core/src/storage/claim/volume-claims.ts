@@ -38,6 +38,9 @@ import {
   storageKey,
   storageOf,
   volumeIdOf,
+  driverNeed,
+  withStorage,
+  type Storage,
 } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
@@ -53,8 +56,9 @@ import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import type { WantedVolume } from "../../workloads/successor/events.ts";
 import { isGrowing, sumGrowth } from "../../workloads/capacity/volume-growth.ts";
 import { type Entry, storageMismatch } from "../../workloads/workload/volume-refusals.ts";
-import { beginEvents } from "./new-volume.ts";
+import { beginEvents, asBorn } from "./new-volume.ts";
 import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 
 /** One instance of a workload. */
 export interface Claimant {
@@ -177,7 +181,7 @@ export const listGrowingVolumes = (world: World, { workload, slot, spec }: Claim
     .map((entry): WantedVolume => ({
       id: volumeIdOf(workload, slot, entry),
       sizeBytes: entry.sizeBytes,
-      storage: storageOf(entry),
+      storage: storageOf(asBorn(world, spec, volumeIdOf(workload, slot, entry), entry)),
       ...(entry.ofApplication && { hasSeveralUsers: true }),
     }))
     .filter((volume) => isGrowing(world, volume));
@@ -241,12 +245,20 @@ function* writerEvents(
   if (workloadOfVolume(world, id) !== workload) yield events.VolumeAdopted.of(id, { workload });
 }
 
-/** The instance's volumes that migrations have taken from the storage which the spec names. */
+/** The instance whose entries for these volumes name this storage. */
+export function withVolumesOn({ workload, slot, spec }: Claimant, ids: readonly string[], storage: Storage): Claimant {
+  const entries = spec.template.volumes.map((entry) =>
+    ids.includes(volumeIdOf(workload, slot, entry)) ? withStorage(entry, storage) : entry,
+  );
+  return { workload, slot, spec: { ...spec, template: { ...spec.template, volumes: entries } } };
+}
+
+/** The instance's volumes whose storage the spec does not name: they have migrated, or are on a cloud disk. */
 export const reboundOf = (world: World, { workload, slot, spec }: Claimant) =>
   spec.template.volumes.flatMap((entry) => {
     const volume = volumeIdOf(workload, slot, entry);
     const migrated = asMigrated(entry, world.get(volumes, volume)?.row);
-    return migrated === entry ? [] : { volume, storage: storageOf(migrated) };
+    return migrated === entry && !isOnCloudDisk(entry.driver) ? [] : { volume, storage: storageOf(migrated) };
   });
 
 /** The spec's entries, with the storage that migrations have given the instance's volumes. */
@@ -255,6 +267,6 @@ export const migratedEntries = (world: World, { workload, slot, spec }: Claimant
 
 /** A workload's needs for one instance, without the drivers that its volumes have left. */
 export function withoutFormerDrivers(world: World, claimant: Claimant, needs: readonly string[]): readonly string[] {
-  const presentDrivers = new Set(migratedEntries(world, claimant).map((entry) => `driver:${storageKey(entry)}`));
+  const presentDrivers = new Set(migratedEntries(world, claimant).map(driverNeed));
   return needs.filter((need) => !need.startsWith("driver:") || presentDrivers.has(need));
 }

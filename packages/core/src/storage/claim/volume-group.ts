@@ -20,8 +20,8 @@ import {
   isReader,
   isShared,
   roomFor,
-  storageKey,
   volumeIdOf,
+  driverNeed,
 } from "../../workloads/spec/storage.ts";
 import { isApplicationVolume, mountingWorkloads } from "../../workloads/placement/volume-users.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -29,6 +29,7 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { mismatch, type Candidate } from "../../workloads/placement/eligibility.ts";
 import { reservationIn } from "../../workloads/capacity/ledger.ts";
 import { hasSharedNetwork } from "../../workloads/spec/shared-network.ts";
+import { asBorn } from "./new-volume.ts";
 
 type Entry = Template["volumes"][number];
 
@@ -41,7 +42,7 @@ export interface Member {
 
 export interface Group {
   readonly members: readonly Member[];
-  /** The members' local volumes by id, also those that do not exist yet. Each entry has the storage that its volume has now. */
+  /** The members' local volumes by id, also those that do not exist yet. Each entry has the storage that its volume has, or is to get. */
   readonly volumes: ReadonlyMap<string, Entry>;
 }
 
@@ -98,7 +99,7 @@ function localVolumesOf(world: World, { id: workload, spec, instances }: Member)
     const slots = declared.ofApplication === undefined ? instances : 1;
     for (let slot = 0; slot < slots; slot++) {
       const id = volumeIdOf(workload, String(slot), declared);
-      const entry = asMigrated(declared, world.get(volumes, id)?.row);
+      const entry = asBorn(world, spec, id, declared);
       if (!isShared(entry.driver)) local.set(id, entry);
     }
   }
@@ -161,7 +162,7 @@ export function needsOfGroup(world: World, group: Group): readonly string[] {
   const entries = group.members.flatMap(({ id, spec }) =>
     spec.template.volumes.map((entry) => asMigrated(entry, world.get(volumes, volumeIdOf(id, "0", entry))?.row)),
   );
-  return [...new Set([...ofSpecs, ...entries.map((entry) => `driver:${storageKey(entry)}`)])];
+  return [...new Set([...ofSpecs, ...entries.map(driverNeed)])];
 }
 
 /** The node's ports that the members take, such as "80/tcp". */

@@ -4,8 +4,9 @@ import { zoneOfNode } from "../../cluster/cloud-instance/zone.ts";
 import { isProvided } from "../../cluster/fence-levels/effective-levels.ts";
 import { machineSizeOf } from "../../cluster/machine-size/state.ts";
 import type { World } from "../../kernel/world.ts";
-import { findHost } from "./review.ts";
-import { cloudDisks, type CloudDiskRow } from "./state.ts";
+import { cloudDisks, type CloudDiskRow, type Attachment } from "./state.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { isResponding } from "../failover/volume-failover.ts";
 
 /** No size of any vendor takes fewer. It counts until the leader has recorded the node's size. */
 const disksOfAnySize = 3;
@@ -13,6 +14,15 @@ const disksOfAnySize = 3;
 /** False for a host that an operator has joined to a cloud's cluster. */
 export const hasVendorMachine = (world: World, node: string): boolean =>
   world.get(cloudInstances, node) !== undefined && isProvided(world, node);
+
+/** The machine of a node that answers. An operator can join any host under a member's name, and that host does not get the device. */
+export function findHost(world: World, node: string | null): Pick<Attachment, "node" | "incarnation" | "machine"> | undefined {
+  if (node === null || !isResponding(world, node) || !isProvided(world, node)) return undefined;
+  const machine = world.get(cloudInstances, node)?.row;
+  const incarnation = world.get(agents, node)?.row.incarnation;
+  const isThere = machine?.state === "enrolled" && machine.id !== null && incarnation !== undefined;
+  return isThere ? { node, incarnation, machine: machine.id } : undefined;
+}
 
 /** Also before the disk's receipt, since the vendor may have made it beside its node already. */
 export const zoneOfDisk = (world: World, { made, node }: CloudDiskRow): string =>

@@ -7,18 +7,16 @@
  * - An attachment begins only after the last one's detach has its receipt.
  * - A disk is deleted only if it never held data, or its node has seen that it holds no file.
  */
-import { agents } from "../../cluster/agent/state.ts";
 import { cloudInstances, isDeleted } from "../../cluster/cloud-instance/state.ts";
-import { isProvided } from "../../cluster/fence-levels/effective-levels.ts";
 import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
 import { isProven } from "../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { isResponding } from "../failover/volume-failover.ts";
 import * as events from "./events.ts";
 import { sizeForUsage, sizeForVolumes } from "./size.ts";
 import { answerOf, cloudDisks, reattachAt, type Attachment, type CloudDisk, type CloudDiskRow } from "./state.ts";
 import { listSizesOnDisk } from "./users.ts";
+import { findHost, whyOutOfReach } from "./holders.ts";
 
 export function reviewCloudDisk(world: World, id: string, now: number): readonly DomainEvent[] {
   const disk = world.get(cloudDisks, id);
@@ -42,7 +40,8 @@ function reviewAttachment(world: World, { id, row }: CloudDisk, now: number): Do
   const generation = generationOf(world);
   if (attachment === null) {
     const host = row.made === null || row.state !== "kept" ? undefined : findHost(world, row.node);
-    return host === undefined ? null : events.CloudDiskAttachOrdered.of(id, { ...host, generation });
+    if (host === undefined || whyOutOfReach(world, row, host.node) !== null) return null;
+    return events.CloudDiskAttachOrdered.of(id, { ...host, generation });
   }
   if (attachment.phase === "detaching") return null;
 
@@ -56,15 +55,6 @@ function reviewAttachment(world: World, { id, row }: CloudDisk, now: number): Do
   const isDeviceOverdue = now >= (reattachAt(attachment) ?? Infinity);
   if (!isWanted || isDeviceOverdue) return events.CloudDiskReleaseOrdered.of(id, { generation });
   return answer === "formatted" && !row.isFormatted ? events.CloudDiskFormatted.of(id, { generation }) : null;
-}
-
-/** The machine of a node that answers. An operator can join any host under a member's name, and that host does not get the device. */
-export function findHost(world: World, node: string | null): Pick<Attachment, "node" | "incarnation" | "machine"> | undefined {
-  if (node === null || !isResponding(world, node) || !isProvided(world, node)) return undefined;
-  const machine = world.get(cloudInstances, node)?.row;
-  const incarnation = world.get(agents, node)?.row.incarnation;
-  const isThere = machine?.state === "enrolled" && machine.id !== null && incarnation !== undefined;
-  return isThere ? { node, incarnation, machine: machine.id } : undefined;
 }
 
 const isProvenOff = (world: World, { node, incarnation }: Attachment): boolean => isProven(world, node, incarnation);

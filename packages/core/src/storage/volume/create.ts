@@ -20,7 +20,7 @@ import { plus } from "../../workloads/bid/protocol.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
-import { isShared, storageKey, storageOf, type Storage } from "../../workloads/spec/storage.ts";
+import { isShared, type Storage, declaredKey, parseStorageKey, anyCloudDisk } from "../../workloads/spec/storage.ts";
 import { locationFaults } from "../../workloads/spec/volume-rules.ts";
 import { storageRefusal } from "../../workloads/tenant/policy.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -29,11 +29,13 @@ import { CreateVolume } from "./commands.ts";
 import { VolumeCreated, VolumeLocated, VolumeOriginSet } from "./events.ts";
 import { findSnapshot } from "./origin.ts";
 import { unbound, volumes, type Volume } from "./state.ts";
-import { beginEvents } from "../claim/new-volume.ts";
-import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { beginEvents, defaultsToCloudDisks } from "../claim/new-volume.ts";
+import { isMirrored, isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { hasVendorMachine } from "../cloud-disk/holders.ts";
+import { noCloudRefusal } from "../../workloads/workload/volume-refusals.ts";
 
 /**
- * The command with its defaults. `Storage` is the driver, the location and the options; `storageKey` joins the three for comparing. `from`
+ * The command with its defaults. `Storage` is the driver, the location and the options; `declaredKey` joins the three for comparing. `from`
  * names the snapshot that the volume begins as. `tenant` is null for a volume of no tenant.
  */
 type VolumeRequest = Omit<typeof CreateVolume.Type, "driver" | "tenant"> & Storage & { readonly tenant: string | null };
@@ -59,19 +61,27 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   return newVolumeRefusal ?? { events: creationEvents(world, request, snapshot) };
 });
 
-/** The command's own fields win. The default driver is `folder`, but a volume from a snapshot has the storage and the node of that snapshot. */
+/** The command's own fields win. A volume from a snapshot has the storage and the node of that snapshot. */
 function withDefaults(
   world: World,
   command: typeof CreateVolume.Type,
   tenant: string | null,
   snapshot: OriginSnapshot | undefined,
 ): VolumeRequest {
-  if (command.from === undefined) return { driver: "folder", ...command, tenant };
+  if (command.from === undefined) return { driver: chooseDefaultDriver(world, command), ...command, tenant };
   // A repetition may come after the snapshot is removed, so the volume's own row comes first as the model of its storage.
   const model = world.get(volumes, command.id)?.row ?? snapshot?.source;
-  const inheritedStorage = model !== undefined && model.tenant === tenant ? storageOf(model) : {};
+  const inheritedStorage = model !== undefined && model.tenant === tenant ? parseStorageKey(declaredKey(model)) : {};
   const inheritedNode = snapshot !== undefined && isTiedToNode(snapshot) ? { node: snapshot.source.node } : {};
   return { driver: "folder", ...inheritedStorage, ...inheritedNode, ...command, tenant };
+}
+
+/** A repetition must agree with the volume, also if the cluster's default has changed since. */
+function chooseDefaultDriver(world: World, { id, node, location }: typeof CreateVolume.Type): Storage["driver"] {
+  const present = world.get(volumes, id)?.row;
+  const isDefault = defaultsToCloudDisks(world) && (node === undefined || hasVendorMachine(world, node));
+  const isOnDisk = location === undefined && (present === undefined ? isDefault : isOnCloudDisk(present.driver));
+  return isOnDisk ? anyCloudDisk.driver : "folder";
 }
 
 /** A snapshot is copied on the node that has it. A blank snapshot has nothing to copy, and every node reaches a shared one. */
@@ -123,11 +133,11 @@ function decideRepetition({ id, row }: Volume, request: VolumeRequest): Decision
   const node = row.node === unbound ? row.requestedNode : row.node;
   // A request without a node agrees with any node.
   const isSameNode = request.node === undefined || request.node === node;
-  const isSameStorage = storageKey(row) === storageKey(request);
+  const isSameStorage = declaredKey(row) === declaredKey(request);
   const isSameOrigin = row.origin?.volume === request.from?.volume && row.origin?.snapshot === request.from?.snapshot;
   if (row.sizeBytes === request.sizeBytes && isSameStorage && isSameNode && isSameOrigin) return nothing;
 
-  const facts = [bytesText(row.sizeBytes), storageKey(row), node == null ? "no node" : `on ${node}`];
+  const facts = [bytesText(row.sizeBytes), declaredKey(row), node == null ? "no node" : `on ${node}`];
   if (!isSameOrigin) facts.push(row.origin ? `from ${row.origin.volume}@${row.origin.snapshot}` : "from no snapshot");
   return reject("conflict", `volume ${id} exists, and differs: ${facts.join(", ")}`, "choose another name");
 }
@@ -135,7 +145,9 @@ function decideRepetition({ id, row }: Volume, request: VolumeRequest): Decision
 // Step 4.
 
 /** The node must only be an agent of the cluster. Whether it answers and has the room is asked later, in place.ts. */
-function nodeRefusal(world: World, { node }: VolumeRequest): Rejection | null {
+function nodeRefusal(world: World, { node, driver }: VolumeRequest): Rejection | null {
+  const diskRefusal = isOnCloudDisk(driver) ? noCloudRefusal(world) : null;
+  if (diskRefusal !== null) return diskRefusal;
   if (node === undefined || findCandidate(world, node) !== undefined) return null;
   return reject("not_found", `there is no node ${node} with an agent`, "see: aether node list");
 }
@@ -155,7 +167,7 @@ function originRefusal(request: VolumeRequest, snapshot: OriginSnapshot | undefi
 
   const { source } = snapshot;
   const hint = "make the volume there, and migrate it afterwards";
-  if (storageKey(request) !== storageKey(source)) return reject("invalid", `the snapshot is on ${storageKey(source)}`, hint);
+  if (declaredKey(request) !== declaredKey(source)) return reject("invalid", `the snapshot is on ${declaredKey(source)}`, hint);
   if (isTiedToNode(snapshot) && request.node !== source.node) return reject("invalid", `the snapshot is on ${source.node}`, hint);
   return null;
 }

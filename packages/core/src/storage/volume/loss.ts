@@ -4,6 +4,7 @@ import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { diskAtLocation } from "../cloud-disk/order.ts";
 import { cloudDisks } from "../cloud-disk/state.ts";
 import type { VolumeRow } from "./row.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
 
 /** Completes "the volume is lost: …". Undefined if nothing proves that. A replica or a backup may still have the data. */
 export function describeLoss(world: World, row: VolumeRow): string | undefined {
@@ -21,3 +22,9 @@ export const isVolumeLost = (world: World, row: VolumeRow): boolean => describeL
 
 /** Whether no node has anything of it to delete, so that its row can go without a receipt. */
 export const isLostWithoutCopy = (world: World, row: VolumeRow): boolean => row.replica === null && isVolumeLost(world, row);
+
+/** Whether a node is to delete its data, however long that takes. A cloud disk goes to another node for that. */
+export function canBeErased(world: World, row: VolumeRow): boolean {
+  if (isLostWithoutCopy(world, row)) return false;
+  return findCandidate(world, row.node) !== undefined || (isOnCloudDisk(row.driver) && row.used);
+}

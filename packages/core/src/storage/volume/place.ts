@@ -28,14 +28,17 @@ import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { isResponding, userOfVolume } from "../failover/volume-failover.ts";
 import { findRival, rivalText } from "../failover/volume-rival.ts";
-import { isShared, roomFor, storageKey } from "../../workloads/spec/storage.ts";
+import { isShared, roomFor, storageKey, lacksDisk } from "../../workloads/spec/storage.ts";
 import { volumeJobs } from "../job/state.ts";
 import { activePlacementsOf, busyRefusal } from "./attach.ts";
 import { PlaceVolume } from "./commands.ts";
-import { VolumeAttachRefused, VolumeDelayed, VolumeGrown, VolumeMoved, VolumeReleased } from "./events.ts";
+import { VolumeAttachRefused, VolumeDelayed, VolumeGrown, VolumeMoved, VolumeReleased, VolumeRebound } from "./events.ts";
 import { findGrowthExcess } from "./grow.ts";
 import { planCopy } from "./origin.ts";
 import { unbound, volumes, type Volume } from "./state.ts";
+import { canBeErased } from "./loss.ts";
+import { DiskAllocator, requestOfVolumes } from "../cloud-disk/allocate.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -94,9 +97,7 @@ export function planVolumeStep(world: World, volume: Volume): VolumeStep | null 
   if (!isSettled(world)) return null;
 
   if (row.wanted === "deleted") {
-    // A node that is still in the cluster deletes the data and reports that, however long it is silent.
-    const hasNode = findCandidate(world, row.node) !== undefined;
-    return hasNode ? null : { events: [VolumeReleased.of(id, {})] };
+    return canBeErased(world, row) ? null : { events: [VolumeReleased.of(id, {})] };
   }
   if (row.node === unbound && row.requestedNode != null) return planRequestedNode(world, volume, row.requestedNode);
 
@@ -205,7 +206,7 @@ function planGrowth(world: World, volume: Volume): VolumeStep | null {
   // A new order for the disk makes its agent check the size. Without a machine, the data grows when it is next opened.
   if (user !== undefined && pluggedDisk !== undefined) events.push(diskOrder(world, user, id, pluggedDisk.slot));
 
-  const takesRoomOnNode = row.node !== unbound && !isShared(row.driver);
+  const takesRoomOnNode = row.node !== unbound && !isShared(row.driver) && !isOnCloudDisk(row.driver);
   if (!takesRoomOnNode) return { events };
   return planBid(world, volume, row.node, events, sizeBytes - row.sizeBytes);
 }
@@ -232,8 +233,11 @@ function planBid(world: World, { id, row }: Volume, node: string, events: Events
   if (host === undefined || !isResponding(world, node)) return { waits: `${node} does not answer` };
   if (spareHolders(world, "volume", id).includes(node)) return { waits: `${node} has not yet deleted its copy from a migration` };
 
+  const ofDisk = lacksDisk(row) ? planDisk(world, { id, row }, node) : [];
+  if ("waits" in ofDisk) return ofDisk;
+
   // The node needs the volume's driver. Once the volume has been used, the node must also find its data.
-  const dataNeeds = row.used ? [`volume:${storageKey(row)}:${id}`] : [];
+  const dataNeeds = row.used && !isOnCloudDisk(row.driver) ? [`volume:${storageKey(row)}:${id}`] : [];
   // A volume that has a node counts in that node's reserved room already.
   const neededBytes = row.node === unbound ? row.sizeBytes : addedBytes;
   const move = row.node === node ? [] : [VolumeMoved.of(id, { node })];
@@ -242,8 +246,17 @@ function planBid(world: World, { id, row }: Volume, node: string, events: Events
     pool: host.pool,
     needs: [...attachmentNeeds(row), ...dataNeeds],
     reservation: plus(noReservation, roomFor(row, neededBytes)),
-    outcome: [...move, ...events],
+    outcome: [...ofDisk, ...move, ...events],
   };
+}
+
+function planDisk(world: World, { id, row }: Pick<Volume, "id" | "row">, node: string): Events | WaitingStep {
+  const allocator = new DiskAllocator(world, `${id}/${row.created}`);
+  const request = requestOfVolumes(world, [{ id, sizeBytes: row.sizeBytes }]);
+  const why = allocator.whyNotOn(node, request);
+  if (why !== null) return { waits: `${node}: ${why}` };
+  const { storage, events } = allocator.take(node, request);
+  return [...events, VolumeRebound.of(id, { storage })];
 }
 
 // Evaluating the bid.

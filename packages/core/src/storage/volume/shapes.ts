@@ -5,6 +5,7 @@ import { volumeFields } from "../../workloads/workload/shapes.ts";
 import { copyStates, linkStates } from "../drbd/order.ts";
 import { ListedFindings } from "../../kernel/finding-shapes.ts";
 import { StandbyShown } from "../failover/standby-shape.ts";
+import { DiskShown } from "../cloud-disk/show.ts";
 
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);
@@ -78,6 +79,8 @@ export const VolumeShown = named(
     promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
     leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),
     location: Schema.optionalKey(Text),
+    /** The cloud disk on which it lies. Other volumes of its application may lie there too. */
+    disk: Schema.optionalKey(DiskShown),
     /** Of a DRBD volume with more than one, the primary's first. `handover`: the node that is about to become the primary. */
     copies: Schema.optionalKey(Schema.Array(CopyShown)),
     handover: Schema.optionalKey(Text),

@@ -27,6 +27,7 @@ import { showStandby } from "../failover/standby-status.ts";
 import { databasesOfSet } from "../failover/with-standby.ts";
 import { besideStandbyLossMs } from "../../workloads/spec/failover.ts";
 import { describeLoss } from "./loss.ts";
+import { showDisk } from "../cloud-disk/show.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -35,6 +36,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   const { node, driver, sizeBytes, tenant, wanted, replica, promoted } = row;
   const rival = findRival(world, volume);
   const lost = describeLoss(world, row);
+  const disk = showDisk(world, row);
   const usedBytes = usedBytesOf(world, volume);
   const declared = replicationOf(world, id);
   const failed = replica === null ? undefined : findFailedDisk(world, volume);
@@ -76,6 +78,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     promoted: promoted?.lossMs == null ? null : { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },
     leftovers: listLeftovers(world, row),
     ...(row.location !== undefined && { location: row.location }),
+    ...(disk && { disk }),
     ...(rival && { rival: rival.node }),
     workload: workloadOfVolume(wholeWorld, id),
     ...(row.shortName !== undefined && { users: usersOfVolume(world, id).map((user) => user.id) }),

@@ -18,6 +18,8 @@ import {
   withStorage,
   type Storage,
   type VolumeUse,
+  isDefaultStorage,
+  lacksDisk,
 } from "../../workloads/spec/storage.ts";
 import type { DrbdEvent } from "../drbd/events.ts";
 import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot } from "../drbd/state.ts";
@@ -80,7 +82,10 @@ export const viewersOf = (row: VolumeRow): readonly string[] => [
 /** Only the volume's own node deletes it. */
 const mountingNodes = ({ wanted, mountedOn = [] }: VolumeRow): readonly string[] => (wanted === "kept" ? mountedOn : []);
 
-/** `workload` lacks the volumes that are not deleted with it: `user` has the standalone ones, and `shortName` those of an application. */
+/**
+ * `workload` lacks the volumes that are not deleted with it: `user` has the standalone ones, and `shortName` those of an application.
+ * `kept` has those whose data is on a node's own disks, and `onCloudDisk` those that outlive the node.
+ */
 export const volumes: Table<
   VolumeRow,
   | "workload"
@@ -96,6 +101,7 @@ export const volumes: Table<
   | "keptFor"
   | "copied"
   | "disk"
+  | "onCloudDisk"
   | "tenant"
 > = {
   name: "volume",
@@ -112,7 +118,8 @@ export const volumes: Table<
     name: (_row, id) => id.split(".", 1),
     node: holdersOf,
     view: viewersOf,
-    kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) ? [node] : []),
+    kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) && !isOnCloudDisk(driver) ? [node] : []),
+    onCloudDisk: ({ node, wanted, driver }) => (wanted === "kept" && isOnCloudDisk(driver) ? [node] : []),
     keptAs: ({ keptAs, shortName }) => (keptAs === undefined || shortName !== undefined ? [] : [keptAs]),
     keptFor: ({ keptFor }) => (keptFor === undefined ? [] : [keptFor]),
     copied: nodesWithCopy,
@@ -133,13 +140,17 @@ export const volumesOf = (
   named: readonly VolumeUse[],
 ): readonly Stored<VolumeRow>[] => named.flatMap((entry) => world.get(volumes, volumeIdOf(workload, slot, entry)) ?? []);
 
-/** The volumes whose data only this node has. Those with synchronous copies leave a node by a handover instead (drbd/review.ts). */
+/** The volumes that only this node can reach. Those with synchronous copies leave a node by a handover instead (drbd/review.ts). */
 export const listTiedVolumes = (world: World, node: string): readonly Volume[] =>
-  world.by(volumes, "kept", node).filter(({ row }) => row.drbd === undefined);
+  [...world.by(volumes, "kept", node), ...world.by(volumes, "onCloudDisk", node)].filter(({ row }) => row.drbd === undefined);
 
-/** The entry with the storage that its volume has now, if a migration has taken that from the one which it names. */
-export const asMigrated = <V extends Storage>(entry: V, row: VolumeRow | undefined): V =>
-  row?.formerly?.some((each) => isSamePlace(each, entry)) === true ? withStorage(entry, row) : entry;
+/** The entry with the storage that its volume has now, if it names one that a migration has left, or leaves a cloud disk to the cluster. */
+export function asMigrated<V extends Storage>(entry: V, row: VolumeRow | undefined): V {
+  if (row === undefined || isSamePlace(row, entry)) return entry;
+  const fitsAnyDisk = lacksDisk(entry) || isDefaultStorage(entry);
+  const isNamed = (storage: Storage): boolean => isSamePlace(storage, entry) || (fitsAnyDisk && isOnCloudDisk(storage.driver));
+  return isNamed(row) || row.formerly?.some(isNamed) === true ? withStorage(entry, row) : entry;
+}
 
 export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, context: EventContext): VolumeRow | undefined {
   const next = applyEvent(row, event, context);
@@ -187,10 +198,8 @@ function applyEvent(row: VolumeRow | undefined, event: VolumeEvent, context: Eve
       return withSizes(row, event.sizeBytes, row.growingTo);
     case "VolumeLimited":
       return { ...row, isLimited: true };
-    case "VolumeGrowOrdered": {
-      const { delay: _delay, ...undelayed } = row;
-      return withSizes(undelayed, row.sizeBytes, event.sizeBytes);
-    }
+    case "VolumeGrowOrdered":
+      return withSizes(withoutDelay(row), row.sizeBytes, event.sizeBytes);
     case "VolumeOriginSet":
       return { ...row, origin: { volume: event.volume, snapshot: event.snapshot, blank: event.blank } };
     case "VolumeAdopted":
@@ -257,6 +266,8 @@ const withLocation = ({ options: _before, ...row }: VolumeRow, location: string,
   location,
   ...(options !== undefined && { options }),
 });
+
+const withoutDelay = ({ delay: _delay, ...row }: VolumeRow): VolumeRow => row;
 
 const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: number, growingTo = 0): VolumeRow => ({
   ...row,

@@ -72,6 +72,7 @@ const predicates: Readonly<Record<string, readonly [string, string?]>> = {
   "storage-pool-unknown": unreadable,
   hot: ["is at a thermal limit", "are at a thermal limit"],
   backup: ["cannot make its backups"],
+  "cloud-disk": ["cannot attach its cloud disk"],
   full: ["cannot take more instances"],
   spread: ["would break the strict spread"],
   avoided: ["just refused or gave up this instance"],

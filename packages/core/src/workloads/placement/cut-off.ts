@@ -8,7 +8,7 @@ import type { Stored, World } from "../../kernel/world.ts";
 import { poolOf, poolRules } from "../pool/state.ts";
 import { isSingleton, isTiedToNode, type WhenCutOff } from "../spec/lease.ts";
 import type { WorkloadRow } from "../workload/state.ts";
-import type { PlacementRow } from "./state.ts";
+import { hasCloudDisk, type PlacementRow } from "./state.ts";
 import { stopsWithoutChoice } from "../../old-data/cut-off-choice.ts";
 
 /** For a new placement on a node. Undefined when it is no singleton, stays, or stops without a recorded choice. */
@@ -39,5 +39,9 @@ export const stopsWhenCutOff = ({ singleton, stay, whenCutOff }: PlacementRow): 
   singleton === true && stay !== true && whenCutOff !== "run";
 
 /** Whether a new placement on the same node would get the opposite choice between stopping and running on. */
-export const isChoiceOutdated = (row: PlacementRow, choose: ReturnType<typeof cutOffChooser>): boolean =>
-  (row.whenCutOff === "run") !== (choose(row.node) === "run");
+export function isChoiceOutdated(row: PlacementRow, choose: ReturnType<typeof cutOffChooser>): boolean {
+  const choice = choose(row.node);
+  // One that is a singleton only by its cloud disk has no choice.
+  if (choice === undefined && hasCloudDisk(row)) return false;
+  return (row.whenCutOff === "run") !== (choice === "run");
+}

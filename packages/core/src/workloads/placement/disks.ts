@@ -5,7 +5,7 @@
 import type { World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { isShared, storageKey, storageOf, type Plug, type Storage } from "../spec/storage.ts";
+import { isShared, storageOf, type Plug, type Storage, driverNeed } from "../spec/storage.ts";
 import type { PluggedDisk } from "./events.ts";
 import { pluggedDrive } from "./machine-record.ts";
 import type { DiskReport } from "./report.ts";
@@ -48,7 +48,7 @@ export function whyNoDisks({ type, template }: Pick<WorkloadSpec, "type" | "temp
 }
 
 /** What a node must provide, besides the data of a volume that has been used. */
-export const attachmentNeeds = (storage: Storage): readonly string[] => [`driver:${storageKey(storage)}`];
+export const attachmentNeeds = (storage: Storage): readonly string[] => [driverNeed(storage)];
 
 /** The node's answer to the newest order for the disk. */
 export const answerTo = ({ report }: Pick<PlacementRow, "report">, { volume, index }: PluggedDisk): DiskReport | undefined =>

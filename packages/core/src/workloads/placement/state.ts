@@ -10,6 +10,7 @@ import { isFinal, livePhases, type finalPhases } from "./transitions.ts";
 import type { Template } from "../spec/spec.ts";
 import { volumeIdOf, withStorage } from "../spec/storage.ts";
 import { levelWithDisks } from "../../old-data/disk-level.ts";
+import { isOnCloudDisk } from "../spec/drivers.ts";
 
 type Made = Omit<typeof PlacementMade.Type, "type" | "v" | "id">;
 
@@ -159,6 +160,9 @@ export function isServing({ report, run }: PlacementRow): boolean {
 
 /** It runs, and fails its readiness check. One that fails its health check is in the phase `restarting` at once. */
 export const isUnready = (row: PlacementRow): boolean => placementState(row) === "unhealthy";
+
+export const hasCloudDisk = ({ rebound = [] }: Pick<PlacementRow, "rebound">): boolean =>
+  rebound.some(({ storage }) => isOnCloudDisk(storage.driver));
 
 /** The template with the storage that the placement's volumes have. */
 export function withRebound(template: Template, { rebound, workload, slot }: PlacementRow): Template {

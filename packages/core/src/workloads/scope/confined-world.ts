@@ -64,6 +64,8 @@ import { secrets } from "../secret/state.ts";
 import { secretVersions } from "../secret-version/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { standbys } from "../../storage/standby/state.ts";
+import { cloudDisks } from "../../storage/cloud-disk/state.ts";
+import { machineSizes } from "../../cluster/machine-size/state.ts";
 
 /** Its table is declared in a file that this domain may not import. */
 const balancers = { name: "balancer" };
@@ -151,6 +153,8 @@ const sharedTables: ReadonlySet<string> = new Set(
     entrances,
     fences,
     generations,
+    cloudDisks,
+    machineSizes,
     cloudInstances,
     networkAddresses,
     networkNodes,

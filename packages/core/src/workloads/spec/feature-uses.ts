@@ -5,6 +5,7 @@
 import { isAgentFeature, levelFor, type Feature, type FeatureUse } from "../../kernel/features.ts";
 import { isSet, placedKeys } from "./keys/places.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
+import { isOnCloudDisk } from "./drivers.ts";
 
 /** What every member must know, because an older one would drop it without a word. */
 export const listFeatureUses = (spec: WorkloadSpec): readonly FeatureUse[] => [
@@ -45,6 +46,7 @@ function* usesOfKeys(spec: Pick<WorkloadSpec, "template">): Iterable<FeatureUse>
 
 function* usesOfTemplate(template: Template): Iterable<FeatureUse> {
   if (template.failoverMs === 0) yield use("standby", 'failover = "0s"');
+  if (template.volumes.some(({ driver }) => isOnCloudDisk(driver))) yield use("cloudDisks", 'driver = "cloud"');
   if (template.commandSecrets !== undefined) yield use("commandSecrets", "a secret in a command");
   if (template.valuesOfRelease !== undefined) yield use("projectValues", "valuesOfRelease");
   if (template.hasOwnLiterals !== undefined) yield use("ownLiterals", "hasOwnLiterals");

@@ -1,6 +1,6 @@
 import { isReader, isShared } from "./storage.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
-import { isMirrored } from "./drivers.ts";
+import { isMirrored, isOnCloudDisk } from "./drivers.ts";
 
 export type WhenCutOff = NonNullable<Template["whenCutOff"]>;
 
@@ -10,9 +10,11 @@ type LeaseKeys = Pick<Template, "singleton" | "stay" | "whenCutOff">;
 export const needsLease = ({ singleton, stay, whenCutOff }: LeaseKeys): boolean =>
   singleton && stay !== true && whenCutOff !== "run";
 
-/** It has a volume that is neither shared nor replicated, so no other node could run it. */
+/** It has a volume that is not shared, replicated or on a cloud disk, so no other node could run it. */
 export const isTiedToNode = ({ volumes }: Pick<Template, "volumes">): boolean =>
-  volumes.some(({ driver, replication }) => !isShared(driver) && !isMirrored(driver) && replication === undefined);
+  volumes.some(
+    ({ driver, replication }) => !isShared(driver) && !isMirrored(driver) && !isOnCloudDisk(driver) && replication === undefined,
+  );
 
 /** A job that promises one run for each due time, or for each release. */
 export const runsOnce = ({ schedule, before }: WorkloadSpec): boolean => (schedule ?? before) !== undefined;

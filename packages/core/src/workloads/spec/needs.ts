@@ -7,7 +7,7 @@ import { ownNetworkNeed, privateNetworkNeed } from "./private-network.ts";
 import { fixedPortKeys } from "./fixed-ports.ts";
 import { devicePaths, extraCapabilities, hasContainerNetwork, listHostAccess } from "./privileges.ts";
 import { secretPathsOf } from "./secrets.ts";
-import { storageKey } from "./storage.ts";
+import { driverNeed } from "./storage.ts";
 import type { Template } from "./spec.ts";
 
 /** `levelNeeds` name the template's newer keys. Members pass them (required-capabilities.ts); an agent that has the template needs none. */
@@ -19,7 +19,7 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
       ...requiredPrograms(template).map((program) => `program:${program}`),
       ...(kind === "process" && user !== undefined ? [`user:${user}`] : []),
       ...fixedPortKeys(ports).map((port) => portNeed(port, hasContainerNetwork(template))),
-      ...volumes.map((volume) => `driver:${storageKey(volume)}`),
+      ...volumes.map(driverNeed),
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(kind === "process" && volumes.some(({ readOnly }) => readOnly === true) ? [readOnlyVolumesNeed] : []),
       ...((template.uses ?? template.dns) === undefined ? [] : ["names"]),

@@ -1,6 +1,6 @@
 /** Where a volume's data is kept, and which volume an entry of a template means. */
 import type { Room } from "../bid/protocol.ts";
-import { abilitiesOf, isMirrored, type DriverName } from "./drivers.ts";
+import { abilitiesOf, isMirrored, type DriverName, isOnCloudDisk } from "./drivers.ts";
 
 export interface Storage {
   readonly driver: DriverName;
@@ -45,11 +45,12 @@ export const isShared = (driver: string): boolean => abilitiesOf(driver).reach =
 export const migratesInPlace = (driver: string): boolean => isShared(driver) || isMirrored(driver);
 
 /** Whether its size counts as the node's reserved disk. */
-export const isOnNodeDisk = ({ driver, location }: Storage): boolean => !isShared(driver) && location === undefined;
+export const isOnNodeDisk = ({ driver, location }: Storage): boolean =>
+  !isShared(driver) && !isOnCloudDisk(driver) && location === undefined;
 
-/** Its storage pool, if it is neither shared nor in the agent's data folder: "zfs", "lvm", or its location. */
+/** Its storage pool, unless it is shared, on a cloud disk or in the agent's data folder: "zfs", "lvm", or its location. */
 export function storagePoolOf({ driver, location }: Storage): string | undefined {
-  return isShared(driver) ? undefined : (abilitiesOf(driver).pool ?? location);
+  return isShared(driver) || isOnCloudDisk(driver) ? undefined : (abilitiesOf(driver).pool ?? location);
 }
 
 /** What so many bytes of a volume take of a node. */
@@ -65,6 +66,19 @@ export const snapshotPoolOf = (storage: Storage): string | undefined =>
 /** "DRIVER LOCATION OPTIONS", as far as given. Neither has a space. */
 export const storageKey = ({ driver, location, options }: Storage): string =>
   [driver, location, options].filter((word) => word !== undefined).join(" ");
+
+/** The key of the storage as a file would name it. No file names a cloud disk. */
+export const declaredKey = (storage: Storage): string => (isOnCloudDisk(storage.driver) ? storage.driver : storageKey(storage));
+
+/** What a bidder must have for this storage. A node mounts a cloud disk only after it has won. */
+export const driverNeed = (storage: Storage): string => `driver:${declaredKey(storage)}`;
+
+/** A cloud disk that is yet to be chosen. */
+export const anyCloudDisk: Storage = { driver: "cloud" };
+export const lacksDisk = ({ driver, location }: Storage): boolean => isOnCloudDisk(driver) && location === undefined;
+
+/** What an entry means that names no driver. The cluster may put such a volume on a cloud disk. */
+export const isDefaultStorage = (storage: Storage): boolean => isSamePlace(storage, { driver: "folder" });
 
 export function parseStorageKey(key: string): Storage {
   const [driver, location, options] = key.split(" ") as [Storage["driver"], string?, string?];

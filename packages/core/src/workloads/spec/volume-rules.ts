@@ -14,7 +14,7 @@ import { isPortable } from "./lease.ts";
 import type { SpecFault } from "./fault.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 import { isReader, isShared, machineDisksMax, plainVolumesMax, withStorage, type Storage } from "./storage.ts";
-import { abilitiesOf, isExport, isImage, isInNodeFolder, isMirrored, isPlainFolder, isPooled } from "./drivers.ts";
+import { abilitiesOf, isExport, isImage, isInNodeFolder, isMirrored, isPlainFolder, isPooled, isOnCloudDisk } from "./drivers.ts";
 
 type Entry = Template["volumes"][number];
 /** `path` starts at the entry. */
@@ -28,6 +28,7 @@ const entryRules = [
   replicationFaults,
   diskSetFaults,
   drbdFaults,
+  cloudDiskFaults,
   standaloneFaults,
   applicationVolumeFaults,
 ];
@@ -108,7 +109,8 @@ export function* locationFaults(storage: Storage): Iterable<EntryFault> {
   if (isExport(driver)) return yield* nfsFaults(storage);
   if (options !== undefined) yield [["options"], "only an NFS volume has options", 'leave them out, or write driver = "nfs"'];
   if (location === undefined) return;
-  if (!isInNodeFolder(driver))
+  if (isOnCloudDisk(driver)) yield [["location"], "the cluster chooses a volume's cloud disk", "leave the location out"];
+  else if (!isInNodeFolder(driver))
     yield [["location"], `the agent's settings say where ${driver} volumes are`, "leave the location out"];
   else if (!folderPath.test(location))
     yield [["location"], "the location is no absolute path", 'name a folder of the node, or write driver = "nfs"'];
@@ -192,6 +194,18 @@ function* drbdFaults(entry: Entry, { template }: WorkloadSpec): Iterable<EntryFa
     yield [["driver"], "a DRBD volume is copied at each write", "leave replicate_every out; see: aether site replicate --help"];
   if (entry.volume !== undefined)
     yield [["volume"], "a standalone volume cannot be on DRBD", "leave it out: the instance gets its own"];
+}
+
+function* cloudDiskFaults(entry: Entry, { type }: WorkloadSpec): Iterable<EntryFault> {
+  if (!isOnCloudDisk(entry.driver)) return;
+  if (entry.isLocal === true) yield [["driver"], "a volume on a cloud disk is not local", "leave out driver or local"];
+  if (entry.replication !== undefined)
+    yield [
+      ["driver"],
+      "a cloud disk moves with its instance, and has no replica",
+      "leave out the driver, or replication and failover",
+    ];
+  if (type === "daemon") yield [["driver"], "a daemon's instance never leaves its node", "leave the driver out"];
 }
 
 function* standaloneFaults(entry: Entry, { type, replicas, template }: WorkloadSpec): Iterable<EntryFault> {

@@ -10,9 +10,11 @@ import { whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
 import { workloads } from "./state.ts";
 import { mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
 import { isRemoved } from "./transitions.ts";
-import { isMirrored } from "../spec/drivers.ts";
+import { isMirrored, isOnCloudDisk } from "../spec/drivers.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { canBeLimited, findReportedBytes } from "../capacity/volume-limit.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { isCloud } from "../../kernel/grammar.ts";
 
 export type Entry = Template["volumes"][number];
 
@@ -27,6 +29,8 @@ export function volumesRefusal(world: World, workload: string, spec: WorkloadSpe
       `the volume ${unsized.name} needs a size, for the quota of tenant ${spec.tenant}`,
       'add size = "5GiB"',
     );
+  const diskRefusal = spec.template.volumes.some(({ driver }) => isOnCloudDisk(driver)) ? noCloudRefusal(world) : null;
+  if (diskRefusal !== null) return diskRefusal;
   // The workload's own name is checked also without volumes, since another tenant may have a volume of that name.
   const names = new Set([workload, ...spec.template.volumes.map((entry) => claimedName(workload, entry))]);
   for (const name of names) {
@@ -34,6 +38,12 @@ export function volumesRefusal(world: World, workload: string, spec: WorkloadSpe
     if (refusal !== null) return refusal;
   }
   return null;
+}
+
+/** Why this cluster cannot have a cloud disk, or null. */
+export function noCloudRefusal(world: World): Rejection | null {
+  if (isCloud(theCluster(world)?.row.provider ?? "local")) return null;
+  return reject("invalid", "the driver cloud needs a cluster at Hetzner, AWS, Google Cloud or Azure", "leave the driver out");
 }
 
 /** A standalone volume that is attached to one of the workload's machines must be detached before the spec names it, or cannot take it. */
@@ -119,6 +129,11 @@ function limitRefusal(world: World, volume: Volume, entry: Entry, { template }: 
 function migratedRefusal({ id, row }: Volume, entry: Entry, spec: WorkloadSpec): Rejection | null {
   const namesFormerStorage = asMigrated(entry, row) !== entry;
   if (!namesFormerStorage || isReader(entry)) return null;
+  if (isOnCloudDisk(row.driver) && (entry.replication ?? entry.isLocal) !== undefined) {
+    const key = entry.isLocal === true ? "local = true" : "replication or failover";
+    const message = `${id} is on a cloud disk, and ${key} needs it on its machine's own`;
+    return reject("conflict", message, `first: aether volume migrate ${id} --driver folder`);
+  }
   const why = whyUnsuitedTo(row.driver, entry, spec);
   if (why === null) return null;
   return reject("conflict", `${id} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);

@@ -25,6 +25,7 @@ import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 import { listBackupNeeds } from "@aether/core/internal/workloads/placement/backup-needs";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import type { Candidates } from "./candidates.ts";
+import { anyCloudDisk, driverNeed } from "@aether/core/internal/workloads/spec/storage";
 
 /**
  * When one of these is reached, no further workload is added. All writes wait while the leader decides a batch and the members apply it,
@@ -63,6 +64,7 @@ export class BatchAnnouncement {
     const selection = this.#select(pending.some(({ node }) => node === undefined) ? spec.constraints : null);
     const ofBackups = listBackupNeeds(this.#world, spec, pending[0]?.group?.members);
     const needs = [...needsIn(this.#world, spec, id), ...ofBackups, ...this.#addPinned(pending, tries)];
+    if (pending.some(({ diskRequest }) => diskRequest !== undefined)) needs.push(driverNeed(anyCloudDisk));
     for (const { slot } of pending.filter(({ seeks }) => seeks === "successor"))
       for (const node of sumReplicaGrowth(this.#world, { workload: id, slot, spec }).keys()) this.nodes.add(node);
     const request = { pool: spec.constraints.pool, reservation: reservationIn(this.#world, spec.template), needs };

@@ -122,10 +122,21 @@ const volumeKeys = {
       is.oneOf(VolumeDriver),
       '"zfs"',
       '`"folder"`; for a new machine under QEMU, `"qcow2"`',
-      "Where it is kept. One that is `shared` or `nfs` moves with its instance, and `drbd` can have synchronous copies.",
+      "Where it is kept. One that is `cloud`, `shared` or `nfs` moves with its instance, and `drbd` can have synchronous copies.",
     ),
     stored: field("driver", VolumeDriver, { default: "folder" }),
     tenants: operatorsByRule("as nfs"),
+  },
+  local: {
+    ...key(
+      is.truth,
+      "true",
+      "as the cluster file says in `[cloud]`",
+      "In a cloud, it lies on its machine's own disk. That is faster than a cloud disk, and is lost with the machine.",
+    ),
+    stored: field("isLocal", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    feature: "cloudDisks",
   },
   location: {
     ...key(

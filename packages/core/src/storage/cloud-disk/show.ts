@@ -1,0 +1,72 @@
+/** What people are told of a volume's cloud disk. */
+import * as Schema from "effect/Schema";
+import { Count } from "../../kernel/route-shapes.ts";
+import type { Finding } from "../../kernel/condition.ts";
+import type { World } from "../../kernel/world.ts";
+import { findCandidate } from "../../workloads/placement/eligibility.ts";
+import { volumeFullName } from "../../workloads/placement/volume-users.ts";
+import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
+import type { Volume } from "../volume/state.ts";
+import { whyOutOfReach, zoneOfDisk } from "./holders.ts";
+import { findDisk } from "./users.ts";
+import { answerOf, isMounted, type CloudDiskRow } from "./state.ts";
+
+export const DiskShown = Schema.Struct({
+  id: Schema.String,
+  zone: Schema.String,
+  sizeBytes: Count,
+  /** `waiting`: for a fence, or for another node in its zone. `moving`: its instances stop, and it then goes to another node. */
+  state: Schema.Literals(["creating", "attaching", "mounted", "waiting", "moving", "lost", "deleting"]),
+  /** Null until the vendor has made it. */
+  vendorId: Schema.NullOr(Schema.String),
+  /** Why no node takes it, or why the last step has failed. */
+  why: Schema.NullOr(Schema.String),
+});
+type DiskShown = typeof DiskShown.Type;
+
+/** Null if an instance may be placed on the disk's node. It need not be mounted yet, because the agent waits for that. */
+export function explainDiskWait(world: World, { id, row }: Pick<Volume, "id" | "row">): string | null {
+  const disk = findDisk(world, row)?.row;
+  if (disk === undefined) return null;
+  const subject = `the cloud disk of ${volumeFullName(world, id)}`;
+  if (disk.state === "lost") return `${subject} is gone; see: aether volume show ${id}`;
+  if (disk.target !== undefined) return `${subject} is moving to ${disk.target}`;
+  const node = disk.node ?? "";
+  const isUsable = isResponding(world, node) && whyOutOfReach(world, disk, node) === null;
+  // A disk whose node has too little room may stay, if room is made there.
+  if (isUsable && (disk.delay === undefined || findCandidate(world, node)?.unavailable === null)) return null;
+  if (disk.delay !== undefined) return `${subject} waits for a node in the zone ${zoneOfDisk(world, disk)}: ${disk.delay}`;
+  return `${subject} moves to another node once ${row.node} is proven off; see: aether fence show ${row.node}`;
+}
+
+/** Null unless no node takes the volume's disk, and its instances have stopped for that. Its data is safe meanwhile. */
+export function describeWaitingDisk(world: World, volume: Volume): Finding | null {
+  const disk = findDisk(world, volume.row)?.row;
+  const summary = disk?.delay === undefined ? null : explainDiskWait(world, volume);
+  if (disk === undefined || summary === null || usersOfVolume(world, volume.id).length > 0) return null;
+  const when = `no data is lost; unless a pool with max adds a node in ${zoneOfDisk(world, disk)}, add one or make room`;
+  return { summary, next: { when, command: "aether cluster scale --help" }, effect: "visitors" };
+}
+
+/** The disk as `volume show` has it. Undefined for any other storage. */
+export function showDisk(world: World, row: Volume["row"]): DiskShown | undefined {
+  const disk = findDisk(world, row);
+  if (disk === undefined) return undefined;
+  const { made, sizeGiB, delay, fault, attachment } = disk.row;
+  return {
+    id: disk.id,
+    zone: zoneOfDisk(world, disk.row),
+    sizeBytes: (made?.sizeGiB ?? sizeGiB) * 2 ** 30,
+    state: stateOfDisk(world, disk.row),
+    vendorId: made?.ref ?? null,
+    why: delay ?? (attachment && answerOf(attachment)?.fault) ?? fault,
+  };
+}
+
+function stateOfDisk(world: World, disk: CloudDiskRow): DiskShown["state"] {
+  if (disk.state !== "kept") return disk.state;
+  if (disk.made === null) return "creating";
+  if (disk.target !== undefined) return "moving";
+  if (disk.delay !== undefined || !isResponding(world, disk.node ?? "")) return "waiting";
+  return isMounted(disk) ? "mounted" : "attaching";
+}
