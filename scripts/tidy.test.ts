@@ -68,7 +68,7 @@ describe("source files", () => {
         file === "packages/node/src/installer/aether-installer.ts" ||
         file === "packages/node/src/daemon/testing/deadman-guest.ts" ||
         /^packages\/cli\/src\/testing\/(fake-cloud|hosts-lab|hosts-guest|container-guest|storage-trial)\.ts$/.test(file) ||
-        /^packages\/sim\/src\/(sim|soak|jitter|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
+        /^packages\/sim\/src\/(sim|soak|jitter|node-scaling\/main|mutants\/(mutants|run-seeds)|chaos\/chaos)\.ts$/.test(file),
     );
     const live = new Set(roots);
     const queue = [...roots];

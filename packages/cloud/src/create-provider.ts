@@ -1,7 +1,7 @@
 /** The one place that knows all clouds: from the settings of a cluster to its provider. The command and the leader both come here. */
 import { readFile } from "node:fs/promises";
 import { make as redact } from "effect/Redacted";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { type CloudSettings, zonesOf } from "@aether/core/internal/config/cloud-settings";
 import { makeAwsProvider } from "./aws.ts";
 import { azureCredentialsFrom } from "./azure/credentials.ts";
 import { makeAzureProvider } from "./azure.ts";
@@ -15,7 +15,7 @@ import { makeAccountLimits, type RateLimiter, type RateLimits } from "./http/rat
 import type { RetryPolicy } from "./http/retry.ts";
 import type { Transport } from "./http/transport.ts";
 import { makeHttpTransport } from "./http/http-transport.ts";
-import { buildMachineSpec, machinesOf, zonesOf } from "./contract/machine.ts";
+import { buildMachineSpec, machinesOf } from "./contract/machine.ts";
 import type { PreflightRequest } from "./contract/preflight.ts";
 import type { CloudProvider, MachineSpec } from "./contract/provider.ts";
 

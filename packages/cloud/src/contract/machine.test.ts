@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { type CloudSettings, sizesOf, zonesOf } from "@aether/core/internal/config/cloud-settings";
 import { parseClusterFile } from "@aether/core/internal/config/cluster-file";
-import { imageOf, buildMachineSpec, machinesOf, sizesOf, zonesOf } from "./machine.ts";
+import { imageOf, buildMachineSpec, machinesOf } from "./machine.ts";
 import { CloudFailure } from "./failure.ts";
 import { processSeams, createProvider } from "../create-provider.ts";
 

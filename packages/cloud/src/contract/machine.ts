@@ -1,6 +1,6 @@
 /** From the settings of a cluster to the machine of one node, in the words that its provider takes. Pure. */
 import { DescribeInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { sizesOf, zonesOf, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { addressText } from "@aether/core/internal/kernel/address";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Instance, MachineSpec } from "./provider.ts";
@@ -25,22 +25,6 @@ const armImages: Partial<typeof images> = {
 export function imageOf({ image, processor, provider }: CloudSettings): string {
   const forArm = processor === "arm64" ? armImages[provider] : undefined;
   return image ?? forArm ?? images[provider];
-}
-
-/** The wanted size first, then those to try where there is no room for it. Never empty. */
-export const sizesOf = (settings: CloudSettings): readonly string[] => [
-  settings.instanceType,
-  ...settings.otherInstanceTypes.filter((size) => size !== settings.instanceType),
-];
-
-/**
- * Where nodes are spread over, the first ones first; never empty. A zone that is the region itself leaves the choice to the vendor. A new
- * cluster stores its zones. For one that has none, those of gcp's zones are taken that all of its regions have: some lack an `a`.
- */
-export function zonesOf({ provider, region, zones }: CloudSettings): readonly string[] {
-  // Azure itself calls "westeurope-2" only "2", and machines are counted by the vendor's word for their zone.
-  if (zones.length > 0) return provider === "azure" ? zones.map((zone) => zone.replace(`${region}-`, "")) : zones;
-  return provider === "gcp" ? [`${region}-b`, `${region}-c`] : [region];
 }
 
 /** The zone need not be one of {@link zonesOf}: a node returns to the zone of its cloud disks, wherever that is. */

@@ -5,10 +5,10 @@
 import { minutes } from "effect/Duration";
 import { flip, runPromise, type Effect } from "effect/Effect";
 import { make as redact } from "effect/Redacted";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { type CloudSettings, zonesOf } from "@aether/core/internal/config/cloud-settings";
 import type { Clock } from "../contract/clock.ts";
 import { clusterLabels, nodeLabels } from "../contract/labels.ts";
-import { buildMachineSpec, zonesOf } from "../contract/machine.ts";
+import { buildMachineSpec } from "../contract/machine.ts";
 import { pollUntil } from "../contract/polling.ts";
 import type { CloudError, CloudProvider, InstanceId, InstanceSpec, PowerAction } from "../contract/provider.ts";
 import { sweepInstances } from "../sweep.ts";

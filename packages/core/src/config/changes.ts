@@ -49,7 +49,7 @@ const ofKey: Readonly<Record<string, Change>> = {
 
 /** `key`: "section.name". */
 export function changeOf(key: string): Change {
-  if (/^pools\..+\.labels$/.test(key)) return "now";
+  if (/^pools\.(?:.+\.)?(?:labels|min|max|remove_after)$/.test(key)) return "now";
   return ofKey[key] ?? ofSection[key.split(".")[0] ?? ""] ?? "now";
 }
 

@@ -59,11 +59,13 @@ function poolFaults(tree: Tree, provider: string, inCloud: boolean): readonly Ru
   if (list.length > poolsMax)
     return [{ path: ["pools", poolsMax], message: "there are too many pools", expected: `at most ${poolsMax}` }];
   const faults: RuleFault[] = [];
-  for (const [at, { name, spot, zones, processor, bundle_url: bundleUrl }] of list.entries()) {
+  for (const [at, { name, min, max, spot, zones, processor, bundle_url: bundleUrl }] of list.entries()) {
     const fault = (key: string, message: string, expected: string) =>
       faults.push({ path: ["pools", at, key], message, expected });
     if (name !== undefined && list.slice(0, at).some((earlier) => earlier["name"] === name))
       fault("name", "an earlier pool has this name", "a name of its own");
+    if (typeof min === "number" && min > (typeof max === "number" ? max : 0))
+      fault("min", "min is above max, or the pool has no max", `max = ${min} or more`);
     if (provider === "hetzner" && spot === true) fault("spot", "spot is true, and hetzner has no such machines", "spot = false");
     if (typeof processor === "string" && bundleUrl === undefined) {
       const command = `aether cloud bundle FILE --arch ${processor}`;

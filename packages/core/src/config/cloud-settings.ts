@@ -19,7 +19,7 @@ export interface CloudSettings {
   readonly instanceType: string;
   /** Tried in this order when there is no room for `instanceType`. */
   readonly otherInstanceTypes: readonly string[];
-  /** As in the file, or as bootstrap has chosen them. If it is empty, `zonesOf` in the cloud package gives the provider's default zones. */
+  /** As in the file, or as bootstrap has chosen them. If it is empty, {@link zonesOf} gives the provider's default zones. */
   readonly zones: readonly string[];
   /** Null: the provider's default image. */
   readonly image: string | null;
@@ -202,4 +202,20 @@ export function settingsOfPool(settings: CloudSettings, name: string | undefined
 function inZones(settings: CloudSettings, zones: readonly string[]): Pick<CloudSettings, "zones" | "aws"> {
   const subnets = zones.flatMap((zone) => settings.aws.subnets[settings.zones.indexOf(zone)] ?? []);
   return { zones, aws: { ...settings.aws, subnets } };
+}
+
+/** The wanted size first, then those to try where there is no room for it. Never empty. */
+export const sizesOf = (settings: CloudSettings): readonly string[] => [
+  settings.instanceType,
+  ...settings.otherInstanceTypes.filter((size) => size !== settings.instanceType),
+];
+
+/**
+ * Where nodes are spread over, the first ones first; never empty. A zone that is the region itself leaves the choice to the vendor. A new
+ * cluster stores its zones. For one that has none, those of gcp's zones are taken that all of its regions have: some lack an `a`.
+ */
+export function zonesOf({ provider, region, zones }: CloudSettings): readonly string[] {
+  // Azure itself calls "westeurope-2" only "2", and machines are counted by the vendor's word for their zone.
+  if (zones.length > 0) return provider === "azure" ? zones.map((zone) => zone.replace(`${region}-`, "")) : zones;
+  return provider === "gcp" ? [`${region}-b`, `${region}-c`] : [region];
 }

@@ -1,10 +1,15 @@
 /** The keys of `[[pools]]`, declared as those of `[cloud]` are. */
 import { bundleExample, bundleUrl, diskSize, imageName, list, sizeName, sizeNames, zoneNames } from "./cloud-sections.ts";
-import { choice, optional, struct, text, truth, whole } from "./cluster-values.ts";
+import * as Schema from "effect/Schema";
+import { parseDurationMs } from "../kernel/text/parse-duration.ts";
+import { checked, choice, optional, struct, text, truth, whole } from "./cluster-values.ts";
 import { key } from "./toml/keys.ts";
 
 const poolNodesMax = 1_000;
 const labelPattern = /^[a-z0-9](?:[a-z0-9._/-]{0,61}[a-z0-9])?=[^=\p{Cc}\p{Cs}]{0,128}$/u;
+
+export const removeAfterDefault = "5m";
+const removeAfterFits = (value: string): boolean => parseDurationMs(value) >= 5_000 && parseDurationMs(value) <= 7 * 86_400_000;
 
 /** One `[[pools]]` entry. A name has no dot, because the stored keys are "POOL.KEY". */
 export const pools = struct({
@@ -31,7 +36,13 @@ export const pools = struct({
     optional(whole([0, poolNodesMax])),
     "5",
     "only `cluster scale` adds and removes agents",
-    "The most agents. The leader adds one when instances wait for room, and removes one whose work fits elsewhere.",
+    "The leader adds agents up to this number when instances wait for room, and removes them when their work fits elsewhere.",
+  ),
+  remove_after: key(
+    optional(checked("text", Schema.String, removeAfterFits, "a duration from 5s to 7d")),
+    '"30m"',
+    removeAfterDefault,
+    "With `max`: for how long an agent's work must have fitted on other nodes before the leader removes the agent.",
   ),
   disk_size: key(diskSize, '"160GiB"', "as in `[cloud]`", "The disk of each of the pool's machines."),
   spot: key(optional(truth), "false", "as in `[cloud]`", "Whether the pool has spot machines. Not for hetzner, which has none."),

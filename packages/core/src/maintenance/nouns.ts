@@ -10,9 +10,10 @@ import { nodeReboot, reboot } from "./reboot/nouns.ts";
 import { restart, restartRules } from "./restart/kind.ts";
 import { rolloutKind } from "./rollout/kind.ts";
 import { rolloutNouns } from "./rollout/nouns.ts";
+import { addedAgent } from "./node-scaling/added-agent.ts";
 
 export const maintenanceDomain: DomainWithKinds = {
-  nouns: [reboot, nodeReboot, disruption, protection, ...rolloutNouns],
+  nouns: [reboot, nodeReboot, disruption, protection, ...rolloutNouns, addedAgent],
   routes: [rosterRoutes, agentUpgradeRoutes, hostCheckRoutes],
   operationKinds: [rolloutKind, { ...agentUpgrade, rules: agentUpgradeRules }, { ...restart, rules: restartRules }],
 };

@@ -11,6 +11,8 @@ import { cloudInstanceController, type CloudPort, type CloudInstanceControllerPa
 import { restartController } from "./restart/controller.ts";
 import { programFolders } from "./provisioning/program-archive.ts";
 import { createProgramServer } from "./provisioning/program-server.ts";
+import { nodeScalingController } from "./provisioning/scaling-controller.ts";
+import type { AuctionPorts } from "../workloads/scheduler/controller.ts";
 
 /** How long a member that is to restart waits for the status of its peers. */
 const peersMs = 2_000;
@@ -33,8 +35,9 @@ export const maintenanceModule = defineModule({
     const serveProgram = createProgramServer({ store: services.store, log: services.log, folders });
     return { gives: { cloud }, controllers: [restarts], agentEndpoints: { serveProgram } };
   },
-  controllers: (p: CloudInstanceControllerParts & Pick<LeaderDutiesOptions, "member" | "now">) => [
+  controllers: (p: CloudInstanceControllerParts & Pick<LeaderDutiesOptions, "member" | "now"> & AuctionPorts) => [
     cloudInstanceController({ ...p, steadyMs: watchSteadiness(p.member.store, p.now) }),
+    nodeScalingController(p),
   ],
   handlers: (serve) => serve(hostCheckHandlers, (s) => ({ ...s.operations, agents: s.agents })),
 });

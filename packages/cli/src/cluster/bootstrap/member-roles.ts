@@ -1,6 +1,7 @@
 /** The end of step 12 where the members run workloads: their agents are on duty, and their entrances are reached from here. */
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
-import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
+import { zonesOf } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";

@@ -1,10 +1,10 @@
 /** Whether a cluster could be made in its cloud, by this person, now. Makes nothing. `cloud check` shows it, bootstrap obeys it. */
 import { endpointsFrom } from "@aether/cloud/internal/http/endpoints";
 import { CloudFailure } from "@aether/cloud/internal/contract/failure";
-import { imageOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { imageOf } from "@aether/cloud/internal/contract/machine";
 import { passed, refused, verdictOf, warned } from "@aether/cloud/internal/contract/preflight";
 import type { PreflightCheck, Verdict } from "@aether/cloud/internal/contract/provider";
-import type { CloudName, CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { type CloudName, type CloudSettings, zonesOf } from "@aether/core/internal/config/cloud-settings";
 import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import { missingSecrets, type ClusterPlan } from "../provision/cluster-plan.ts";
 import { provider } from "../../base/provider/provider-call.ts";

@@ -1,7 +1,6 @@
 /** `aether cluster scale --agents` in a cloud: the leader makes and removes the machines, and this follows the log. */
-import { zonesOf } from "@aether/cloud/internal/contract/machine";
 import { agentPortOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { parseCloudSettings, type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
+import { parseCloudSettings, type CloudSettings, settingsOfPool, zonesOf } from "@aether/core/internal/config/cloud-settings";
 import { RetryInstance } from "@aether/core/internal/cluster/cloud-instance/commands";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import { clientOf, type CloudInstanceAnswer } from "../../base/context/api.ts";

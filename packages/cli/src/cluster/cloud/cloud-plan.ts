@@ -2,9 +2,9 @@
 import { make as redact, value as reveal } from "effect/Redacted";
 import { bookedLabels, instanceName } from "@aether/cloud/internal/contract/derivation";
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
-import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { type CloudSettings, zonesOf } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { makeJoins } from "@aether/node/internal/cluster/enrollment/joins";
 import { hostKeyLabel } from "@aether/node/internal/cluster/enrollment/machine-login";

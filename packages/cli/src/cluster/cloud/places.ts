@@ -1,6 +1,5 @@
 /** Where a node's machine is tried: its zone first, then the others; the wanted size first, then the others. Pure. */
-import { sizesOf, zonesOf } from "@aether/cloud/internal/contract/machine";
-import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { type CloudSettings, sizesOf, zonesOf } from "@aether/core/internal/config/cloud-settings";
 
 export interface Place {
   readonly zone: string;

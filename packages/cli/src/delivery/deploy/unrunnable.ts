@@ -11,6 +11,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { parsePools } from "@aether/core/internal/config/pool-settings";
 
 interface Deploying {
   readonly connection: Connection;
@@ -21,12 +22,14 @@ interface Deploying {
 /** A user who gives --timeout or --detach may be expecting more nodes to join, so the command does not give up early. */
 const waitsOnPurpose = (call: Invocation): boolean => call.switched("detach") || call.duration("timeout") !== undefined;
 
-/** Refuses, before anything is uploaded, if the cluster has no agent. An agent that is expected but has not joined yet counts as one. */
+/** Refuses, before anything is uploaded, if the cluster has no agent. One that is expected counts, and so does a pool with `max`. */
 export async function checkAgents({ connection: { api, context }, call, shell }: Deploying, plan: DeployPlan): Promise<void> {
   // A tenant's people do not see nodes.
   if (plan.services.every(({ total }) => total === 0) || (await ownTenant(context)) !== undefined) return;
   const listed = await orNull(readNodes(api, { role: "agent", labels: [] }));
   if (listed === null || listed.nodes.some(({ agent }) => agent?.revoked !== true)) return;
+  const { configuration } = await clientOf(api).cluster.get();
+  if (parsePools(configuration)?.some(({ max = 0 }) => max > 0) === true) return;
   const message = "workloads run on agents, and this cluster has none";
   const hint = "add one: aether cluster scale --agents 1";
   if (call.switched("dry-run") || waitsOnPurpose(call)) return shell.err(`warning: ${message}; ${hint}\n`);

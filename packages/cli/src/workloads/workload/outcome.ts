@@ -1,5 +1,5 @@
 /** Decides from a workload's state whether the start that a command follows has succeeded, has failed, or is still open. */
-import { isCheckingNode } from "@aether/core/internal/workloads/auction/reasons";
+import { awaitsMachine, isCheckingNode } from "@aether/core/internal/workloads/auction/reasons";
 import { uncheckedTrialMsMax } from "@aether/core/internal/workloads/bid/protocol";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
@@ -53,6 +53,7 @@ export function evaluateOutcome(workload: WorkloadShown, start: Start): Outcome 
     (one) => ["placed", "starting", "stopping"].includes(one.state) || (type === "job" && one.state === "running"),
   );
   if (reasons.length === 0 || isBusy) return { is: "pending", holdMs: Infinity };
+  if (reasons.some(awaitsMachine)) return { is: "waiting", holdMs: Infinity };
   if (reasons.some(isCheckingNode)) return { is: "waiting", holdMs: uncheckedTrialMsMax + nextAuctionMs };
   if (reasons.some(({ reason }) => passing.has(reason))) return { is: "waiting", holdMs: 30_000 };
   return { is: "waiting", holdMs: start.changed || waiting?.auction === null ? 1_000 : nextAuctionMs };

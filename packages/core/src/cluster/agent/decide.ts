@@ -201,7 +201,7 @@ function decideUndrain(row: AgentRow, { id }: typeof commands.UndrainAgent.Type)
  * Without `force`, an active agent (also a lost one) must be drained, and must not hold the only data of a volume.
  * An expected or revoked agent is exempt from both conditions.
  */
-function decideShutDown(row: AgentRow, command: typeof commands.ShutDownAgent.Type, world: World): Decision {
+export function decideShutDown(row: AgentRow, command: typeof commands.ShutDownAgent.Type, world: World): Decision {
   const { id, force = false, reason = "" } = command;
   if (row.duty === "shutting-down") return nothing;
   if (force && reason.trim() === "")

@@ -15,11 +15,16 @@ import {
 } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
 import { JoinAgent, ScaleAgents, type ScaleAgentsAnswer } from "./commands.ts";
-import { AgentExpected, AgentJoined, AgentLabelled, AgentLimitedToObserving } from "./events.ts";
+import { AgentDrainCancelled, AgentExpected, AgentJoined, AgentLabelled, AgentLimitedToObserving } from "./events.ts";
 import { agents, isMemberName, agentLifecycle, type AgentRow } from "./state.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { isMachinePool, machinePoolOf } from "./machine-pool.ts";
+import { storedPoolsIn } from "../../config/pool-settings.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { AddedAgentReleased } from "../../maintenance/node-scaling/events.ts";
+import { addedAgents, isLeavingAsSpare } from "../../maintenance/node-scaling/state.ts";
+import { theCluster } from "../cluster/state.ts";
 
 export const agentsMax = 50_000;
 
@@ -57,6 +62,9 @@ export const joinRules = [
   }),
   ScaleAgents.decidedBy((world, { count, pool = defaultProfile.pool }) => {
     if (!isMachinePool(world, pool)) return unknownPoolRefusal(pool);
+    const min = Number(storedPoolsIn(theCluster(world)?.row.configuration)[`${pool}.min`] ?? 0);
+    if (count < min)
+      return reject("conflict", `pool ${pool} has min = ${min}`, "lower that in [[pools]], then: aether cluster apply FILE");
     const agentsOfPool = (key: string) => world.by(agents, "managed", key).filter(({ id }) => machinePoolOf(world, id) === pool);
     const leaving = agentsOfPool("leaving");
     // An agent is revoked while its old machine is being deleted, and must not be taken for one that leaves.
@@ -82,9 +90,18 @@ export const joinRules = [
       expected: [...all.slice(0, count).flatMap(({ id, row }) => (agentLifecycle(row) === "expected" ? [id] : [])), ...fresh],
       surplus: [...leaving, ...all.slice(count)].map(({ id }) => id),
     };
-    return tooMany(world, fresh.length) ?? { events: fresh.flatMap((name) => expectInPool(name, pool)), answer };
+    const kept = all.slice(0, count).flatMap(({ id }) => keepForPerson(world, id, "cluster scale has asked for it"));
+    return tooMany(world, fresh.length) ?? { events: [...kept, ...fresh.flatMap((name) => expectInPool(name, pool))], answer };
   }),
 ];
+
+/** An agent that the leader has added for demand stays from now on, as if a person had added it. */
+export function keepForPerson(world: World, id: string, because: string): readonly DomainEvent[] {
+  const row = world.get(agents, id)?.row;
+  if (row === undefined || world.get(addedAgents, id) === undefined) return [];
+  const released = AddedAgentReleased.of(id, { because });
+  return isLeavingAsSpare(row) ? [released, AgentDrainCancelled.of(id, {})] : [released];
+}
 
 /** For `AgentJoined`. An expected agent counts too, because its row has replaced that of any former host. */
 export const markReusedName = (world: World, name: string): { readonly reusesName?: true } =>
@@ -97,7 +114,7 @@ export const unknownPoolRefusal = (pool: string): Rejection =>
     "in a cloud, add a [[pools]] entry, then: aether cluster apply FILE",
   );
 
-function expectInPool(name: string, pool: string) {
+export function expectInPool(name: string, pool: string) {
   const expected = AgentExpected.of(name, {});
   return pool === defaultProfile.pool ? [expected] : [expected, AgentLabelled.of(name, { profile: { ...defaultProfile, pool } })];
 }
@@ -132,7 +149,7 @@ const worth = (row: AgentRow): number =>
   agentLifecycle(row) === "active" ? 1 + Number(row.duty === "on-duty") + 2 * Number(row.contact === "reachable") : 0;
 
 /** a1, a2, …: the lowest that no row has. The machine of one that left may still be on its way out. */
-function freshNames(world: World, count: number): readonly string[] {
+export function freshNames(world: World, count: number): readonly string[] {
   const names: string[] = [];
   for (let n = 1; names.length < count; n++) {
     if (world.get(agents, `a${n}`) === undefined && world.get(members, `a${n}`) === undefined) names.push(`a${n}`);

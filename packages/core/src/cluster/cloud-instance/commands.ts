@@ -30,7 +30,7 @@ export const DescribeInstance = defineCommand({
 });
 /** Only for a refusal after which the cloud has certainly created no machine. */
 export const RefuseInstance = defineCommand({ ...member, type: "RefuseInstance", fields: refused });
-export const RetryInstance = defineCommand({ ...operator, type: "RetryInstance", fields: {} });
+export const RetryInstance = defineCommand({ ...operator, roles: ["operator", "member"], type: "RetryInstance", fields: {} });
 export const RemoveInstance = defineCommand({ ...member, type: "RemoveInstance", fields: { attempt, instance, why } });
 export const RecordGone = defineCommand({ ...member, type: "RecordGone", fields: { attempt, how: diagnostic(512) } });
 /** Gives the node a new machine in place of that of this attempt. Its rule needs the guards of fences: fencing/fence/replacement.ts. */

@@ -12,7 +12,7 @@ export function poolsRefusal(world: World, changes: readonly Difference[]): Reje
   const ofPools = changes.filter(({ key }) => key.startsWith("pools."));
   if (ofPools.length === 0) return null;
   // A leader of the previous release would make the pool's machines without these keys.
-  const newKey = ofPools.find(({ key }) => /\.(?:zones|labels|processor|image|bundle_url)$/.test(key));
+  const newKey = ofPools.find(({ key }) => /\.(?:zones|labels|processor|image|bundle_url|remove_after)$/.test(key));
   if (newKey !== undefined && !supports(world, "machineLabels")) return refuseFeature("machineLabels", newKey.key);
   const isRemoved = (pool: string): boolean =>
     pool !== defaultProfile.pool && ofPools.some(({ key, wanted }) => key === `pools.${pool}.name` && wanted === null);

@@ -10,6 +10,10 @@ import { hasInputs } from "../../scheduling/plan/succession.ts";
 import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Side } from "./sides.ts";
+import { agents } from "../../cluster/agent/state.ts";
+import { addedAgents } from "../../maintenance/node-scaling/state.ts";
+import { explainSupply } from "../../scheduling/demand/explain.ts";
+import { awaitsMachine } from "../../workloads/auction/reasons.ts";
 
 export const crashesMax = 2;
 /** An instance that is refused this many times fails the release. Each try is on another node, if there are enough. */
@@ -104,10 +108,18 @@ export function preparationDeadline(world: World, side: Side, row: DeploymentRow
     return { at: row.since + startMs, reason: () => `${node} could not load ${id}: ${report.fault}` };
   });
   const stalled = {
-    at: stalledAt(side, row),
+    at: Math.max(stalledAt(side, row), awaitedMachineAt(world, side, now) + deadlineMs),
     reason: () => `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}`,
   };
   return [...late, ...unloaded].reduce((first, each) => (each.at < first.at ? each : first), stalled);
+}
+
+/** When the last machine came that a pool has added for the side, or `now` while one is starting. Its time is not the release's fault. */
+function awaitedMachineAt(world: World, side: Side, now: number): number {
+  const workload = world.get(workloads, side.workload);
+  if (workload !== undefined && explainSupply(world, workload, now).some(awaitsMachine)) return now;
+  const added = side.placements.filter(({ row }) => world.get(addedAgents, row.node) !== undefined);
+  return Math.max(0, ...added.map(({ row }) => world.get(agents, row.node)?.row.since.at ?? 0));
 }
 
 export const uncheckedText = "its health check has not passed";

@@ -30,6 +30,8 @@ import { isReclaimed, memberHealAfterMs } from "./reclaimed.ts";
 import { silentAgentPollMs, silentPollMs } from "./silent-nodes.ts";
 import { machinePoolOf } from "../../cluster/agent/machine-pool.ts";
 import { RequestPower } from "../../fencing/power/commands.ts";
+import { addedAgents } from "../node-scaling/state.ts";
+import { findTie } from "../node-scaling/ties.ts";
 
 export interface ProvisioningSettings extends Places {
   /** Null: lost nodes are not replaced. */
@@ -250,6 +252,8 @@ class Planner {
     const agent = this.#world.get(agents, row.node);
     const { healAfterMs } = this.#settings;
     if (agent?.row.contact !== "lost") return null;
+    // Its pool removes it, and orders another machine only if work waits.
+    if (this.#world.get(addedAgents, row.node) !== undefined && findTie(this.#world, row.node) === null) return null;
     // Such a machine never returns, so there is nothing to wait for. The notice has drained its agent as a rule.
     if (agent.row.duty !== "shutting-down" && isReclaimed(this.#world, row, this.#observationOf(row)?.state))
       return this.#heal(row);

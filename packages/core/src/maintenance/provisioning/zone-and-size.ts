@@ -6,6 +6,7 @@ import { cloudInstances, type CloudInstanceRow, type Tried } from "../../cluster
 import { machinePoolOf } from "../../cluster/agent/machine-pool.ts";
 import type { World } from "../../kernel/world.ts";
 import { cloudDisks } from "../../storage/cloud-disk/state.ts";
+import { addedAgents } from "../node-scaling/state.ts";
 
 export interface Places {
   /** In the order in which they are preferred. */
@@ -25,7 +26,11 @@ export interface NodePlaces extends Places {
 export const placesOfPool = (places: Places, pool: string | undefined): Places => places.pools?.get(pool ?? "") ?? places;
 
 export function placesOf(world: World, places: Places, node: string): NodePlaces {
-  const { zones, sizes, takesAnyZone } = placesOfPool(places, machinePoolOf(world, node));
+  // The leader's order for an agent may name the zones and sizes that its work needs.
+  const { zones, sizes, takesAnyZone } = {
+    ...placesOfPool(places, machinePoolOf(world, node)),
+    ...world.get(addedAgents, node)?.row,
+  };
   const bound = findZoneOfDisks(world, node);
   if (bound !== undefined) return { zones: [bound], sizes };
   const home = findHome(world, zones, node);

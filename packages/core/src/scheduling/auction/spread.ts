@@ -19,7 +19,7 @@ export class Spread {
     for (const { row } of staying) this.add(row.node);
   }
 
-  countAt(node: Candidate): number {
+  countAt(node: Pick<Candidate, "name" | "profile">): number {
     return this.#by === undefined ? 0 : (this.#counts.get(domainOf(node, this.#by)) ?? 0);
   }
 
@@ -38,4 +38,5 @@ export class Spread {
 }
 
 /** Nodes without the label are one domain: nothing says that they fail apart. */
-const domainOf = ({ name, profile }: Candidate, by: string): string => (by === "node" ? name : (profile.labels[by] ?? ""));
+export const domainOf = ({ name, profile }: Pick<Candidate, "name" | "profile">, by: string): string =>
+  by === "node" ? name : (profile.labels[by] ?? "");

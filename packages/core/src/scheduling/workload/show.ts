@@ -64,6 +64,7 @@ import { faultField } from "../../storage/volume/fault.ts";
 import { keepsRootDisk, showRootDisks } from "../../workloads/placement/own-files.ts";
 import { hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
 import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
+import { explainSupply } from "../demand/explain.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -250,20 +251,18 @@ function isAboutToChange(world: World, { id }: Workload, { vacancies, events }: 
  * Why instances have no node, or null. The plan's `obstacles` keep instances from their auctions. Its `vacancies` are ready for an auction:
  * they count as waiting only once an auction has failed, and then have that auction's reasons.
  */
-export function explainWait(
-  world: World,
-  { id, row }: Workload,
-  { instances, vacancies, obstacles }: Plan,
-  now: number,
-): Waiting | null {
+export function explainWait(world: World, workload: Workload, plan: Plan, now: number): Waiting | null {
+  const { id, row } = workload;
+  const { instances, vacancies, obstacles } = plan;
   const failedAuction = vacancies.length === 0 ? undefined : world.get(auctions, id)?.row;
   const tallies = new Tallies(failedAuction?.reasons);
   // An obstacle is a reason that no node is counted for.
   for (const { until: _until, ...reason } of obstacles) tallies.add(reason, 0);
   const isDaemonWithoutNodes = row.spec.type === "daemon" && wantsInstances(row) && !instances.some(({ inSpec }) => inSpec);
   if (isDaemonWithoutNodes) tallies.add({ reason: "nodes", detail: "no node on duty matches" }, 0);
+  if (tallies.list().length === 0) return null;
+  for (const reason of explainSupply(world, workload, now, plan)) tallies.add(reason, 0);
   const reasons = tallies.list().map((tally) => ({ ...tally, text: tallyText(tally) }));
-  if (reasons.length === 0) return null;
 
   // A plan lists only 16 of the instances that have neither a placement nor a volume. The unlisted ones wait, unless the listed ones are
   // about to be auctioned.

@@ -34,6 +34,10 @@ export const stillChecking = "it is still checking";
 export const isCheckingNode = ({ reason, detail }: Reason): boolean =>
   reason === "late" && detail?.includes(stillChecking) === true;
 
+/** The reason of a wait that a pool is about to end with a new machine. */
+export const machineStarting = "machine-starting";
+export const awaitsMachine = ({ reason }: Reason): boolean => reason === machineStarting;
+
 /** These nodes might bid next time, although nothing has changed. */
 export const isUnheard = ({ reason }: Reason): boolean =>
   reason === "late" || reason === "not-asked" || reason === "storage-pool-unknown";

@@ -1,8 +1,8 @@
 /** Gives the agents of each pool the machines that `[[pools]]` describes. */
-import { buildMachineSpec, sizesOf, zonesOf } from "@aether/cloud/internal/contract/machine";
+import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
 import type { MachineSpec } from "@aether/cloud/internal/contract/provider";
 import { machinePoolOf } from "@aether/core/internal/cluster/agent/machine-pool";
-import { type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
+import { type CloudSettings, settingsOfPool, sizesOf, zonesOf } from "@aether/core/internal/config/cloud-settings";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { Places } from "@aether/core/internal/maintenance/provisioning/zone-and-size";
 import type { Place } from "../../cluster/enrollment/joins.ts";

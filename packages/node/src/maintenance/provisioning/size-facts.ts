@@ -1,12 +1,11 @@
 /** Asks the vendor what each size of machine has, once in a leadership, and records it for the rules of disks and pools. */
-import { sizesOf } from "@aether/cloud/internal/contract/machine";
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import { cloudInstances } from "@aether/core/internal/cluster/cloud-instance/state";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import { supports } from "@aether/core/internal/cluster/cluster/state";
 import { RecordMachineSize } from "@aether/core/internal/cluster/machine-size/commands";
 import { machineSizes } from "@aether/core/internal/cluster/machine-size/state";
-import { settingsOfPool, type CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { settingsOfPool, type CloudSettings, sizesOf } from "@aether/core/internal/config/cloud-settings";
 import type { World } from "@aether/core/internal/kernel/world";
 import { ask } from "../../cluster/provider/ask.ts";
 import { later, nothing, toCondition, withReceipts } from "./calls.ts";

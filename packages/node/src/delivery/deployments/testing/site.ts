@@ -27,6 +27,7 @@ import { canaryAnalysisController } from "../canary-analysis-controller.ts";
 import { serviceController } from "../service-controller.ts";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import type { World } from "@aether/core/internal/kernel/world";
 
 const tickMs = 100;
 
@@ -34,6 +35,19 @@ const tickMs = 100;
 export const serviceText = (release: number, more = "", fault = "0", name = "web"): string =>
   `[[services]]\nname = "${name}"\ncommand = ["shop"]\ninstances = 4\ncpu = 0.1\nroutes = [{ host = "${name}.example.com" }]\n` +
   `environment = { RELEASE = "${release}", FAULT = "${fault}" }\n${more}\n`;
+
+export function deployCommand(world: World, text: string, fields: object = {}, choices: Choices = {}): Command {
+  const around = { env: {}, isFile: () => false, readText: () => "" };
+  const parsed = parseBlueprint(text.startsWith("name") ? text : `name = "shop"\n${text}`, around, choices);
+  if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
+  const pinned = (reference = "") => (reference.includes("@sha256:") ? { image: { reference } } : {});
+  const specOf = (...given: Parameters<typeof toSpec>) => fitBackupToLevel(toSpec(...given), featureLevelOf(world));
+  const declared = parsed.ok.services.map((each) =>
+    declaredService(each, specOf(each.workload.file, pinned(each.workload.file.image))),
+  );
+  const jobs = parsed.ok.jobs?.map((each) => declaredJob(each, specOf(each.workload.file, {})));
+  return { type: "DeployApplication", id: parsed.ok.name, services: declared, ...(jobs && { jobs }), ...fields };
+}
 
 export class Site extends Market {
   requestsPerS = 100;
@@ -87,16 +101,7 @@ export class Site extends Market {
   }
 
   command(text: string, fields: object = {}, choices: Choices = {}): Command {
-    const around = { env: {}, isFile: () => false, readText: () => "" };
-    const parsed = parseBlueprint(text.startsWith("name") ? text : `name = "shop"\n${text}`, around, choices);
-    if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
-    const pinned = (reference = "") => (reference.includes("@sha256:") ? { image: { reference } } : {});
-    const specOf = (...given: Parameters<typeof toSpec>) => fitBackupToLevel(toSpec(...given), featureLevelOf(this.world));
-    const declared = parsed.ok.services.map((each) =>
-      declaredService(each, specOf(each.workload.file, pinned(each.workload.file.image))),
-    );
-    const jobs = parsed.ok.jobs?.map((each) => declaredJob(each, specOf(each.workload.file, {})));
-    return { type: "DeployApplication", id: parsed.ok.name, services: declared, ...(jobs && { jobs }), ...fields };
+    return deployCommand(this.world, text, fields, choices);
   }
 
   /** Then 12 s pass, in which new instances prove healthy. */

@@ -30,6 +30,7 @@ import { templateOf } from "@aether/core/internal/workloads/placement/decide";
 import { ownFilesOf } from "@aether/core/internal/workloads/spec/scratch-root";
 import { SuccessorChosen } from "@aether/core/internal/workloads/successor/events";
 import { successors } from "@aether/core/internal/workloads/successor/state";
+import type { PlainWorld } from "@aether/core/internal/kernel/testing/plain-world";
 
 export interface Box {
   offer: Offer;
@@ -56,7 +57,7 @@ const leader = memberOf("n1");
 export const memory = (gib: number) => ({ resources: { cpuMillis: 100, memoryBytes: gib * GiB, diskBytes: 0 } });
 
 export class Market {
-  readonly world = readyCluster(1).world;
+  readonly world = this.createWorld();
   readonly clock = makeManualClock(0);
   readonly store = new ManualStore(this.world, (command, done) => done(this.try(command, leader)));
   readonly entries: (readonly DomainEvent[])[] = [];
@@ -99,6 +100,10 @@ export class Market {
     for (const name of nodes) this.join(name);
   }
 
+  protected createWorld(): PlainWorld {
+    return readyCluster(1).world;
+  }
+
   protected moreControllers(_ports: AuctionPorts): readonly NodeController[] {
     return [];
   }
@@ -108,6 +113,10 @@ export class Market {
     this.must("CreateAgentToken", hash.slice(0, 12), { hash, name, ...profile });
     this.must("JoinAgent", name, { hash, key: hash, address: "192.0.2.7" }, leader);
     this.reportAgent(name);
+    return this.addBox(name, changes);
+  }
+
+  protected addBox(name: string, changes: Partial<Offer>): Box {
     this.#boxes.set(name, { offer: { ...offer, ...changes }, lacks: {}, silent: false, forges: {}, reports: {} });
     return this.box(name);
   }
