@@ -23,7 +23,7 @@ import { type FolderLock, lockFolder } from "@aether/store/internal/log/level-db
 import { isFolderOpen } from "@aether/store/internal/log/open";
 import { bootstrapCluster } from "../bootstrap/bootstrap.ts";
 import { Steps } from "../provision/steps.ts";
-import { deleteInstances } from "../provision/local-destroy.ts";
+import { deleteInstances } from "../local/destroy.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext, type Connection } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";

@@ -1,6 +1,6 @@
 /** A cluster that pushes its backups to a company's git server: a private authority, a token, and hooks that have the last word. */
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { serveGit, type GitServer } from "@aether/store/internal/git/testing/git-server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -113,5 +113,13 @@ describe("backups pushed to a git server of a company", () => {
     const kept = join(operator.home, "secrets", /cluster_secret = "\$\{secrets:(\S+)\}"/.exec(gone.stderr)?.[1] ?? "unnamed");
     expect(gone.stderr).toContain(`the cluster secret is kept in ${kept};`);
     expect([readFileSync(kept, "utf8"), statSync(kept).mode & 0o777]).toEqual([secret, 0o600]);
+  });
+
+  it("make a new cluster with the secret that the destruction has kept", async () => {
+    const [kept = ""] = globSync(join(operator.home, "secrets/pushing/cluster-secret-*"));
+    const plain = join(operator.folder, "plain.toml");
+    writeFileSync(plain, '[cluster]\nname = "pushing"\nsize = 1\n[cloud]\nprovider = "local"\n');
+    expectExit(await run(`cluster bootstrap ${plain} --from-backup ${remote}`), exit.done);
+    expect(readFileSync(join(operator.clusterFolder, "secret"), "utf8")).toBe(readFileSync(kept, "utf8"));
   });
 });

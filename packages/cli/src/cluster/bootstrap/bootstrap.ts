@@ -28,7 +28,7 @@ import { discoverPeers, formConsensus, awaitLeader, initialiseStore } from "../p
 import { adoptProtections, restoreAtLeader, verifyBackup, finishRestore, type BackupOptions } from "./from-backup.ts";
 import { createIdentity, refuseImported } from "../provision/identity.ts";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
-import { provisionerFor } from "./provisioner-for.ts";
+import { machinesOf } from "../machines/machines-of.ts";
 import { findExistingCluster, preflight } from "../provision/provision.ts";
 import { Steps, type Bootstrap, type Did } from "../provision/steps.ts";
 import { verifyReadiness, type ReadyCluster } from "./verify.ts";
@@ -137,7 +137,7 @@ async function bootstrap(
   await takeAdminSources(steps, plan);
   const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
   const cloud = await steps.run("preflight", () => runPreflight(asked, shell, steps, plan, folder));
-  const provisioner = await provisionerFor(plan);
+  const { provisioner } = await machinesOf(plan);
   const waitMs = asked.waitMs ?? (isLocalPlan(plan) ? localWaitMs : cloudWaitMs);
   const b: Bootstrap = { shell, steps, plan, folder, provider: cloud, provisioner, secret, waitMs };
   try {
@@ -145,7 +145,7 @@ async function bootstrap(
     // The plans are two objects only for a cluster that was ready before this run. Only then can the file differ from the cluster.
     return plan === wanted ? ready : { ...ready, ...(await warnOfDifferences(ready, file, b)) };
   } catch (error) {
-    if (asked.rollback) await provisioner.rollBack(b);
+    if (asked.rollback) await provisioner.rollBack?.(b);
     throw error;
   }
 }

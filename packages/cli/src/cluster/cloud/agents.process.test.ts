@@ -2,6 +2,7 @@
 import { cpSync, globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import type { NodeAnswer } from "../../base/context/api.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
 import { hetzner } from "../../testing/cloud-vendors.ts";
 import { Operator } from "../../testing/operator.ts";
@@ -38,6 +39,15 @@ it("a cluster in a cloud gets agents, gives one back, and leaves no machine behi
   await recoverElsewhere([...room.machines.values()].find(({ name }) => name.endsWith("n1"))?.root ?? "", there.env);
   expect(await there.run("cluster", "destroy", "--yes", "--volumes")).toMatchObject({ code: 0 });
   expect([vendor.living(), vendor.violations()]).toEqual([[], []]);
+});
+
+it("a new member has its agent when the scaling ends", { timeout: 240_000 }, async () => {
+  const there = await CloudStage.open("prod", 1, hetzner);
+  onTestFinished(() => there.dispose());
+  expect(await there.bootstrap()).toMatchObject({ code: 0 });
+  expect(await there.json("cluster", "scale", "--members", "2", "--timeout", "90s")).toMatchObject({ added: ["n2"] });
+  const { nodes } = await there.json<{ nodes: readonly NodeAnswer[] }>("node", "list");
+  expect(nodes.find(({ name }) => name === "n2")?.agent).toMatchObject({ duty: "on-duty", contact: "reachable" });
 });
 
 /** A successor, from a copy of the disk of the machine at `root`, names the agents' machines that it leaves behind. */

@@ -12,7 +12,8 @@ import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrollment/joins";
 import { readIfThere } from "@aether/system/internal/durable-file";
 import type { Identity } from "../provision/identity.ts";
-import type { Provisioner } from "../provision/provisioner.ts";
+import type { Provisioner } from "../provision/machines.ts";
+import { formatMade } from "../provision/provision.ts";
 import { submit } from "../provision/form.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
 import { attempt, toFailure, provider } from "../../base/provider/provider-call.ts";
@@ -112,11 +113,8 @@ async function provision(
     b.steps.inform([...done].map(([name, words]) => `${name} ${words}`).join(", "));
   };
   const wasCreated = await sideBySide([...identity.nodes.keys()], (at) => ensureMachine(b, settings, joins, at, report, made));
-  const created = wasCreated.filter(Boolean).length;
-  const there = wasCreated.length - created;
-  const parts = [created === 0 ? "" : `${created} made`, there === 0 ? "" : `${there} already there`];
   const besides = resources.length === 0 ? "" : `; with ${resources.map(({ kind }) => kindText(kind)).join(", ")}`;
-  return { result: null, detail: `${parts.filter((part) => part !== "").join(", ")}${spreadText(b)}${besides}` };
+  return { result: null, detail: `${formatMade(wasCreated)}${spreadText(b)}${besides}` };
 }
 
 function spreadText(b: Bootstrap): string {

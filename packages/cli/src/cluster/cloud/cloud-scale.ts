@@ -1,48 +1,34 @@
 /** Scaling in a cloud: the leader makes and removes the machines; this follows what the log says of them. */
-import type { Scaling } from "../provision/scaling.ts";
 import { clientOf, type Api, type CloudInstanceAnswer } from "../../base/context/api.ts";
-import { findNode } from "../../base/members/row.ts";
+import { followNode } from "../../base/members/row.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { waitFor } from "../../base/terminal/wait.ts";
+import type { AgentWork } from "../provision/agents.ts";
+import type { MemberProvisioner } from "../provision/machines.ts";
+import { awaitOnDuty, type Scaling } from "../provision/scaling.ts";
+import { refreshJournal } from "./refresh.ts";
 
-const everyMs = 200;
-const hint = "it goes on without you: aether cluster status";
+export const prepareMembers = async (s: Scaling): Promise<MemberProvisioner> => ({
+  add: ({ name }) => awaitAdded(s, name),
+  remove: (name) => awaitRemoved(s, name),
+  finish: async () => {
+    if (s.journal !== null) s.journal = await refreshJournal(s, s.journal);
+  },
+});
 
 /** Resolves when the node is on duty. A refusal that no further try will resolve ends the wait with the vendor's own words. */
-export async function awaitAdded(s: Pick<Scaling, "connection" | "withinMs" | "inform">, name: string): Promise<void> {
-  const { api } = s.connection;
-  await waitFor({ what: `${name} is on duty`, withinMs: s.withinMs, everyMs, inform: s.inform, hint }, () =>
-    whileReachable(async () => {
-      const node = await findNode(api, name);
-      const machine = await machineOfNode(api, name);
-      if (node?.duty === "on-duty") return { ready: null };
-      if (machine?.held === true && machine.fault !== null) throw vendorFailure(name, machine.fault);
-      return { waiting: `${name}: ${machineText(machine)}` };
-    }),
-  );
-}
+export const awaitAdded = (w: AgentWork, name: string): Promise<void> =>
+  awaitOnDuty(w, name, async () => {
+    const machine = await machineOfNode(w.connection.api, name);
+    if (machine?.held === true && machine.fault !== null) throw vendorFailure(name, machine.fault);
+    return `${name}: ${machineText(machine)}`;
+  });
 
 /** Resolves when the vendor has no machine of the node any more, as far as the leader saw. */
-export async function awaitRemoved(s: Pick<Scaling, "connection" | "withinMs" | "inform">, name: string): Promise<void> {
-  const { api } = s.connection;
-  await waitFor({ what: `the machine of ${name} is gone`, withinMs: s.withinMs, everyMs, inform: s.inform, hint }, () =>
-    whileReachable(async () => {
-      const machine = await machineOfNode(api, name);
-      return machine === null || machine.state === "gone" ? { ready: null } : { waiting: `${name}: ${machineText(machine)}` };
-    }),
-  );
-}
-
-type Seen = { readonly ready: null } | { readonly waiting: string };
-
-/** An election on the way is waited out. */
-async function whileReachable(poll: () => Promise<Seen>): Promise<Seen> {
-  try {
-    return await poll();
-  } catch (error) {
-    if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
-    throw error;
-  }
+async function awaitRemoved({ connection: { api }, withinMs, inform }: Scaling, name: string): Promise<void> {
+  await followNode({ api, name, what: `the machine of ${name} is gone`, withinMs, inform }, async () => {
+    const machine = await machineOfNode(api, name);
+    return machine === null || machine.state === "gone" ? { ready: null } : { waiting: `${name}: ${machineText(machine)}` };
+  });
 }
 
 export async function machineOfNode(api: Api, name: string): Promise<CloudInstanceAnswer | null> {

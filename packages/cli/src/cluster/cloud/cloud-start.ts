@@ -9,10 +9,9 @@ import { enroll, EnrollmentFailed } from "@aether/node/internal/cluster/enrollme
 import { contextFor, type Identity } from "../provision/identity.ts";
 import { dialOf, type JournalNode } from "../../base/home/journal.ts";
 import { caFile } from "../../base/pki/pki.ts";
-import { awaitDaemons } from "../provision/provision.ts";
+import { awaitNodes } from "../provision/provision.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
 import { provider } from "../../base/provider/provider-call.ts";
-import { connectContext } from "../../base/context/connection.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -43,13 +42,8 @@ export async function startMachines(b: Bootstrap, decided: Identity, joins: Join
       waiting.delete(node.name);
     });
   }
-  const connection = await connectContext(identity.context);
-  try {
-    const nodes = identity.nodes.map((node) => ({ ...node, address: dialOf(node) }));
-    await awaitDaemons(b.provider, connection, nodes, b.plan.name, b.waitMs, (text) => b.steps.inform(text));
-  } finally {
-    connection.close();
-  }
+  const inform = (text: string): void => b.steps.inform(text);
+  await awaitNodes(b.provider, identity.nodes, { context: identity.context, withinMs: b.waitMs, inform });
   const words = enrolled === 0 ? "" : `, ${enrolled} enrolled`;
   return { result: identity, detail: `answers from ${counted(identity.nodes.length, "daemon")}${words}` };
 }

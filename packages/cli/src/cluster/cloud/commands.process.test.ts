@@ -94,6 +94,20 @@ describe("cluster bootstrap --dry-run", () => {
     expect(text.stdout + text.stderr).not.toContain(fakeDefaults.token);
   });
 
+  it("says of a ready cluster which nodes have no machine any more", async () => {
+    const there = await open();
+    await bootstrapInVain(there);
+    const journal = { ...there.operator.journal(), state: "ready", formed: true };
+    writeFileSync(join(there.operator.clusterFolder, "bootstrap.json"), JSON.stringify(journal));
+    const { servers } = there.vendor.fake;
+    for (const [id, { labels }] of servers) if (labels["aether-node"] === "n2") servers.delete(id);
+    expect((await there.bootstrap("--dry-run")).stdout).toContain("prod exists, but the vendor has no machine of n2:");
+    servers.clear();
+    expect((await there.bootstrap("--dry-run")).stdout).toContain(
+      "prod is on record here, but the vendor has none of its machines:",
+    );
+  });
+
   it("needs no credentials, and says that it could not ask", async () => {
     const there = await open();
     const ended = await there.operator.begin(["cluster", "bootstrap", "--config", there.operator.file, "--dry-run"], {

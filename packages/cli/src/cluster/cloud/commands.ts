@@ -75,6 +75,6 @@ export const cloudCommands: readonly CommandSpec[] = [
     args: [{ name: "node", about: "the node's name, n2", completion: "node" }],
     flags: [],
     outputs: ["table", "json"],
-    load: () => import("../node/retry.ts"),
+    load: () => import("./retry.ts"),
   },
 ];

@@ -2,23 +2,17 @@
 import { labelKeys } from "@aether/cloud/internal/contract/labels";
 import { reachableAt } from "@aether/cloud/internal/contract/machine";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
-import { contextFor } from "../provision/identity.ts";
-import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
-import { caFile } from "../../base/pki/pki.ts";
+import { saveNodes } from "../provision/identity.ts";
+import type { Journal, JournalNode } from "../../base/home/journal.ts";
 import { ownLabels, provider, providerFor } from "../../base/provider/provider-call.ts";
 import { clientOf, type CloudInstanceAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { saveContext } from "../../base/context/contexts.ts";
-import type { ClusterFolder } from "../../base/home/home.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
+import type { Managed } from "../provision/machines.ts";
 
-export interface Managed {
-  readonly shell: Shell;
-  readonly folder: ClusterFolder;
-}
+type Records = Pick<Managed, "shell" | "folder">;
 
 /** The nodes of the membership, with their machines. Writes journal and context; resolves with the journal as written. */
-export async function refreshJournal(m: Managed & { readonly connection: Connection }, journal: Journal): Promise<Journal> {
+export async function refreshJournal(m: Records & { readonly connection: Connection }, journal: Journal): Promise<Journal> {
   const { api } = m.connection;
   const { nodes } = await clientOf(api).nodes.list();
   const { instances } = await clientOf(api).instances.list();
@@ -31,7 +25,7 @@ export async function refreshJournal(m: Managed & { readonly connection: Connect
       const row = instances.find(({ node }) => node === name);
       return withMachine({ name, member, address: address ?? "", seeds: before?.seeds ?? [] }, before, row, instance, journal);
     });
-  return writeNodes(m, journal, known);
+  return saveNodes(m, journal, known);
 }
 
 function withMachine(
@@ -54,27 +48,18 @@ function withMachine(
 }
 
 /** Where the machines are now, without asking the cluster: also when none of its nodes answers. */
-export async function refreshAddresses(m: Managed, journal: Journal): Promise<Journal> {
+export async function refreshAddresses(m: Records, journal: Journal): Promise<Journal> {
   const found = await vendorMachines(m, journal);
   const nodes = journal.identity?.nodes ?? [];
-  return writeNodes(
+  return saveNodes(
     m,
     journal,
     nodes.map((node) => withMachine(node, node, undefined, found.get(node.name), journal)),
   );
 }
 
-async function vendorMachines({ shell, folder }: Managed, journal: Journal): Promise<ReadonlyMap<string, Instance>> {
+async function vendorMachines({ shell, folder }: Records, journal: Journal): Promise<ReadonlyMap<string, Instance>> {
   const cloud = await providerFor(journal, folder, shell);
   const found = await provider(cloud.compute.list(ownLabels(journal)));
   return new Map(found.map((instance) => [instance.labels[labelKeys.node] ?? instance.name, instance]));
-}
-
-async function writeNodes({ shell, folder }: Managed, journal: Journal, nodes: readonly JournalNode[]): Promise<Journal> {
-  if (journal.identity === null) return journal;
-  const { clusterId } = journal.identity;
-  const next: Journal = { ...journal, identity: { clusterId, nodes } };
-  await writeJournal(folder.journal, next);
-  await saveContext(shell.home, contextFor(next, { folder: folder.pki, caFile: caFile(folder.pki), clusterId }), false);
-  return next;
 }

@@ -321,6 +321,12 @@ describe("a cluster in an operator's hands", () => {
     expect(again).toMatchObject({ code: exit.done, stdout: expect.stringContaining("every member ran already") });
   });
 
+  it("is exported with the members that are left", async () => {
+    const exported = await operator.run("cluster", "export");
+    expect(exported.stdout).toContain("size = 2\n");
+    expect(exported.stderr).toContain("aether cluster scale --members 2");
+  });
+
   it("on a terminal offers to force a shutdown, and records the reason; node-3 is n3", async () => {
     const env = { PATH: process.env["PATH"] ?? "", AETHER_HOME: operator.home };
     const terminal = spawn(process.execPath, [builtCommand, "node", "shutdown", "node-3"], { cols: 200, env });

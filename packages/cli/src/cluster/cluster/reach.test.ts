@@ -9,7 +9,7 @@ import type { Connection } from "../../base/context/connection.ts";
 import { readContexts, saveContext, type Context } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { keepEndpoints } from "./keep-endpoints.ts";
+import { keepEndpoints } from "../journal/keep-endpoints.ts";
 import { viewCluster, type MemberView } from "../../base/members/members.ts";
 import { renderStatus } from "./status.ts";
 

@@ -1,24 +1,22 @@
-import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { awaitDaemons, failIfEnded } from "../provision/provision.ts";
-import { readJournal, type Journal } from "../../base/home/journal.ts";
-import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
-import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
+import { failIfEnded } from "../provision/provision.ts";
+import { readJournal } from "../../base/home/journal.ts";
+import { resolveContext, withConnection, withContext, type Connection } from "../../base/context/connection.ts";
+import { clusterFolder } from "../../base/home/home.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { instanceSpec, localProvider, requireJournal, withClusterLock } from "../../base/provider/local-cluster.ts";
-import { provider, providerFor } from "../../base/provider/provider-call.ts";
+import { localProvider, requireJournal, withClusterLock } from "../../base/provider/local-cluster.ts";
 import { viewCluster, type ClusterView, type MemberView } from "../../base/members/members.ts";
 import { StartProgress } from "./start-progress.ts";
 import { someNames } from "../provision/agents.ts";
-import { reconcileLocalAgents, startLocalAgents } from "../provision/local-agents.ts";
 import { clientOf } from "../../base/context/api.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { startAfterFences } from "./start-after-fences.ts";
 import { isAboutToRaise } from "../old-data/old-cluster.ts";
 import { syncJournal } from "../journal/sync.ts";
+import { machinesOf } from "../machines/machines-of.ts";
 
 const waitMs = 60_000;
 
@@ -27,10 +25,7 @@ export const run: Run = (call, shell) => {
   const progress = follow(shell);
   const withinMs = call.duration("timeout") ?? waitMs;
   const readFences = async () => {
-    const connection = await connectContext(await resolveContext(call, shell));
-    const { fences } = await clientOf(connection.api)
-      .fences.list({ timeoutMs: 2_000 })
-      .finally(() => connection.close());
+    const { fences } = await withConnection(call, shell, ({ api }) => clientOf(api).fences.list({ timeoutMs: 2_000 }));
     return fences;
   };
   return startAfterFences(() => start(call, shell, progress, withinMs), {
@@ -44,78 +39,25 @@ async function start(call: Invocation, shell: Shell, progress: ReturnType<typeof
   const context = await resolveContext(call, shell);
   await syncJournal(shell, context.cluster.name);
   const { journal, folder } = await requireJournal(shell.home, context.cluster.name);
-  const reportProgress = (text: string): void => progress.inform(text);
-  let startedAgents: readonly string[] = [];
-  const started = await withClusterLock(folder, "cluster start", async () => {
-    if (journal.hosts !== undefined) {
-      const hosts = (await import("../../base/provider/hosts-access.ts")).openHosts(journal.hosts, folder, shell);
-      const { startDaemons, awaitNodes } = await import("../hosts/daemons.ts");
-      const begun = await startDaemons(hosts, journal, reportProgress, (text) => shell.err(`warning: ${text}\n`));
-      await awaitNodes(hosts, context, journal.identity?.nodes ?? [], withinMs, reportProgress);
-      return begun;
-    }
-    if (journal.cloud !== undefined)
-      return (await import("../cloud/cloud-power.ts")).startInCloud({ shell, folder, journal, withinMs, inform: reportProgress });
-    const names = await startMissing(journal, folder, reportProgress);
-    startedAgents = await startLocalAgents(journal, folder);
-    const local = await connectContext(context);
-    try {
-      await awaitDaemons(
-        localProvider(journal.name, folder),
-        local,
-        journal.identity?.nodes ?? [],
-        journal.name,
-        withinMs,
-        reportProgress,
-      );
-    } finally {
-      local.close();
-    }
-    return names;
-  });
-  // A start may have given machines in a cloud other addresses.
-  const connection = await connectContext(await resolveContext(call, shell));
-  // Without --timeout the wait goes on for as long as a member makes progress.
-  const index = await awaitCaughtUp(connection, shell.home, withinMs, reportProgress, call.duration("timeout") === undefined);
-  if (journal.cloud !== undefined) {
-    const { recordPublicAddresses } = await import("../cloud/record-addresses.ts");
-    await recordPublicAddresses(connection.api, await providerFor(journal, folder, shell), journal);
-  }
-  connection.close();
-  const agents = await withClusterLock(folder, "cluster start", async () =>
-    reconcileLocalAgents(
-      connection.context,
-      { ...(await requireJournal(shell.home, journal.name)), withinMs, inform: reportProgress },
-      startedAgents,
-    ),
+  const { name } = journal;
+  if (!journal.formed)
+    throw new Failure(exit.rejected, `${name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
+  const machines = await machinesOf(journal);
+  const { inform } = progress;
+  const { nodes: started, finish } = await withClusterLock(folder, "cluster start", () =>
+    machines.start({ shell, folder, journal, context, withinMs, inform }),
   );
-  progress.end();
-  const what = started.length === 0 ? "every member ran already" : `started ${started.join(", ")}`;
-  const words = `${what}; all members have applied index ${index}${agents.length === 0 ? "" : `\nstarted agents: ${someNames(agents)}`}`;
-  printResult(call, shell, { name: journal.name, started, index, ...(agents.length === 0 ? {} : { agents }) }, words);
-  return exit.done;
-}
-
-/** The names that had to be started. An instance that is missing altogether is made again; it joins with an empty disk. */
-async function startMissing(journal: Journal, folder: ClusterFolder, report: (text: string) => void): Promise<readonly string[]> {
-  const { identity } = journal;
-  if (identity === null || !journal.formed) {
-    throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
-  }
-  const cloud = localProvider(journal.name, folder);
-  const instances = await provider(cloud.compute.list(clusterLabels(journal.name)));
-  const started: string[] = [];
-  for (const node of identity.nodes) {
-    const instance = instances.find((candidate) => candidate.name === node.name);
-    if (instance?.state === "running") continue;
-    report(`starting ${node.name}`);
-    // Missing, or never finished being made or deleted: ensure does what is left to do.
-    if (instance === undefined || instance.state === "pending" || instance.state === "deleting")
-      await provider(cloud.compute.ensure(instanceSpec(journal, identity.clusterId, node, folder)));
-    else await provider(cloud.compute.power(instance.id, "start"));
-    started.push(node.name);
-  }
-  return started;
+  // A start may have given machines in a cloud other addresses.
+  return withContext(await resolveContext(call, shell), async (connection) => {
+    // Without --timeout the wait goes on for as long as a member makes progress.
+    const index = await awaitCaughtUp(connection, shell.home, withinMs, inform, call.duration("timeout") === undefined);
+    const agents = (await finish?.(connection)) ?? [];
+    progress.end();
+    const what = started.length === 0 ? "every member ran already" : `started ${started.join(", ")}`;
+    const words = `${what}; all members have applied index ${index}${agents.length === 0 ? "" : `\nstarted agents: ${someNames(agents)}`}`;
+    printResult(call, shell, { name, started, index, ...(agents.length === 0 ? {} : { agents }) }, words);
+    return exit.done;
+  });
 }
 
 /**

@@ -31,7 +31,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { connectContext, resolveContext, type Connection } from "../../base/context/connection.ts";
 import { findExpiring, renderExpiring, type Expiring } from "./expiring.ts";
-import { keepEndpoints } from "./keep-endpoints.ts";
+import { keepEndpoints } from "../journal/keep-endpoints.ts";
 import { findLaggingAgents, renderLaggingAgents, type LaggingAgents } from "./lagging-agents.ts";
 import { ownTenant, mayBeScoped } from "../../base/pki/person.ts";
 import { findDisruption } from "../../base/members/disruption.ts";

@@ -15,7 +15,8 @@ import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { syncJournal } from "../journal/sync.ts";
-import { readClusterFile, type ClusterPlan } from "../provision/cluster-plan.ts";
+import { machinesOf } from "../machines/machines-of.ts";
+import { readClusterFile } from "../provision/cluster-plan.ts";
 import type { Destruction, DoomedCluster } from "../provision/destruction.ts";
 import { closeAudit } from "./close-audit.ts";
 import { confirmDestruction, findDoomedVolumes, formatDoomedVolumes, showDoomedVolumes } from "./doomed-volumes.ts";
@@ -37,7 +38,12 @@ export const run: Run = async (call, shell) => {
     await warnOfLostChanges(shell, name);
   const nodeCount = (journal?.identity?.nodes.length ?? file?.size ?? 0) + agents;
   const doomed = { call, shell, name, folder, journal, file, nodeCount };
-  const destruction = await planDestruction(doomed, file, isSilent);
+  // Once the journal has the cluster's identity, hosts may have been installed by its settings. Before that the cluster file is newer.
+  const hosts = (journal?.identity == null ? (file ?? journal) : journal)?.hosts;
+  if (hosts !== undefined && isSilent)
+    shell.err("note: no member answers, so hosts that another computer has added may be missed\n");
+  const machines = await machinesOf({ hosts, cloud: journal?.cloud ?? file?.cloud });
+  const destruction = await machines.planDestruction(doomed);
   const volumes = await findDoomedVolumes(doomed, destruction);
   if (call.switched("dry-run")) {
     const { fields, text } = await destruction.dryRun();
@@ -61,19 +67,6 @@ export const run: Run = async (call, shell) => {
   printResult(call, shell, { name, deleted: nodes, ...outcome.fields, left, ...secret }, words);
   return exit.done;
 };
-
-async function planDestruction(doomed: DoomedCluster, file: ClusterPlan | null, isSilent: boolean): Promise<Destruction> {
-  const { shell, journal } = doomed;
-  // Once the journal has the cluster's identity, hosts may have been installed by its settings. Before that the cluster file is newer.
-  const hosts = (journal?.identity == null ? (file ?? journal) : journal)?.hosts;
-  if (hosts !== undefined) {
-    if (isSilent) shell.err("note: no member answers, so hosts that another computer has added may be missed\n");
-    return (await import("../hosts/destroy.ts")).planDestruction(doomed, hosts);
-  }
-  const cloud = journal?.cloud ?? file?.cloud ?? null;
-  if (cloud !== null) return (await import("../cloud/cloud-destroy.ts")).planDestruction(doomed, cloud);
-  return (await import("../provision/local-destroy.ts")).planDestruction(doomed);
-}
 
 async function destroy({ shell, name, folder, journal }: DoomedCluster, destruction: Destruction): Promise<void> {
   const progress = follow(shell);

@@ -7,7 +7,6 @@ import { agentAddressOf, agentPortOf } from "@aether/core/internal/cluster/agent
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { agentCloudConfig } from "@aether/node/internal/cluster/enrollment/user-data";
-import { viewCluster } from "../../base/members/members.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { absentAgents, readAgents, tokenFor, untilNone, type AgentProvisioner } from "../provision/agents.ts";
@@ -29,12 +28,7 @@ export async function prepareAgents(s: Scaling, call: Invocation, count: number)
   );
   const named = await cluster.unused(call.texts("host"));
   const chosen = await cluster.choose(Math.max(0, count - placed.length), named, "", "agent");
-  if (chosen.length > 0) {
-    const answering = (await viewCluster(connection, shell.home)).members
-      .filter(({ answers }) => answers)
-      .map(({ name }) => name);
-    await cluster.check(connection.api, chosen, answering, call.texts("ignore-check"), "agent");
-  }
+  if (chosen.length > 0) await cluster.check(connection, chosen, call.texts("ignore-check"), "", "agent");
   return {
     removeLeft: () => removeLeft(s, cluster),
     add: async (names) => {

@@ -7,15 +7,23 @@ import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import { isAgentInstallation } from "@aether/cloud/internal/hosts/installations";
 import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
-import { dialOf, type Journal, type JournalNode } from "../../base/home/journal.ts";
-import { awaitDaemons } from "../provision/provision.ts";
+import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import type { Journal } from "../../base/home/journal.ts";
+import type { Managed, Started, Starting } from "../provision/machines.ts";
+import { awaitNodes } from "../provision/provision.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
-import { connectContext } from "../../base/context/connection.ts";
-import type { Context } from "../../base/context/contexts.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { onHosts } from "../../base/provider/hosts-access.ts";
+import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 
 type ReportProgress = (text: string) => void;
+
+export async function startOnHosts(cluster: Starting, settings: HostsSettings): Promise<Started> {
+  const { shell, folder, journal, inform } = cluster;
+  const hosts = openHosts(settings, folder, shell);
+  const nodes = await startDaemons(hosts, journal, inform, (text) => shell.err(`warning: ${text}\n`));
+  await awaitNodes(makeHostsProvider(hosts), journal.identity?.nodes ?? [], cluster);
+  return { nodes };
+}
 
 /** Starts all that can be started, and then fails if a member could not. A host that is off is switched on by its power_command. */
 export async function startDaemons(
@@ -24,8 +32,6 @@ export async function startDaemons(
   report: ReportProgress,
   warn = report,
 ): Promise<readonly string[]> {
-  if (!journal.formed)
-    throw new Failure(exit.rejected, `${journal.name} has not been formed yet`, "finish it: aether cluster bootstrap FILE");
   const instances = await onHosts(() => hosts.list(clusterLabels(journal.name)));
   const started = await sideBySide(journal.identity?.nodes ?? [], async ({ name, host }) => {
     const instance = instances.find((one) => one.name === name);
@@ -75,12 +81,11 @@ const start = (hosts: HostInstances, { id, rawState }: Instance): Promise<void> 
   onHosts((signal) => (rawState === "off" ? hosts.power(id, "start", signal) : hosts.service(id, "start")));
 
 /** Stops nothing unless every daemon that is seen running can be stopped: a partial stop would only cost the cluster its quorum. */
-export async function stopDaemons(
-  hosts: HostInstances,
-  journal: Journal,
-  report: ReportProgress,
-  warn: ReportProgress,
+export async function stopOnHosts(
+  { shell, folder, journal, inform }: Managed,
+  settings: HostsSettings,
 ): Promise<readonly string[]> {
+  const hosts = openHosts(settings, folder, shell);
   const instances = await onHosts(() => hosts.list(clusterLabels(journal.name)));
   // "listening": the login to the host failed, but its daemon's port is open. It runs, and cannot be stopped from here.
   const beyond = instances.find(({ rawState }) => rawState === "listening");
@@ -89,27 +94,10 @@ export async function stopDaemons(
     throw new Failure(exit.rejected, `${beyond.name} cannot be stopped from here: ${beyond.facts["silence"]}`, hint);
   }
   for (const { name, rawState, facts } of instances)
-    if (rawState === "unreachable") warn(`${name} may still run: ${facts["silence"]}`);
+    if (rawState === "unreachable") shell.err(`warning: ${name} may still run: ${facts["silence"]}\n`);
   const running = instances.filter(({ rawState }) => rawState.startsWith("activ"));
   const names = running.map(({ name }) => name);
-  if (names.length > 0) report(`stopping ${names.join(", ")}`);
+  if (names.length > 0) inform(`stopping ${names.join(", ")}`);
   await sideBySide(running, ({ id }) => onHosts(() => hosts.service(id, "stop")));
   return names;
-}
-
-/** Waits until the daemon of each node answers this computer. */
-export async function awaitNodes(
-  hosts: HostInstances,
-  context: Context,
-  nodes: readonly JournalNode[],
-  withinMs: number,
-  report: ReportProgress,
-): Promise<void> {
-  const connection = await connectContext(context);
-  try {
-    const dialled = nodes.map((node) => ({ ...node, address: dialOf(node) }));
-    await awaitDaemons(makeHostsProvider(hosts), connection, dialled, context.cluster.name, withinMs, report);
-  } finally {
-    connection.close();
-  }
 }

@@ -13,6 +13,8 @@ import { toHost, type Host, type HostsSettings } from "@aether/core/internal/con
 import { writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { requireJournal } from "../../base/provider/local-cluster.ts";
 import { clientOf, type Api } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { viewCluster } from "../../base/members/members.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import { findSecret } from "../../base/pki/cluster-secret.ts";
 import { openAuthority } from "../../base/pki/pki.ts";
@@ -139,19 +141,21 @@ export class HostsCluster {
     );
   }
 
-  /** Fails unless nodes can be made on these hosts. `answering`: the names of the nodes that they must reach. */
+  /** Fails unless nodes can be made on these hosts. They must reach each member that answers, except the `leaving` one. */
   async check(
-    api: Api,
+    connection: Connection,
     hosts: readonly Host[],
-    answering: readonly string[],
     ignored: readonly string[],
+    leaving = "",
     role: Role = "member",
   ): Promise<void> {
     // Only to fail now, before anything is changed, if the cluster secret is missing or wrong.
     if (role === "member") await this.installer();
     this.#report(`checking ${hosts.map(({ name }) => name).join(", ")}`);
+    const view = await viewCluster(connection, this.#shell.home);
+    const answering = view.members.filter(({ name, answers }) => answers && name !== leaving).map(({ name }) => name);
     const members = this.nodes.filter(({ name }) => answering.includes(name)).map((node) => this.hostOf(node));
-    const { configuration } = await clientOf(api).cluster.get();
+    const { configuration } = await clientOf(connection.api).cluster.get();
     await refuseUnfit(this.instances, {
       hosts,
       members,

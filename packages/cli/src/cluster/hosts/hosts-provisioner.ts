@@ -5,14 +5,14 @@ import type { HostInstances } from "@aether/cloud/internal/hosts/instances";
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import type { Identity } from "../provision/identity.ts";
-import type { Provisioner } from "../provision/provisioner.ts";
-import { refuseOtherPlan } from "../provision/provision.ts";
+import type { Provisioner } from "../provision/machines.ts";
+import { awaitNodes, refuseOtherPlan } from "../provision/provision.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
 import { packAhead } from "../../base/bundle/host-bundle.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
-import { awaitNodes, startDaemons } from "./daemons.ts";
+import { startDaemons } from "./daemons.ts";
 import { Installer, pasteHint } from "./installer.ts";
 import { firstNodes, hostOfNode } from "./placement.ts";
 import { refuseUnfit } from "./preflight.ts";
@@ -51,7 +51,6 @@ export function makeHostsProvisioner(settings: HostsSettings): Provisioner {
       return provision(b, hostsOf(b), identity);
     },
     start: (b, identity) => start(b, hostsOf(b), identity),
-    adopt: async () => undefined,
     rollBack: (b) => rollBack(b, hostsOf(b), earlier),
   };
 }
@@ -80,7 +79,7 @@ async function start(b: Bootstrap, hosts: HostInstances, identity: Identity): Pr
     report(byHand === undefined ? "waiting for the daemons, to enrol them" : `see: aether cluster host command ${byHand.name}`);
     await sideBySide(nodes, (node) => installer.enrol(node, nodes, b.waitMs));
   }
-  await awaitNodes(hosts, identity.context, nodes, b.waitMs, report);
+  await awaitNodes(b.provider, nodes, { context: identity.context, withinMs: b.waitMs, inform: report });
   return { result: identity, detail: `answers from ${counted(nodes.length, "daemon")}` };
 }
 

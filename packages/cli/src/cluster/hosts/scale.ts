@@ -1,21 +1,16 @@
 /** The part of `aether cluster scale` that installs on hosts and removes from them. */
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { viewCluster } from "../../base/members/members.ts";
-import type { NodeProvisioner, Scaling } from "../provision/scaling.ts";
+import type { MemberProvisioner } from "../provision/machines.ts";
+import { awaitOnDuty, presentNodes, type Scaling } from "../provision/scaling.ts";
 import type { NodeAnswer } from "../../base/context/api.ts";
-import { followNode } from "../../base/members/row.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { nodeOn } from "./placement.ts";
 
-/** Chooses and checks the hosts that `size` needs, before the cluster is told of it. `present`: the nodes that have not left. */
-export async function prepareScale(
-  s: Scaling,
-  call: Invocation,
-  size: number,
-  present: readonly NodeAnswer[],
-): Promise<NodeProvisioner> {
+/** Chooses and checks the hosts that `size` needs. */
+export async function prepareMembers(s: Scaling, call: Invocation, size: number): Promise<MemberProvisioner> {
   const { connection, shell, withinMs, inform } = s;
+  const present = await presentNodes(s);
   const cluster = await HostsCluster.open(connection.context.cluster.name, shell, inform);
   const rowOf = (name: string): NodeAnswer | undefined => present.find((row) => row.name === name);
   for (const { name } of cluster.nodes) if (rowOf(name) === undefined) await cluster.release(name);
@@ -26,15 +21,7 @@ export async function prepareScale(
     (host) => !staying.some((node) => cluster.hostOf(node) === host),
   );
   const hosts: Host[] = [...(await cluster.choose(Math.max(0, size - staying.length), named))];
-  if (hosts.length > 0) {
-    const { members } = await viewCluster(connection, shell.home);
-    await cluster.check(
-      connection.api,
-      hosts,
-      members.filter(({ answers }) => answers).map(({ name }) => name),
-      call.texts("ignore-check"),
-    );
-  }
+  if (hosts.length > 0) await cluster.check(connection, hosts, call.texts("ignore-check"));
   return {
     remove: (name) => cluster.release(name),
     add: async (row) => {
@@ -48,9 +35,8 @@ export async function prepareScale(
         await cluster.place(node, host);
       }
       if (row.address === null) await cluster.bringUp(node, withinMs);
-      await followNode({ api: connection.api, name, what: `${name} is on duty`, withinMs, inform }, (now) =>
-        now?.duty === "on-duty" ? { ready: null } : { waiting: `${name} is joining` },
-      );
+      await awaitOnDuty(s, name);
     },
+    finish: async () => undefined,
   };
 }

@@ -1,15 +1,9 @@
-import { seconds } from "effect/Duration";
-import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { consentTo } from "@aether/core/internal/cluster/consent/commands";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
-import { readJournal, writeJournal, type Journal } from "../../base/home/journal.ts";
-import { contextFor } from "../provision/identity.ts";
-import { caFile } from "../../base/pki/pki.ts";
-import { localProvider, withClusterLock } from "../../base/provider/local-cluster.ts";
-import { provider } from "../../base/provider/provider-call.ts";
+import { readJournal } from "../../base/home/journal.ts";
+import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { clientOf, type Api, type NodeAnswer, type Written } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
-import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { some } from "../../fencing/fence/text.ts";
 import { confirmDrain } from "../../base/placement/drain-plan.ts";
@@ -18,7 +12,7 @@ import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
 import { VolumeMoves } from "../../base/placement/volume-moves.ts";
 import { drain } from "../../base/members/drain.ts";
 import { orNull } from "../../base/placement/read.ts";
-import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
+import { clusterFolder } from "../../base/home/home.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -28,11 +22,10 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { askDuty, findNode, followNode } from "../../base/members/row.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
-import { deleteLocalAgent } from "../provision/local-agents.ts";
 import { syncJournal } from "../journal/sync.ts";
+import { machinesOf } from "../machines/machines-of.ts";
 
 const followMs = 60_000;
-const endsWithin = seconds(15);
 
 /** `aether node shutdown NODE`: out of the membership, process ended. A data folder here or on a host stays for whoever wants to look. */
 export const run: Run = async (call, shell) => {
@@ -73,7 +66,7 @@ export const run: Run = async (call, shell) => {
   const confirmed = node !== null && isJoinedByHand(node) ? await hasConfirmed(connection.api, node) : undefined;
   if (force) await noteSingletons(connection.api, name, progress.printLine);
   connection.close();
-  if (!isJoinedByHand(node)) await cleanUpLocalNode(shell, connection.context.cluster.name, name, givenUp, options.inform);
+  if (!isJoinedByHand(node)) await cleanUpNode(shell, connection.context.cluster.name, name, givenUp, options.inform);
   progress.end();
   const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
   printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
@@ -192,7 +185,7 @@ async function hasConfirmed(api: Api, { name, index }: NodeAnswer): Promise<bool
 }
 
 /** Stops the node that has left and drops it from this computer's journal. Does nothing if the cluster is not managed from here. */
-async function cleanUpLocalNode(
+async function cleanUpNode(
   shell: Shell,
   cluster: string,
   name: string,
@@ -202,58 +195,9 @@ async function cleanUpLocalNode(
   const { home } = shell;
   await syncJournal(shell, cluster);
   const journal = await readJournal(clusterFolder(home, cluster).journal);
-  // In a cloud the leader removes the machine of a node that has left.
-  if (journal === null || journal.cloud !== undefined) return;
+  if (journal === null) return;
+  const { retire } = await machinesOf(journal);
+  if (retire === undefined) return;
   const folder = clusterFolder(home, cluster, journal.settings.dataDir);
-  await withClusterLock(folder, `release ${name}`, async () => {
-    if (journal.hosts === undefined) return void (await retireLocalNode(home, folder, journal, name, "stop", report));
-    const { HostsCluster } = await import("../hosts/hosts-cluster.ts");
-    await (await HostsCluster.open(cluster, shell, report)).retire(name, givenUp);
-  });
-}
-
-/**
- * The process of a node that has left ends by itself, and is stopped if it does not; journal and context forget the node, and
- * with "delete" its instance and data go too. The caller holds the cluster's lock; resolves with the journal as written.
- */
-export async function retireLocalNode(
-  home: string,
-  folder: ClusterFolder,
-  journal: Journal,
-  name: string,
-  then: "stop" | "delete",
-  report: (text: string) => void,
-): Promise<Journal> {
-  const cloud = localProvider(journal.name, folder);
-  const instances = await provider(cloud.compute.list(clusterLabels(journal.name)));
-  const instance = instances.find((candidate) => candidate.name === name);
-  if (instance !== undefined) {
-    report(`waiting for the process of ${name} to end`);
-    // The local provider calls a process "failed" that has ended without being told to.
-    if (instance.state === "running")
-      await endsByItself(() => provider(cloud.compute.awaitState(instance.id, ["failed"], endsWithin)));
-    await provider(cloud.compute.power(instance.id, "stop-graceful"));
-    if (then === "delete") await provider(cloud.compute.delete(instance.id));
-  }
-  await deleteLocalAgent(journal.name, folder, name);
-  return forgetNodeLocally(home, folder, journal, name);
-}
-
-/** A daemon that has left ends by itself; one that does not is stopped like any other. */
-async function endsByItself(wait: () => Promise<unknown>): Promise<void> {
-  try {
-    await wait();
-  } catch (error) {
-    if (!(error instanceof Failure && error.code === exit.notReady)) throw error;
-  }
-}
-
-async function forgetNodeLocally(home: string, folder: ClusterFolder, journal: Journal, name: string): Promise<Journal> {
-  if (journal.identity === null) return journal;
-  const { clusterId } = journal.identity;
-  const nodes = journal.identity.nodes.filter((node) => node.name !== name);
-  const next: Journal = { ...journal, identity: { clusterId, nodes } };
-  await writeJournal(folder.journal, next);
-  await saveContext(home, contextFor(next, { folder: folder.pki, caFile: caFile(folder.pki), clusterId }), false);
-  return next;
+  await withClusterLock(folder, `release ${name}`, () => retire({ shell, folder, journal, inform: report }, name, givenUp));
 }

@@ -118,7 +118,7 @@ export async function initialiseStore(b: Bootstrap, identity: Identity, peers: P
     members: identity.nodes.map(({ name, member, address }) => ({ name, member, address })),
   });
   const done = await submit(b, peers.api, command, `bootstrap/${identity.clusterId}/initialise`);
-  await b.provisioner.adopt(b, identity, peers.api);
+  await b.provisioner.adopt?.(b, identity, peers.api);
   return {
     result: null,
     detail: done.changed ? `cluster row, settings and artifact root at index ${done.index}` : "already there",

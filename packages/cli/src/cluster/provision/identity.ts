@@ -9,9 +9,9 @@ import type { ClusterFolder } from "../../base/home/home.ts";
 import { isImported, readContexts, saveContext, type Context } from "../../base/context/contexts.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { dialOf, readJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
+import { dialOf, readJournal, writeJournal, type Journal, type JournalNode } from "../../base/home/journal.ts";
 import { ownName } from "../../base/pki/person.ts";
-import { issueMember, issuePeople, openAuthority, pairOf, type Authority } from "../../base/pki/pki.ts";
+import { caFile, issueMember, issuePeople, openAuthority, pairOf, type Authority } from "../../base/pki/pki.ts";
 import type { Bootstrap, Did } from "./steps.ts";
 
 export interface Identity {
@@ -60,6 +60,20 @@ export function contextFor(journal: Journal, authority: Pick<Authority, "folder"
     ca: authority.caFile,
     ...pairOf(authority.folder, "operator"),
   };
+}
+
+/** Writes the nodes to the journal, and their addresses to the context. Resolves with the journal as written. */
+export async function saveNodes(
+  { shell, folder }: Pick<Bootstrap, "shell" | "folder">,
+  journal: Journal,
+  nodes: readonly JournalNode[],
+): Promise<Journal> {
+  if (journal.identity === null) return journal;
+  const { clusterId } = journal.identity;
+  const next: Journal = { ...journal, identity: { clusterId, nodes } };
+  await writeJournal(folder.journal, next);
+  await saveContext(shell.home, contextFor(next, { folder: folder.pki, caFile: caFile(folder.pki), clusterId }), false);
+  return next;
 }
 
 /** Names, numbers and free ports for the nodes of a local cluster. */

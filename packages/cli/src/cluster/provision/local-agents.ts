@@ -11,7 +11,7 @@ import type { StoredConfiguration } from "@aether/core/internal/config/changes";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { askAgent } from "@aether/node/internal/agent/control";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
-import { connectContext } from "../../base/context/connection.ts";
+import { withContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import type { Journal } from "../../base/home/journal.ts";
@@ -172,15 +172,9 @@ export class LocalAgents implements AgentProvisioner {
 export async function reconcileLocalAgents(
   context: Context,
   { journal, folder, ...wait }: Omit<AgentWork, "connection"> & { readonly journal: Journal; readonly folder: ClusterFolder },
-  startedBefore: readonly string[] = [],
 ): Promise<readonly string[]> {
   if (journal.provider !== "local") return [];
-  const connection = await connectContext(context);
-  try {
-    return await new LocalAgents({ ...wait, connection }, journal, folder).reconcile(startedBefore);
-  } finally {
-    connection.close();
-  }
+  return withContext(context, (connection) => new LocalAgents({ ...wait, connection }, journal, folder).reconcile());
 }
 
 /** Starts those that have joined, without asking the cluster: while its slowest member is awaited, a leader would fence silent agents. */

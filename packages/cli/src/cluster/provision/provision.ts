@@ -1,22 +1,21 @@
-/** Steps 3, 4, 6 and 7 of a bootstrap: run the preflight checks, look for an existing cluster, provision the instances and start them. */
+/** What the providers share of a bootstrap: the preflight checks, the look for an existing cluster, and the wait for the nodes' daemons. */
 import { open } from "node:fs/promises";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
 import { fatalSignalsLogged } from "@aether/cloud/internal/local/fatal-signal";
 import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { clientOf } from "../../base/context/api.ts";
-import { instanceSpec } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
-import { connectContext, type Connection } from "../../base/context/connection.ts";
+import { withContext, type Connection } from "../../base/context/connection.ts";
 import { NoAccess } from "../../base/context/https-api.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
-import type { Identity } from "./identity.ts";
+import type { Starting } from "./machines.ts";
 import type { BackupPlace } from "../../base/repository/place.ts";
-import type { Journal, Seed } from "../../base/home/journal.ts";
+import { dialOf, type Journal, type JournalNode, type Seed } from "../../base/home/journal.ts";
 import type { Bootstrap, Did } from "./steps.ts";
 import { adviseOnExistingCluster } from "./existing-cluster.ts";
 
@@ -99,36 +98,21 @@ export function refuseOtherPlan({ plan, steps }: Pick<Bootstrap, "plan" | "steps
   throw new Failure(exit.rejected, message, "finish it with the file it was begun with (then scale or set), or destroy it");
 }
 
-export async function provisionInstances(b: Bootstrap, identity: Identity): Promise<Did<null>> {
-  let made = 0;
-  for (const node of identity.nodes) {
-    b.steps.inform(`${node.name} at ${node.address}`);
-    const spec = instanceSpec(b.steps.journal, identity.clusterId, node, b.folder);
-    const { created } = await provider(b.provider.compute.ensure(spec));
-    if (created) made += 1;
-  }
-  const there = identity.nodes.length - made;
-  const parts = [made === 0 ? "" : `${made} made`, there === 0 ? "" : `${there} already there`].filter((part) => part !== "");
-  return { result: null, detail: parts.join(", ") };
+/** "2 made, 1 already there", from whether each node's instance was made by this run. */
+export function formatMade(wasMade: readonly boolean[]): string {
+  const made = wasMade.filter(Boolean).length;
+  const there = wasMade.length - made;
+  return [made === 0 ? "" : `${made} made`, there === 0 ? "" : `${there} already there`].filter((part) => part !== "").join(", ");
 }
 
-/** Powers on what is off and waits until every daemon answers. */
-export async function startNodes(b: Bootstrap, identity: Identity): Promise<Did<Identity>> {
-  const connection = await connectContext(identity.context);
-  try {
-    let started = 0;
-    for (const instance of await provider(b.provider.compute.list(clusterLabels(b.plan.name)))) {
-      const wanted = identity.nodes.some((node) => node.name === instance.name);
-      if (!wanted || instance.state === "running") continue;
-      await provider(b.provider.compute.power(instance.id, "start"));
-      started += 1;
-    }
-    await awaitDaemons(b.provider, connection, identity.nodes, b.plan.name, b.waitMs, (text) => b.steps.inform(text));
-    const again = started === 0 ? "" : `, ${started} started again`;
-    return { result: identity, detail: `answers from ${counted(identity.nodes.length, "daemon")}${again}` };
-  } finally {
-    connection.close();
-  }
+/** {@link awaitDaemons} over a connection of its own, at the addresses where this computer reaches the nodes. */
+export function awaitNodes(
+  cloud: CloudProvider,
+  nodes: readonly JournalNode[],
+  { context, withinMs, inform }: Pick<Starting, "context" | "withinMs" | "inform">,
+): Promise<void> {
+  const dialled = nodes.map((node) => ({ ...node, address: dialOf(node) }));
+  return withContext(context, (connection) => awaitDaemons(cloud, connection, dialled, context.cluster.name, withinMs, inform));
 }
 
 /** The time for a daemon's answer grows with the wait, from the first to the last. A slow host would miss a fixed one for ever. */

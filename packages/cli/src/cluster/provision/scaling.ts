@@ -1,8 +1,10 @@
-/** What one run of `aether cluster scale` shares with its parts for clouds and hosts. */
-import type { NodeAnswer } from "../../base/context/api.ts";
+/** What one run of `aether cluster scale` shares with the providers. */
+import { clientOf, type NodeAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
 import type { Journal } from "../../base/home/journal.ts";
+import { byNodeName } from "../../base/members/members.ts";
+import { followNode } from "../../base/members/row.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 export interface Scaling {
@@ -13,13 +15,22 @@ export interface Scaling {
   readonly inform: (text: string) => void;
   /** As last written; null on a computer that did not make the cluster, which then is in a cloud. */
   journal: Journal | null;
-  /** With provider hosts. */
-  hosts?: NodeProvisioner;
 }
 
-export interface NodeProvisioner {
-  /** Resolves when the node that the cluster expects is on duty. */
-  add(row: NodeAnswer): Promise<void>;
-  /** Uninstalls a node that has left the cluster. */
-  remove(name: string): Promise<void>;
+/** The members that have not left. */
+export async function presentNodes({ connection, withinMs }: Scaling): Promise<readonly NodeAnswer[]> {
+  const { nodes } = await clientOf(connection.api).nodes.list({ timeoutMs: withinMs });
+  return nodes.filter((node) => !node.left).toSorted((a, b) => byNodeName(a.name, b.name));
+}
+
+/** `explain` tells more of a node that is not on duty yet, and throws if it never will be. */
+export async function awaitOnDuty(
+  { connection: { api }, withinMs, inform }: Pick<Scaling, "connection" | "withinMs" | "inform">,
+  name: string,
+  explain?: () => Promise<string>,
+): Promise<void> {
+  await followNode({ api, name, what: `${name} is on duty`, withinMs, inform }, async (node) => {
+    if (node?.duty === "on-duty") return { ready: null };
+    return { waiting: (await explain?.()) ?? `${name} is ${node?.duty ?? "not known yet"}` };
+  });
 }

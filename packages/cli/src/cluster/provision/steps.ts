@@ -11,7 +11,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { stepProgress, type StepProgress } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
-import type { Provisioner } from "./provisioner.ts";
+import type { Provisioner } from "./machines.ts";
 import {
   readJournal,
   stepNames,

@@ -4,7 +4,7 @@
  * 2. The survivor reports what its disk has.
  * 3. The operator confirms the report, and what becomes of the other members.
  * 4. The other members are ended. A run that is interrupted up to here begins again, and finds them ended.
- * 5. The decision is written down. From here on every run goes on with finish-on-machines.ts.
+ * 5. The decision is written down. From here on every run goes on with finish.ts.
  */
 import { randomBytes } from "node:crypto";
 import { recoveriesMax } from "@aether/core/internal/cluster/cluster/state";
@@ -25,15 +25,15 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { finishOnMachines, openClusterAuthority } from "./finish-on-machines.ts";
+import { completeRecovery } from "./finish.ts";
+import { machineSurvivor, openClusterAuthority } from "./machine-survivor.ts";
 import { declaredLost, settleDoubts } from "./lost-members.ts";
 import { openMemberMachines, openVendor, requireSurvivor, runRecovery, type MemberMachine } from "./member-machines.ts";
 import { observeOldMembers, refuseLiving, refuseStaleDisk, type Seen } from "./old-members.ts";
 import { describeTreatment, endOtherMembers, listDoubts, planOtherMembers, type OtherMember } from "./other-members.ts";
-import { surelyLost, recoveryNotes, reportText, volumeNameIn } from "./report-text.ts";
+import { surelyLost, printReport, volumeNameIn } from "./report-text.ts";
 
 interface Undecided {
   readonly call: Invocation;
@@ -61,7 +61,8 @@ export async function recoverOnMachines(call: Invocation, shell: Shell, context:
     const { machines, close } = await openMemberMachines(journal, folder, shell);
     try {
       const decided = begun ?? (await decide({ call, shell, context, folder, journal, machines }));
-      await finishOnMachines({ call, shell, folder, decided, survivor: requireSurvivor(machines, decided.node, login, shell) });
+      const recovery = { call, shell, folder, decided };
+      await completeRecovery(recovery, machineSurvivor(recovery, requireSurvivor(machines, decided.node, login, shell)));
     } finally {
       await close();
     }
@@ -81,8 +82,7 @@ async function decide(undecided: Undecided): Promise<RecoverJournal> {
     await settleDoubts(call, shell, journal.name, silent);
   }
   const progress = follow(shell);
-  const reportProgress = (text: string): void => progress.inform(text);
-  reportProgress(`reading the disk of ${node}`);
+  progress.inform(`reading the disk of ${node}`);
   const clusterId = randomBytes(16).toString("hex");
   const { report } = await runRecovery(survivor, {
     action: "inspect",
@@ -94,17 +94,17 @@ async function decide(undecided: Undecided): Promise<RecoverJournal> {
   });
   refuseStaleDisk(report, answers);
   const inventory = requireInventory(report);
-  reportProgress("looking for the other members' machines");
+  progress.inform("looking for the other members' machines");
   const vendor = await openVendor(journal, folder, shell, survivor);
   const old = { clusterId: oldClusterId, survivor: node, inventory, machines, answering, vendor };
-  const others = await planOtherMembers(old, reportProgress);
+  const others = await planOtherMembers(old, progress.inform);
   progress.end();
   printPlan(undecided, report, others, answers);
   await settleDoubts(call, shell, journal.name, listDoubts(others));
   await confirm(undecided, others, report);
   // Members may have come back while the operator was reading.
   await refuseIfAlive(undecided);
-  const lost = await endOtherMembers(old, others, reportProgress);
+  const lost = await endOtherMembers(old, others, progress.inform);
   progress.end();
   const identity = { clusterId, nodes: [describeSurvivor(journal, survivor, report)] };
   const next = { ...journal, ownerId: journal.ownerId ?? oldClusterId, identity };
@@ -163,12 +163,7 @@ function printPlan(
     lines.push(`${agent} has not joined yet: its machine is deleted and made again`);
   if (journal.cloud !== undefined)
     lines.push(`the cluster then orders machines until it has ${report.inventory?.size} members again`);
-  const heading = `cluster ${journal.name} (${report.cluster.old.slice(0, 8)}…) from the disk of ${report.node}:\n`;
-  const text = heading + reportText(report, Date.now()) + lines.map((line) => `  ${printable(line)}\n`).join("");
-  if (call.output === "json") shell.err(text);
-  else shell.out(text);
-  const environment = { answers: answers.filter(({ node }) => node !== report.node), disksHere: [], isForeign: false };
-  for (const note of recoveryNotes(report, environment)) shell.err(`  note: ${note}\n`);
+  printReport(call, shell, report, { answers, disksHere: [], isForeign: false }, lines);
 }
 
 /** `--yes` names no volume, so it does not agree to the deletion of one. */

@@ -1,39 +1,29 @@
 /** `aether cluster recover --from-member NODE`: a cluster whose quorum is lost for good goes on from the one disk that is left. */
 import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { finishRecovery, type FolderReport, type PreparedRecovery } from "@aether/node/internal/cluster/recovery/recover-folder";
 import { FolderBusy } from "@aether/store/internal/log/errors";
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { resolveContext } from "../../base/context/connection.ts";
-import { clusterFolder, clustersFolder, type ClusterFolder } from "../../base/home/home.ts";
+import { clusterFolder, clustersFolder } from "../../base/home/home.ts";
 import { ownName } from "../../base/pki/person.ts";
 import { noteInheritedAgents } from "../node/inherited-agents.ts";
 import { disksBeside, findDisk, type FoundDisk, recoverable } from "./found-disk.ts";
-import { resumeRecovery, type Recovery } from "./resume.ts";
+import { completeRecovery, type DecidedRecovery } from "./finish.ts";
+import { localSurvivor } from "./local-survivor.ts";
 import { localProcesses } from "./local-processes.ts";
 import { settleDoubts } from "./lost-members.ts";
-import {
-  refuseLiving,
-  refuseStaleDisk,
-  observeOldMembers,
-  type OldMembers,
-  type Seen,
-  type Observations,
-} from "./old-members.ts";
+import { refuseLiving, refuseStaleDisk, observeOldMembers, type OldMembers, type Observations } from "./old-members.ts";
 import { readRecoverJournal, writeRecoverJournal, type RecoverJournal } from "../../base/home/recover-journal.ts";
-import { recoveryNotes, reportText, summariseRecovery } from "./report-text.ts";
+import { printReport } from "./report-text.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
-import { type ExitCode, exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
-import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { attachHint, retiredVolumesIn, withClusterLock } from "../../base/provider/local-cluster.ts";
+import { attachHint, withClusterLock } from "../../base/provider/local-cluster.ts";
 import { syncJournal } from "../journal/sync.ts";
-
-const waitMs = 60_000;
 
 export const run: Run = async (call, shell) => {
   const node = call.text("from-member");
@@ -51,33 +41,15 @@ export const run: Run = async (call, shell) => {
   }
   if (node === undefined) throw usage("--from-member is required", "for example: aether cluster recover --from-member n2");
   if (call.text("login") !== undefined) throw usage("--login is for a cluster on machines", "leave it out");
-  return recoverHere(call, shell, node);
+  // The recovered member runs on this computer.
+  const unfinished = await findUnfinished(call, shell, node);
+  const { next } = unfinished === null ? await begin(call, shell, node) : await resume(unfinished);
+  await noteInheritedAgents(shell, next.name);
+  return exit.done;
 };
 
-/** The recovered member runs on this computer. */
-async function recoverHere(call: Invocation, shell: Shell, node: string): Promise<ExitCode> {
-  const unfinished = await findUnfinished(call, shell, node);
-  const recovery = unfinished === null ? await begin(call, shell, node) : await finish(call, shell, unfinished);
-  const { report, retired, kept, index } = recovery;
-  const { cluster, upTo } = report;
-  const retiredVolumes = [retiredVolumesIn(clusterFolder(shell.home, cluster.name).root)].find(existsSync) ?? null;
-  const words =
-    `cluster ${cluster.name} goes on as ${cluster.id}: ${node} is its one member, with everything up to entry ${upTo}\n` +
-    `kept for as long as you want it: ${[retired, ...kept].join(", ")}\n` +
-    (retiredVolumes === null ? "" : `the volumes of removed nodes are in ${retiredVolumes}\n`) +
-    `next: aether cluster status · aether cluster scale --members 3`;
-  printResult(call, shell, { ...summariseRecovery(report), index, retired, kept, retiredVolumes }, words);
-  await noteInheritedAgents(shell, cluster.name);
-  return exit.done;
-}
-
-interface Unfinished {
-  readonly folder: ClusterFolder;
-  readonly journal: RecoverJournal;
-}
-
 /** A recovery of this node, or from this folder, that was decided and not finished. */
-async function findUnfinished(call: Invocation, shell: Shell, node: string): Promise<Unfinished | null> {
+async function findUnfinished(call: Invocation, shell: Shell, node: string): Promise<DecidedRecovery | null> {
   const given = call.text("data-dir");
   const names =
     given === undefined
@@ -87,14 +59,14 @@ async function findUnfinished(call: Invocation, shell: Shell, node: string): Pro
     const journal = await readRecoverJournal(clusterFolder(shell.home, name));
     if (journal === null || (given !== undefined && journal.source !== resolve(given))) continue;
     const folder = clusterFolder(shell.home, name, journal.next.settings.dataDir);
-    if (journal.node === node) return { folder, journal };
+    if (journal.node === node) return { call, shell, folder, decided: journal };
     const message = `a recovery of ${name} from ${journal.node} was begun and not finished`;
     throw new Failure(exit.rejected, message, `finish it: aether cluster recover --from-member ${journal.node}`);
   }
   return null;
 }
 
-async function begin(call: Invocation, shell: Shell, node: string): Promise<Recovery> {
+async function begin(call: Invocation, shell: Shell, node: string): Promise<RecoverJournal> {
   const progress = follow(shell);
   const disk = await findDisk(call, shell, node);
   return withClusterLock(disk.folder, "cluster recover", async () => {
@@ -110,13 +82,21 @@ async function begin(call: Invocation, shell: Shell, node: string): Promise<Reco
       checkNode(prepared.report, node);
       const { answers, doubts } = await refuseIfAlive(disk, reportedMembers(prepared.report, disk.journal), node);
       refuseStaleDisk(prepared.report, answers);
-      await printReport(call, shell, disk, prepared.report, answers);
+      const disksHere = await disksBeside(disk, prepared.report);
+      printReport(call, shell, prepared.report, { answers, disksHere, isForeign: disk.journal === null });
       const newDoubts = doubts.filter(({ name }) => !settled.some((one) => one.name === name));
       await settleDoubts(call, shell, disk.cluster, newDoubts);
-      await confirm(call, shell, prepared.report);
-      const journal = planRecovery(disk, node, prepared.report);
-      await writeRecoverJournal(disk.folder, journal);
-      return await carryOn(call, shell, { folder: disk.folder, journal }, prepared);
+      const { name } = prepared.report.cluster;
+      await confirmByName(
+        shell,
+        `this ends the cluster ${name} as it was, for good, and begins another one`,
+        name,
+        call.switched("yes"),
+      );
+      const decided = planRecovery(disk, node, prepared.report);
+      await writeRecoverJournal(disk.folder, decided);
+      await carryOn({ call, shell, folder: disk.folder, decided }, prepared);
+      return decided;
     } catch (error) {
       await prepared.discard();
       throw error;
@@ -154,32 +134,6 @@ async function refuseIfAlive(disk: FoundDisk, old: OldMembers, node: string): Pr
   return { answers, doubts: doubts.filter(({ name }) => name !== node) };
 }
 
-async function printReport(
-  call: Invocation,
-  shell: Shell,
-  disk: FoundDisk,
-  report: FolderReport,
-  seen: readonly Seen[],
-): Promise<void> {
-  const { name, old } = report.cluster;
-  const text = `cluster ${name} (${old.slice(0, 8)}…) from the disk of ${report.node}:\n${reportText(report, Date.now())}`;
-  // A program reads one line of JSON, with the same in it.
-  if (call.output === "json") shell.err(text);
-  else shell.out(text);
-  const answers = seen.filter(({ node }) => node !== report.node);
-  const notes = recoveryNotes(report, { answers, disksHere: await disksBeside(disk, report), isForeign: disk.journal === null });
-  for (const note of notes) shell.err(`  note: ${note}\n`);
-}
-
-async function confirm(call: Invocation, shell: Shell, { cluster: { name } }: FolderReport): Promise<void> {
-  await confirmByName(
-    shell,
-    `this ends the cluster ${name} as it was, for good, and begins another one`,
-    name,
-    call.switched("yes"),
-  );
-}
-
 /** The recovery's journal, which holds the new cluster's journal as `next`. The one node is its own seed: it joins nobody. */
 function planRecovery(disk: FoundDisk, node: string, report: FolderReport): RecoverJournal {
   const { cluster, journal, settings, configuration, source, target } = disk;
@@ -201,19 +155,16 @@ function planRecovery(disk: FoundDisk, node: string, report: FolderReport): Reco
 }
 
 /** Resumes an interrupted recovery. The user confirmed it in the first run, and is not asked again. */
-async function finish(call: Invocation, shell: Shell, u: Unfinished): Promise<Recovery> {
-  shell.err(`going on with the recovery of ${u.journal.next.name} from ${u.journal.node} that was begun before\n`);
-  return withClusterLock(u.folder, "cluster recover", () => carryOn(call, shell, u, null));
+async function resume(recovery: DecidedRecovery): Promise<RecoverJournal> {
+  const { shell, folder, decided } = recovery;
+  shell.err(`going on with the recovery of ${decided.next.name} from ${decided.node} that was begun before\n`);
+  await withClusterLock(folder, "cluster recover", () => carryOn(recovery, null));
+  return decided;
 }
 
 /** Runs the steps that follow the decision. `prepared` is null when an interrupted run is resumed. */
-function carryOn(
-  call: Invocation,
-  shell: Shell,
-  { folder, journal }: Unfinished,
-  prepared: PreparedRecovery | null,
-): Promise<Recovery> {
-  const { source, target, next } = journal;
+function carryOn(recovery: DecidedRecovery, prepared: PreparedRecovery | null): Promise<void> {
+  const { source, target, next } = recovery.decided;
   const { identity } = next;
   if (identity === null) throw new Error("a recovered cluster has an identity");
   const place = async () => {
@@ -221,10 +172,11 @@ function carryOn(
     const done = prepared === null ? await finishMoving(target, identity.clusterId) : null;
     if (done !== null) return done;
     const address = identity.nodes[0]?.address ?? null;
-    const parts = prepared ?? (await recoverable(recoveryRequest({ source, target, address }, identity.clusterId, shell)));
+    const parts =
+      prepared ?? (await recoverable(recoveryRequest({ source, target, address }, identity.clusterId, recovery.shell)));
     return { report: parts.report, retired: await parts.commit() };
   };
-  return resumeRecovery({ shell, folder, journal, withinMs: call.duration("timeout") ?? waitMs, place });
+  return completeRecovery(recovery, localSurvivor(recovery, place));
 }
 
 async function finishMoving(target: string, clusterId: string) {

@@ -3,6 +3,9 @@ import type { FolderReport } from "@aether/node/internal/cluster/recovery/recove
 import { momentText } from "../../base/terminal/moment.ts";
 import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { humanDuration } from "../../base/terminal/table.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
 
 /** Entries of the uncommitted end that are told of one by one. */
 const shownMax = 10;
@@ -19,6 +22,22 @@ export function summariseRecovery(report: FolderReport) {
   const { cluster, node, member, first, committed, upTo, tail } = report;
   const identity = { name: cluster.name, id: cluster.id, oldId: cluster.old, node, member: member.id, oldMember: member.old };
   return { ...identity, first, committed, upTo, surelyLost: surelyLost(report), tail };
+}
+
+/** The report with the lines of a `plan`, and then the notes. A program reads one line of JSON, so it gets these on stderr. */
+export function printReport(
+  call: Invocation,
+  shell: Shell,
+  report: FolderReport,
+  seen: RecoveryEnvironment,
+  plan: readonly string[] = [],
+): void {
+  const heading = `cluster ${report.cluster.name} (${report.cluster.old.slice(0, 8)}…) from the disk of ${report.node}:\n`;
+  const text = heading + reportText(report, Date.now()) + plan.map((line) => `  ${printable(line)}\n`).join("");
+  if (call.output === "json") shell.err(text);
+  else shell.out(text);
+  const answers = seen.answers.filter(({ node }) => node !== report.node);
+  for (const note of recoveryNotes(report, { ...seen, answers })) shell.err(`  note: ${note}\n`);
 }
 
 /** Several lines, each with its own beginning; `now` in Unix milliseconds. */

@@ -1,26 +1,58 @@
-/** `aether node replace NODE`: finds out who makes the cluster's machines. */
-import { isCloud, type Provider } from "@aether/core/internal/kernel/grammar";
-import { clientOf } from "../../base/context/api.ts";
-import { connect, type Connection } from "../../base/context/connection.ts";
-import { clusterFolder } from "../../base/home/home.ts";
-import { readJournal } from "../../base/home/journal.ts";
+/**
+ * `aether node replace NODE`: the node keeps its name, and comes back on an empty disk. Its volumes move to other nodes first, or a person
+ * gives them up by name. Interrupted, it resumes.
+ */
+import { unconfirmedVolumes, withoutSetAside } from "@aether/core/internal/cluster/consent/shapes";
+import { withConnection, withContext, type Connection } from "../../base/context/connection.ts";
+import type { Context } from "../../base/context/contexts.ts";
+import { viewCluster } from "../../base/members/members.ts";
+import { nodeNamed, sameNode } from "../../base/members/node-name.ts";
 import type { Run } from "../../base/terminal/command.ts";
-import { syncJournal } from "../journal/sync.ts";
+import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { follow } from "../../base/terminal/progress.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+import { readDiskStakes } from "../../storage/volume/disk-stakes.ts";
+import { findMachines } from "../machines/machines-of.ts";
+import { electionMs, type Vacating } from "../vacate/steps.ts";
 
-export const run: Run = async (call, shell) => {
-  const connection = await connect(call, shell);
-  try {
-    await syncJournal(shell, connection.context.cluster.name);
-    if (await isInCloud(connection, shell.home))
-      return await (await import("./in-cloud.ts")).replaceInCloud(call, shell, connection);
-    return await (await import("../hosts/replace.ts")).replaceOnHosts(call, shell, connection);
-  } finally {
-    connection.close();
+const waitMs = 600_000;
+
+export const run: Run = (call, shell) =>
+  withConnection(call, shell, async (all) => {
+    const { machines } = await findMachines(shell, all);
+    const replace = await machines.prepareReplacement(call, shell, all);
+    return withContext(await findLivingMembers(all, shell.home, call.arg("node")), async (connection) => {
+      const name = await nodeNamed(connection.api, call.arg("node"));
+      const progress = follow(shell);
+      const withinMs = call.duration("timeout") ?? waitMs;
+      const r: Vacating = { call, shell, connection, progress, withinMs, givenUp: [...confirmedVolumes(call)] };
+      const { fields, text } = await replace(r, name).finally(() => progress.end());
+      await noteLostVolumes(r, name);
+      printResult(call, shell, { name, ...fields }, `${name} is on duty on ${text}`);
+      return exit.done;
+    });
+  });
+
+/** The members that answer, once a quorum holds. The node's own is asked last, because a request to a deleted machine waits for its timeout. */
+async function findLivingMembers(all: Connection, home: string, given: string): Promise<Context> {
+  const hint = "a node can only be replaced while a quorum holds: aether cluster start; else see docs/handbook/quorum-lost.md";
+  const members = await waitFor({ what: "a quorum holds", withinMs: electionMs, everyMs: 250, hint }, async () => {
+    const view = await viewCluster(all, home);
+    return view.quorum.holds
+      ? { ready: view.members }
+      : { waiting: `${view.quorum.answering} of ${view.quorum.voters} voters answer` };
+  });
+  const node = sameNode(given, members);
+  const ordered = members.toSorted((a, b) => Number(a.name === node) - Number(b.name === node));
+  return { ...all.context, endpoints: ordered.flatMap(({ answers, address }) => (answers && address !== null ? [address] : [])) };
+}
+
+/** Their instances wait: Aether never starts one on an empty volume by itself. */
+async function noteLostVolumes({ shell, connection }: Vacating, name: string): Promise<void> {
+  for (const { volume, lastBackupAt } of unconfirmedVolumes(withoutSetAside(await readDiskStakes(connection.api, name)))) {
+    const restore = lastBackupAt === null ? "" : `to restore its backup: aether volume restore ${volume}; `;
+    shell.err(`note: ${name} no longer has the data of ${volume}; ${restore}to start empty: aether volume remove ${volume}\n`);
   }
-};
-
-async function isInCloud({ api, context }: Connection, home: string): Promise<boolean> {
-  const journal = await readJournal(clusterFolder(home, context.cluster.name).journal);
-  const { provider } = journal ?? (await clientOf(api).cluster.get());
-  return isCloud(provider as Provider);
 }

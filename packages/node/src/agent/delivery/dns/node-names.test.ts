@@ -3,6 +3,7 @@ import { expect, it, vi } from "vitest";
 import type { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { emptyView } from "../../link/view.ts";
+import { Warnings } from "../../warnings.ts";
 import { hostNames, NodeNames } from "./node-names.ts";
 
 const namesWith = (now: () => number, more: object = {}) =>
@@ -99,4 +100,26 @@ it("passes over the endpoints only when one of them, a path or the network's par
   expect(await countPasses(() => obey({ "volume/data": {} }))).toBe(0);
   expect(await countPasses(() => obey({ "network-address/10.112.2.11": { placement: "db.1.1", groups: [] } }))).toBe(1);
   expect(await countPasses(changePath)).toBe(1);
+});
+
+it("the warning of a container that did not get its names ends when the container is removed", async () => {
+  const warnings = new Warnings({ now: () => 0 });
+  const log = warnings.watch({ info: () => undefined, warn: () => undefined });
+  let tasks = [{ id: "web.0.a", workload: "web", tenant: null, template: specOf({}, {}).template } as Task];
+  const names = namesWith(() => 0, {
+    log,
+    launcher: { locate: () => ({ pid: 7 }) },
+    supervisor: () => ({ recordOf: () => undefined, tasks }),
+    setHosts: () => Promise.reject(new Error("podman failed: no such container")),
+  });
+  names.obey({ view: emptyView, leaseUntil: 0 });
+  names.directory.hasApplicationPeers = true;
+  vi.spyOn(names.directory, "peersOf").mockReturnValue([{ service: "db", names: ["db"] }]);
+  const listAfterChange = () => {
+    names.take({ whole: true, things: {}, removed: [] });
+    return warnings.list().map(({ why }) => why);
+  };
+  await expect.poll(listAfterChange).toEqual([expect.stringContaining("no such container")]);
+  tasks = [];
+  await expect.poll(listAfterChange).toEqual([]);
 });

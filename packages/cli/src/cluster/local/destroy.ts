@@ -11,7 +11,7 @@ import { localAgentProvider, localProvider } from "../../base/provider/local-clu
 import { provider } from "../../base/provider/provider-call.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import type { Destruction, DoomedCluster } from "./destruction.ts";
+import type { Destruction, DoomedCluster } from "../provision/destruction.ts";
 
 export async function planDestruction({ shell, name, folder, journal, file }: DoomedCluster): Promise<Destruction> {
   if ((await readIfThere(folder.journal)) === null) {

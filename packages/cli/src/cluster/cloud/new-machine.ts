@@ -2,7 +2,7 @@
 import { parseCloudSettings, type CloudSettings, settingsOfPool } from "@aether/core/internal/config/cloud-settings";
 import { clientOf, type Api, type CloudInstanceAnswer } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { requireMachines } from "../cloud/machine-checks.ts";
+import { requireMachines } from "./machine-checks.ts";
 import type { Vacating } from "../vacate/steps.ts";
 import { createdResourcesIn } from "@aether/core/internal/config/created-resources";
 import { findForeignResource } from "./foreign-resource.ts";
@@ -10,7 +10,7 @@ import { findForeignResource } from "./foreign-resource.ts";
 const trial = "to try them first, add an agent: aether cluster scale --agents N";
 
 /** Resolves with the new machine's size. */
-export async function checkNewMachine({ call, shell }: Vacating, api: Api, old: CloudInstanceAnswer): Promise<string> {
+export async function checkNewMachine({ call, shell, connection: { api } }: Vacating, old: CloudInstanceAnswer): Promise<string> {
   const { name, configuration } = await clientOf(api).cluster.get();
   const ofCluster = parseCloudSettings(configuration);
   if (ofCluster === null)
