@@ -1,7 +1,7 @@
 /** One node's row: reading it, asking for a change of its duty, and following that to its end. */
 import { clientOf, once, type Api, type NodeAnswer, type Written } from "../context/api.ts";
 import { exit, Failure } from "../terminal/failure.ts";
-import { waitFor, type Probed } from "../terminal/wait.ts";
+import { isNotReady, waitFor, type Probed } from "../terminal/wait.ts";
 
 export const readNode = (api: Api, name: string): Promise<NodeAnswer> => clientOf(api).nodes.get(name);
 
@@ -39,12 +39,6 @@ export interface DutyWait {
 /** Polls the row until `evaluate` says that it is ready. A change of leader meanwhile is waited out. */
 export function followNode<A>(w: DutyWait, evaluate: (node: NodeAnswer | null) => Probed<A> | Promise<Probed<A>>): Promise<A> {
   const hint = `it goes on without you: aether node show ${w.name}`;
-  return waitFor({ what: w.what, withinMs: w.withinMs, everyMs: 100, inform: w.inform, hint }, async () => {
-    try {
-      return await evaluate(await findNode(w.api, w.name));
-    } catch (error) {
-      if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
-      throw error;
-    }
-  });
+  const wait = { what: w.what, withinMs: w.withinMs, everyMs: 100, inform: w.inform, hint, waitsOut: isNotReady };
+  return waitFor(wait, async () => evaluate(await findNode(w.api, w.name)));
 }

@@ -13,14 +13,22 @@ export interface Waiting {
   readonly hint?: string;
   /** Replaces the usual failure when time is over. It gets what was seen last. */
   readonly timedOut?: (seen: string) => Failure;
+  /** A failure of the probe for which this is true counts as not ready yet. */
+  readonly waitsOut?: (failure: Failure) => boolean;
   readonly inform?: (text: string) => void;
 }
+
+/** For `waitsOut`: no member answers, or an election goes on. */
+export const isNotReady = ({ code }: Failure): boolean => code === exit.notReady;
 
 /** Probes until it is ready. When time is over: exit code 5, saying what was waited for and what was seen last. */
 export async function waitFor<A>(w: Waiting, probe: () => Promise<Probed<A>>): Promise<A> {
   let until = performance.now() + w.withinMs;
   for (;;) {
-    const seen = await probe();
+    const seen = await probe().catch((error: unknown): Probed<A> => {
+      if (error instanceof Failure && w.waitsOut?.(error) === true) return { waiting: error.message };
+      throw error;
+    });
     if ("ready" in seen) return seen.ready;
     w.inform?.(seen.waiting);
     if (seen.advanced === true) until = performance.now() + w.withinMs;

@@ -4,8 +4,8 @@ import type { ClusterPlan, KnownSecrets } from "../provision/cluster-plan.ts";
 import { viewCluster } from "../../base/members/members.ts";
 import { clientOf, type Api, type MemberAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
-import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { orNull } from "../../base/placement/read.ts";
 
 export interface Applying {
   readonly shell: Shell;
@@ -37,13 +37,6 @@ export async function withMembers<A>(
 
 /** What they say of themselves; one that falls silent meanwhile is left out. */
 export async function askMembers(a: Pick<Applying, "connection" | "shell">): Promise<readonly MemberAnswer[]> {
-  const answers = await withMembers(a, (api) =>
-    clientOf(api)
-      .health.member({ timeoutMs: askMs })
-      .catch((error: unknown) => {
-        if (error instanceof Failure) return null;
-        throw error;
-      }),
-  );
+  const answers = await withMembers(a, (api) => orNull(clientOf(api).health.member({ timeoutMs: askMs })));
   return answers.filter((answer) => answer !== null);
 }

@@ -64,12 +64,9 @@ async function readSecretOf({ api, cluster }: AnsweringMember, shell: Shell): Pr
 
 /** A vendor may show a new label only after some seconds. */
 function requestCertificate(api: Api, key: string): Promise<string> {
-  return waitFor({ what: "the member sees the label", withinMs: 60_000, everyMs: 2_000, hint: "run this again" }, async () => {
-    try {
-      return { ready: (await clientOf(api).operators.machineLogin({ body: { key }, timeoutMs: 20_000 })).certificate };
-    } catch (error) {
-      if (error instanceof Failure && error.reason === "stale") return { waiting: error.message };
-      throw error;
-    }
+  const wait = { what: "the member sees the label", withinMs: 60_000, everyMs: 2_000, hint: "run this again" };
+  return waitFor({ ...wait, waitsOut: ({ reason }) => reason === "stale" }, async () => {
+    const { certificate } = await clientOf(api).operators.machineLogin({ body: { key }, timeoutMs: 20_000 });
+    return { ready: certificate };
   });
 }

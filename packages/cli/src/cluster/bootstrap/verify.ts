@@ -5,7 +5,7 @@ import { clientOf, type MemberAnswer } from "../../base/context/api.ts";
 import { compareDigests } from "../../base/members/members.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { waitFor, type Probed } from "../../base/terminal/wait.ts";
+import { isNotReady, waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { submit, type Peers } from "../provision/form.ts";
 import type { Identity } from "../provision/identity.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
@@ -51,7 +51,7 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
   const wasReady = b.steps.journal.state === "ready";
   const report = (text: string): void => b.steps.inform(text);
   const wait = { withinMs: b.waitMs, inform: report, hint: "aether cluster status shows which one is not" };
-  if (!wasReady) await waitFor({ ...wait, what: "every node is on duty" }, () => allOnDuty(peers));
+  if (!wasReady) await waitFor({ ...wait, what: "every node is on duty", waitsOut: isNotReady }, () => allOnDuty(peers));
   await waitFor({ ...wait, what: "every member is ready" }, () => allReady(peers));
   if (!wasReady) {
     await submit(b, peers.api, MarkClusterReady.of(b.plan.name, {}), `bootstrap/${identity.clusterId}/ready`);
@@ -85,14 +85,9 @@ export async function verifyReadiness(b: Bootstrap, identity: Identity, peers: P
 }
 
 async function allOnDuty(peers: Peers): Promise<{ ready: null } | { waiting: string }> {
-  try {
-    const { nodes } = await clientOf(peers.api).nodes.list();
-    const waiting = nodes.filter((node) => node.duty !== "on-duty").map((node) => `${node.name} is ${dutyWord(node.duty)}`);
-    return waiting.length === 0 && nodes.length > 0 ? { ready: null } : { waiting: waiting.join(", ") };
-  } catch (error) {
-    if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
-    throw error;
-  }
+  const { nodes } = await clientOf(peers.api).nodes.list();
+  const waiting = nodes.filter((node) => node.duty !== "on-duty").map((node) => `${node.name} is ${dutyWord(node.duty)}`);
+  return waiting.length === 0 && nodes.length > 0 ? { ready: null } : { waiting: waiting.join(", ") };
 }
 
 async function allReady(peers: Peers): Promise<{ ready: null } | { waiting: string }> {

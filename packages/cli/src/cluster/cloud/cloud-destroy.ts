@@ -17,7 +17,7 @@ import { createdResourcesIn, type CreatedResources } from "@aether/core/internal
 import { clientOf } from "../../base/context/api.ts";
 import { withClusterNamed } from "../../base/context/connection.ts";
 import { journalOwnerId, type Journal } from "../../base/home/journal.ts";
-import type { Destruction, DoomedCluster, Shown } from "../provision/destruction.ts";
+import type { Destruction, DoomedCluster } from "../provision/destruction.ts";
 import { resourceText } from "./resource-text.ts";
 import { deleteResources, unlistedWarning } from "./delete-resources.ts";
 import { deleteDisk, diskText } from "./disks.ts";
@@ -25,6 +25,7 @@ import { decideFate, formatFates, formatKeptDisks, readDiskConsent, readVolumes,
 import { clusterIdOf, describeLeft, findBelongings, listUsers } from "./namesakes.ts";
 import { fetchDiskPrice } from "./prices.ts";
 import type { VendorDisk } from "@aether/cloud/internal/contract/disks";
+import type { Shown } from "../../base/terminal/result.ts";
 
 interface Doomed {
   readonly name: string;

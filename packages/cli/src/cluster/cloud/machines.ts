@@ -1,6 +1,7 @@
 /** A cloud: this computer makes the first machines, and starts, stops and destroys all of them. The leader adds, replaces and removes. */
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { Machines } from "../provision/machines.ts";
+import { prepareAgents } from "./cloud-agents.ts";
 import { planDestruction } from "./cloud-destroy.ts";
 import { startInCloud, stopInCloud } from "./cloud-power.ts";
 import { makeCloudProvisioner } from "./cloud-provisioner.ts";
@@ -12,6 +13,7 @@ export const cloudMachines = (settings: CloudSettings): Machines => ({
   start: startInCloud,
   stop: stopInCloud,
   prepareMembers,
+  prepareAgents: (s, call, count, pool) => prepareAgents(s, count, pool, call.texts("ignore-check")),
   prepareReplacement,
   planDestruction: (doomed) => planDestruction(doomed, settings),
 });

@@ -6,8 +6,8 @@ import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import { isDrained } from "@aether/core/internal/cluster/agent/transitions";
 import { clientOf } from "../../base/context/api.ts";
 import { byNodeName } from "../../base/members/members.ts";
-import { readAgents, retireAgents, someNames, submitCommand, type AgentProvisioner } from "../provision/agents.ts";
-import { LocalAgents } from "../provision/local-agents.ts";
+import { readAgents, retireAgents, someNames, submitCommand } from "../provision/agents.ts";
+import type { Machines } from "../provision/machines.ts";
 import type { Scaling } from "../provision/scaling.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { refused, usage } from "../../base/terminal/failure.ts";
@@ -41,9 +41,9 @@ export async function checkAgentCount(s: Scaling, count: number, pool = defaultP
   return (await providersAgents(s, pool)).length;
 }
 
-export async function scaleAgents(s: Scaling, call: Invocation, count: number): Promise<AgentChanges> {
+export async function scaleAgents(s: Scaling, machines: Machines, call: Invocation, count: number): Promise<AgentChanges> {
   const pool = call.text("pool") ?? defaultProfile.pool;
-  const provisioner = await prepare(s, call, count, pool);
+  const provisioner = await machines.prepareAgents(s, call, count, pool);
   const wanted = pool === defaultProfile.pool ? { count } : { count, pool };
   const { answer } = await submitCommand(s, ScaleAgents.of(s.connection.context.cluster.name, wanted));
   const { expected, surplus } = Schema.decodeUnknownSync(ScaleAgentsAnswer)(answer);
@@ -70,19 +70,3 @@ export const lostText = ({ lost }: AgentChanges): string =>
 
 const providersAgents = async (s: Scaling, wanted: string): Promise<readonly ManagedAgent[]> =>
   [...(await readAgents(s)).values()].filter(({ name, pool = defaultProfile.pool }) => !isMemberName(name) && pool === wanted);
-
-async function prepare(s: Scaling, call: Invocation, count: number, pool: string): Promise<AgentProvisioner> {
-  if (s.journal?.hosts !== undefined) return (await import("../hosts/agents.ts")).prepareAgents(s, call, count);
-  if (s.journal?.provider !== "local")
-    return (await import("../cloud/cloud-agents.ts")).prepareAgents(s, count, pool, call.texts("ignore-check"));
-  const local = new LocalAgents(s, s.journal, s.folder);
-  // Stopped agents are started first, because a surplus agent must run to be drained.
-  const restarted = await local.startStopped();
-  return {
-    removeLeft: () => local.removeLeft(),
-    add: async (names) => {
-      const rows = await readAgents(s);
-      await local.add([...names, ...restarted.filter((name) => rows.has(name))]);
-    },
-  };
-}

@@ -60,8 +60,8 @@ export const run: Run = async (call, shell) => {
     // Agents that go free their hosts for members; those that come dial the members that stay.
     const agentsNow = await checkAgentCount(scaling, count, pool);
     return count < agentsNow
-      ? { agents: await scaleAgents(scaling, call, count), ...(await ofMembers()) }
-      : { ...(await ofMembers()), agents: await scaleAgents(scaling, call, count) };
+      ? { agents: await scaleAgents(scaling, machines, call, count), ...(await ofMembers()) }
+      : { ...(await ofMembers()), agents: await scaleAgents(scaling, machines, call, count) };
   };
   // The lock guards this computer's record of the cluster. Without one all that is changed is in the log.
   const { members, agents } = journal === null ? await work() : await withClusterLock(folder, "cluster scale", work);

@@ -12,8 +12,9 @@ import { sideBySide } from "../../base/provider/concurrency.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
-import type { Destruction, DoomedCluster, Shown } from "../provision/destruction.ts";
+import type { Destruction, DoomedCluster } from "../provision/destruction.ts";
 import { installedOf } from "./list.ts";
+import type { Shown } from "../../base/terminal/result.ts";
 
 const erasedPath = "/var/lib/aether";
 

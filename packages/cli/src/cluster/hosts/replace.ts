@@ -15,7 +15,7 @@ import { confirmErasure, unconfirmedData } from "./confirm-erasure.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { nodeOn } from "./placement.ts";
 import type { Replace } from "../provision/machines.ts";
-import type { Shown } from "../provision/destruction.ts";
+import type { Shown } from "../../base/terminal/result.ts";
 import { requireQuorumWithout } from "../vacate/quorum-without.ts";
 import { catchUpMs, electionMs, undrain, vacate, type Vacating } from "../vacate/steps.ts";
 

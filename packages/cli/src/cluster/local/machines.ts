@@ -10,13 +10,14 @@ import type { Machines, Managed, Started, Starting } from "../provision/machines
 import { awaitNodes, formatMade } from "../provision/provision.ts";
 import type { Bootstrap, Did } from "../provision/steps.ts";
 import { planDestruction } from "./destroy.ts";
-import { prepareMembers, retireNode } from "./members.ts";
+import { prepareAgents, prepareMembers, retireNode } from "./scale.ts";
 
 export const localMachines: Machines = {
   provisioner: { chooseNodes, provision, start: startFirstMembers },
   start,
   stop,
   prepareMembers,
+  prepareAgents,
   retire: async (cluster, node) => {
     await retireNode(cluster, node, "stop");
   },

@@ -6,6 +6,7 @@ import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { ChainProof, type Disproof, type Proof } from "./chain-proof.ts";
+import { orNull } from "../../base/placement/read.ts";
 
 const pageEntries = 1_000;
 const answerMs = 2_000;
@@ -99,16 +100,9 @@ async function compareMembers(connection: Connection, asked: string, proof: Proo
   const others = nodes.filter((node) => !node.left && node.address !== null && node.name !== asked);
   const verdicts = await Promise.all(
     others.map(async (node): Promise<Other | null> => {
-      try {
-        const page = await clientOf(connection.member(node.address ?? "")).log.audit({
-          query: { from: proof.to, limit: 1 },
-          timeoutMs: answerMs,
-        });
-        return page.to === proof.to ? { node: node.name, agrees: page.after === proof.chain } : null;
-      } catch (error) {
-        if (error instanceof Failure) return null;
-        throw error;
-      }
+      const request = { query: { from: proof.to, limit: 1 }, timeoutMs: answerMs };
+      const page = await orNull(clientOf(connection.member(node.address ?? "")).log.audit(request));
+      return page?.to === proof.to ? { node: node.name, agrees: page.after === proof.chain } : null;
     }),
   );
   return verdicts.filter((verdict) => verdict !== null);

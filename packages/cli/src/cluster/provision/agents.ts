@@ -12,8 +12,8 @@ import { singletonRefusal, volumeRefusal } from "@aether/core/internal/cluster/m
 import { makeToken } from "@aether/node/internal/agent/link/keys";
 import { clientOf, once, type Written } from "../../base/context/api.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
-import { exit, Failure, refused } from "../../base/terminal/failure.ts";
-import { waitFor } from "../../base/terminal/wait.ts";
+import { Failure, refused } from "../../base/terminal/failure.ts";
+import { isNotReady, waitFor } from "../../base/terminal/wait.ts";
 import type { Scaling } from "./scaling.ts";
 
 export type AgentWork = Pick<Scaling, "connection" | "withinMs" | "inform">;
@@ -56,16 +56,11 @@ export async function untilNone(
 ): Promise<void> {
   let fewest = Infinity;
   const report = (text: string): void => w.inform(`${text} (until ${what})`);
-  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, inform: report, hint }, async () => {
-    try {
-      const left = await pending();
-      const advanced = left.length < fewest;
-      fewest = Math.min(fewest, left.length);
-      return left.length === 0 ? { ready: null } : { waiting: `waiting for ${someNames(left)}`, advanced };
-    } catch (error) {
-      if (error instanceof Failure && error.code === exit.notReady) return { waiting: error.message };
-      throw error;
-    }
+  await waitFor({ what, withinMs: w.withinMs, everyMs: 250, inform: report, hint, waitsOut: isNotReady }, async () => {
+    const left = await pending();
+    const advanced = left.length < fewest;
+    fewest = Math.min(fewest, left.length);
+    return left.length === 0 ? { ready: null } : { waiting: `waiting for ${someNames(left)}`, advanced };
   });
 }
 

@@ -2,6 +2,7 @@
 import type { ClusterFolder } from "../../base/home/home.ts";
 import type { Journal } from "../../base/home/journal.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
+import type { Shown } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
 export interface DoomedCluster {
@@ -15,12 +16,6 @@ export interface DoomedCluster {
   readonly file: Pick<Journal, "settings"> | null;
   /** How many members and agents it is known to have. */
   readonly nodeCount: number;
-}
-
-/** A result's fields for `-o json`, and its words. */
-export interface Shown {
-  readonly fields: object;
-  readonly text: string;
 }
 
 /** What the provider has found of the cluster. Nothing is changed before `carryOut`. */

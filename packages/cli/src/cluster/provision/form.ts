@@ -5,7 +5,7 @@ import { clientOf, type Api, type MemberAnswer, type Written } from "../../base/
 import { provider } from "../../base/provider/provider-call.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { waitFor } from "../../base/terminal/wait.ts";
+import { isNotReady, waitFor } from "../../base/terminal/wait.ts";
 import { failIfEnded } from "./provision.ts";
 import type { Identity } from "./identity.ts";
 import type { Bootstrap, Did } from "./steps.ts";
@@ -128,13 +128,9 @@ export async function initialiseStore(b: Bootstrap, identity: Identity, peers: P
 /** Submits a command, and repeats it while the cluster is not ready or its outcome is unknown. The idempotency key makes that safe. */
 export async function submit(b: Bootstrap, api: Api, body: Record<string, unknown>, idempotencyKey: string): Promise<Written> {
   const report = (text: string): void => b.steps.inform(text);
-  return waitFor({ what: `${String(body["type"])} is committed`, withinMs: b.waitMs, everyMs: 100, inform: report }, async () => {
-    try {
-      return { ready: await clientOf(api).cluster.command({ body, idempotencyKey, timeoutMs: b.waitMs }) };
-    } catch (error) {
-      const isTransient = error instanceof Failure && (error.code === exit.notReady || error.reason === "ambiguous");
-      if (isTransient) return { waiting: error.message };
-      throw error;
-    }
-  });
+  const waitsOut = (failure: Failure): boolean => isNotReady(failure) || failure.reason === "ambiguous";
+  const wait = { what: `${String(body["type"])} is committed`, withinMs: b.waitMs, everyMs: 100, inform: report, waitsOut };
+  return waitFor(wait, async () => ({
+    ready: await clientOf(api).cluster.command({ body, idempotencyKey, timeoutMs: b.waitMs }),
+  }));
 }

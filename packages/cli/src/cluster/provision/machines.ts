@@ -10,10 +10,12 @@ import type { Journal, JournalNode } from "../../base/home/journal.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import type { Vacating } from "../vacate/steps.ts";
-import type { Destruction, DoomedCluster, Shown } from "./destruction.ts";
+import type { AgentProvisioner } from "./agents.ts";
+import type { Destruction, DoomedCluster } from "./destruction.ts";
 import type { Identity } from "./identity.ts";
 import type { Scaling } from "./scaling.ts";
 import type { Bootstrap, Did } from "./steps.ts";
+import type { Shown } from "../../base/terminal/result.ts";
 
 export interface Machines {
   readonly provisioner: Provisioner;
@@ -23,6 +25,8 @@ export interface Machines {
   readonly stop: (cluster: Managed) => Promise<readonly string[]>;
   /** Checks that the cluster can have `size` members, before it is told of that size. */
   readonly prepareMembers: (s: Scaling, call: Invocation, size: number) => Promise<MemberProvisioner>;
+  /** The same for `count` agents in a pool. */
+  readonly prepareAgents: (s: Scaling, call: Invocation, count: number, pool: string) => Promise<AgentProvisioner>;
   /** Cleans up after a node that `aether node shutdown` has taken out. A member's data stays. Absent where the leader does that. */
   readonly retire?: (cluster: Managed, node: string, givenUp: readonly string[]) => Promise<void>;
   /** Refuses at once what cannot be replaced, before the command waits for a quorum. */

@@ -13,12 +13,10 @@ import { removeRecoverJournal, type RecoverJournal } from "../../base/home/recov
 import { ownName } from "../../base/pki/person.ts";
 import { issuePeople, type Authority } from "../../base/pki/pki.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { Failure } from "../../base/terminal/failure.ts";
 import { stepProgress } from "../../base/terminal/progress.ts";
-import { printResult } from "../../base/terminal/result.ts";
+import { printResult, type Shown } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import type { Shown } from "../provision/destruction.ts";
 import { contextFor } from "../provision/identity.ts";
 import type { Did } from "../provision/steps.ts";
 import { summariseRecovery } from "./report-text.ts";
@@ -104,13 +102,7 @@ async function issueCertificates(
 /** A read that is not stale proves that the member leads and commits. */
 async function awaitLeadership({ decided, withinMs, inform }: Recovering, api: Api, log: string): Promise<Did<number>> {
   const hint = `run this again; its log tells more: ${log}`;
-  const index = await waitFor({ what: `${decided.node} leads`, withinMs, everyMs: 250, inform, hint }, async () => {
-    try {
-      return { ready: (await clientOf(api).cluster.get({ timeoutMs: 5_000 })).index };
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error;
-      return { waiting: error.message };
-    }
-  });
+  const wait = { what: `${decided.node} leads`, withinMs, everyMs: 250, inform, hint, waitsOut: () => true };
+  const { index } = await waitFor(wait, async () => ({ ready: await clientOf(api).cluster.get({ timeoutMs: 5_000 }) }));
   return { result: index, detail: `entry ${index} is applied` };
 }

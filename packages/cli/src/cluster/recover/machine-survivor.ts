@@ -25,7 +25,7 @@ import { proveDeleted } from "./prove-deleted.ts";
 import { volumeNameIn } from "./report-text.ts";
 import { findCloudSecret } from "../../base/provider/cloud-secrets.ts";
 import { agentFolder } from "@aether/cloud/internal/hosts/scripts";
-import type { Shown } from "../provision/destruction.ts";
+import type { Shown } from "../../base/terminal/result.ts";
 import type { Did } from "../provision/steps.ts";
 import type { DecidedRecovery, Recovering, Survivor } from "./finish.ts";
 

@@ -4,6 +4,7 @@ import type { AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { emptyView } from "../../link/view.ts";
 import { Warnings } from "../../warnings.ts";
+import { ServiceAddresses } from "../addresses/service-addresses.ts";
 import { hostNames, NodeNames } from "./node-names.ts";
 
 const namesWith = (now: () => number, more: object = {}) =>
@@ -103,6 +104,9 @@ it("passes over the endpoints only when one of them, a path or the network's par
 });
 
 it("the warning of a container that did not get its names ends when the container is removed", async () => {
+  vi.spyOn(ServiceAddresses.prototype, "open").mockResolvedValue();
+  vi.spyOn(ServiceAddresses.prototype, "changed").mockReturnValue();
+  vi.spyOn(ServiceAddresses.prototype, "attach").mockImplementation(async (task) => task);
   const warnings = new Warnings({ now: () => 0 });
   const log = warnings.watch({ info: () => undefined, warn: () => undefined });
   let tasks = [{ id: "web.0.a", workload: "web", tenant: null, template: specOf({}, {}).template } as Task];

@@ -1,4 +1,4 @@
-/** Adds and removes the members of a local cluster. The caller holds the cluster's lock. */
+/** Adds and removes the members and agents of a local cluster. The caller holds the cluster's lock. */
 import { seconds } from "effect/Duration";
 import { value as reveal } from "effect/Redacted";
 import { clusterLabels, labelKeys } from "@aether/cloud/internal/contract/labels";
@@ -9,6 +9,7 @@ import { issueMember, openAuthority } from "../../base/pki/pki.ts";
 import { instanceSpec, localProvider } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { readAgents, type AgentProvisioner } from "../provision/agents.ts";
 import { chooseAddresses, saveNodes } from "../provision/identity.ts";
 import { deleteLocalAgent, LocalAgents } from "../provision/local-agents.ts";
 import type { Managed, MemberProvisioner } from "../provision/machines.ts";
@@ -29,6 +30,19 @@ export async function prepareMembers(s: Scaling): Promise<MemberProvisioner> {
       const present = (await presentNodes(s)).map(({ name }) => name);
       for (const { name } of journalOf(s).identity.nodes) if (!present.includes(name)) await remove(name);
       await new LocalAgents(s, journalOf(s), s.folder).reconcile();
+    },
+  };
+}
+
+export async function prepareAgents(s: Scaling): Promise<AgentProvisioner> {
+  const local = new LocalAgents(s, journalOf(s), s.folder);
+  // Stopped agents are started first, because a surplus agent must run to be drained.
+  const restarted = await local.startStopped();
+  return {
+    removeLeft: () => local.removeLeft(),
+    add: async (names) => {
+      const rows = await readAgents(s);
+      await local.add([...names, ...restarted.filter((name) => rows.has(name))]);
     },
   };
 }
