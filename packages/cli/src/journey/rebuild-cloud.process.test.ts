@@ -44,15 +44,17 @@ it.skipIf(!canRun)("a lost cluster serves its rows again at another vendor", { t
   expect(await visit(`${entrance}/order`, "POST")).toBe("rows: /order");
   const copy = await backUpAll(operator);
   for (const machine of first.vendor.living()) first.vendor.vanish(machine);
-  const secretLine = await destroyAndKeepSecret(operator);
+  await destroyAndKeepSecret(operator);
 
   useVendor(second);
-  const withoutSecret = await operator.run("cluster", "bootstrap", operator.file, "--from-backup", copy);
+  const elsewhere = { AETHER_HOME: join(operator.folder, "another-home") };
+  const withoutSecret = await operator.begin(["cluster", "bootstrap", operator.file, "--from-backup", copy], elsewhere).ended;
   expectExit(withoutSecret, exit.rejected);
   expect(withoutSecret.stderr).toContain("could not read 1 secret of the backup");
   expect(second.vendor.living()).toEqual([]);
 
-  const entrances = entrancesIn(await rebuild(operator, copy, secretLine));
+  // The file names no secret: this computer has kept the old one.
+  const entrances = entrancesIn(await rebuild(operator, copy, ""));
   expect(entrances).toHaveLength(3);
   await restoreNotes(operator);
   for (const url of entrances) await expect.poll(() => visit(url), patiently).toBe("rows: /order");

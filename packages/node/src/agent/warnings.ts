@@ -27,7 +27,7 @@ const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsM
   ["view-damaged", { lastsMs: 3_600_000 }],
   ["secret-hidden", { lastsMs: 3_600_000 }],
   ["secrets-not-sealed", { lastsMs: 3_600_000 }],
-  ["service-name-not-given", { lastsMs: 3_600_000 }],
+  ["service-name-not-given", { endedBy: "service-name-not-lacking", lastsMs: 3_600_000 }],
   ["dns-proxy-failed", { endedBy: "dns-proxy-recovered" }],
   ["resolver-port-taken", {}],
   ["resolver-not-mounted", {}],

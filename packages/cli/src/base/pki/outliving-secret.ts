@@ -1,9 +1,10 @@
 /** The cluster secret outlives `cluster destroy`: any copy of a backup needs it, and nobody knows which copies there are. */
-import { basename } from "node:path";
-import { readIfThere } from "@aether/system/internal/durable-file";
+import { statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { listFolder, readIfThere } from "@aether/system/internal/durable-file";
 import type { ClusterFolder } from "../home/home.ts";
 import type { Shell } from "../terminal/shell.ts";
-import { adoptRotatedSecret, keepRotatedSecret, pinOfSecret, rotatedSecretName } from "./rotated-secret.ts";
+import { adoptRotatedSecret, keepRotatedSecret, pinOfSecret, rotatedSecretFile, rotatedSecretName } from "./rotated-secret.ts";
 
 /**
  * Call it before anything is deleted. Returns fields for the command's result. There are none if Aether keeps no secret on this
@@ -22,7 +23,16 @@ export async function keepSecretForBackups(
   const reference = `\${secrets:${rotatedSecretName(cluster, await pinOfSecret(cluster, secret))}}`;
   shell.err(
     `note: the cluster secret is kept in ${secretFile}; delete it when you need no backup of ${cluster} any more\n` +
-      `for a cluster from a backup, write under [security]: cluster_secret = "${reference}"\n`,
+      `a bootstrap with --from-backup finds it on this computer; to name it, write under [security]: cluster_secret = "${reference}"\n`,
   );
   return { secretFile };
+}
+
+/** The file of the secret that was kept last for a cluster of this name, or null. */
+export async function findSecretForBackups(home: string, cluster: string): Promise<string | null> {
+  const anyPin = rotatedSecretFile(home, cluster, "");
+  const files = (await listFolder(dirname(anyPin)))
+    .map((name) => join(dirname(anyPin), name))
+    .filter((file) => file.startsWith(anyPin));
+  return files.toSorted((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs)[0] ?? null;
 }

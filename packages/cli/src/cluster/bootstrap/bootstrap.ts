@@ -135,7 +135,8 @@ async function bootstrap(
   await steps.open(wanted, folder);
   const plan = planInForce(wanted, steps.journal);
   await takeAdminSources(steps, plan);
-  const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell));
+  const needsOldSecret = asked.from !== null && asked.withoutSecrets !== true && steps.journal.identity === null;
+  const secret = await steps.run("resolve secrets", () => resolveSecret(plan, folder, shell, needsOldSecret));
   const cloud = await steps.run("preflight", () => runPreflight(asked, shell, steps, plan, folder));
   const { provisioner } = await machinesOf(plan);
   const waitMs = asked.waitMs ?? (isLocalPlan(plan) ? localWaitMs : cloudWaitMs);

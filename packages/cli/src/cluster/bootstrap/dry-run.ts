@@ -8,6 +8,7 @@ import { planToBootstrap, refuseEvenSize, readClusterFile, type ClusterPlan } fr
 import { readJournal, type Journal } from "../../base/home/journal.ts";
 import { refuseOpenSsh } from "./admin-sources.ts";
 import { spotWarning } from "@aether/core/internal/config/pool-settings";
+import type { CloudPlan } from "../cloud/cloud-plan.ts";
 
 export async function dryRun(file: string | undefined, call: Invocation, shell: Shell): Promise<number> {
   const { result: plan } = await readClusterFile(file ?? fileDefault, shell);
@@ -52,9 +53,21 @@ async function wouldMake(plan: ClusterPlan, journal: Journal | null, shell: Shel
   return { shown, words: begun + words };
 }
 
-async function planMachines(plan: ClusterPlan, journal: Journal, shell: Shell): Promise<object> {
+async function planMachines(plan: ClusterPlan, journal: Journal, shell: Shell): Promise<CloudPlan | null> {
+  if (journal.cloud === undefined) return null;
   const { planCloud } = await import("../cloud/cloud-plan.ts");
-  return journal.cloud === undefined ? {} : planCloud({ ...plan, settings: journal.settings }, journal.cloud, journal, shell);
+  return planCloud({ ...plan, settings: journal.settings }, journal.cloud, journal, shell);
+}
+
+function describeReady(name: string, nodes: readonly string[], inCloud: CloudPlan | null): string {
+  const gone = (inCloud?.machines ?? []).filter(({ exists }) => exists === false).map(({ node }) => node);
+  if (gone.length === 0)
+    return `${name} exists, with ${counted(nodes.length, "node")} (${nodes.join(", ")}): a run would make nothing and change nothing\n`;
+  const state =
+    gone.length === nodes.length
+      ? "is on record here, but the vendor has none of its machines"
+      : `exists, but the vendor has no machine of ${gone.join(", ")}`;
+  return `${name} ${state}: a run would make none; for the next step, see: aether cluster status\n`;
 }
 
 /** A bootstrap of a cluster that is ready makes nothing. Differences from its file are only shown, with the command that applies them. */
@@ -66,8 +79,9 @@ async function found(plan: ClusterPlan, journal: Journal, shell: Shell): Promise
   const folder = clusterFolder(shell.home, plan.name).root;
   const differs = differences.map(({ key }) => key);
   const made = { name: plan.name, provider: journal.provider, dryRun: true, nodes, folder };
-  const shown = { ...(journal.cloud === undefined ? made : await planMachines(plan, journal, shell)), exists: true, differs };
-  const there = `${plan.name} exists, with ${counted(nodes.length, "node")} (${nodes.join(", ")}): a run would make nothing and change nothing\n`;
+  const inCloud = await planMachines(plan, journal, shell);
+  const shown = { ...(inCloud ?? made), exists: true, differs };
+  const there = describeReady(plan.name, nodes, inCloud);
   if (differs.length === 0) return { shown, words: there };
   const hint = `${remedyFor(differs, plan)}\n`;
   return { shown, words: `${there}${differenceTable(differences)}${hint}` };

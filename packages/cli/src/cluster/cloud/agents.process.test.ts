@@ -1,10 +1,11 @@
 /** Real agents on machines that are made of nothing but their user data. */
-import { cpSync, globSync, readFileSync } from "node:fs";
+import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import type { NodeAnswer } from "../../base/context/api.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
 import { hetzner } from "../../testing/cloud-vendors.ts";
+import { declineDefaults } from "../../testing/decline-defaults.ts";
 import { Operator } from "../../testing/operator.ts";
 
 it("a cluster in a cloud gets agents, gives one back, and leaves no machine behind", { timeout: 240_000 }, async () => {
@@ -44,6 +45,8 @@ it("a cluster in a cloud gets agents, gives one back, and leaves no machine behi
 it("a new member has its agent when the scaling ends", { timeout: 240_000 }, async () => {
   const there = await CloudStage.open("prod", 1, hetzner);
   onTestFinished(() => there.dispose());
+  const { file } = there.operator;
+  writeFileSync(file, `${declineDefaults(readFileSync(file, "utf8"))}\n[members]\nagents = true\nentrances = false\n`);
   expect(await there.bootstrap()).toMatchObject({ code: 0 });
   expect(await there.json("cluster", "scale", "--members", "2", "--timeout", "90s")).toMatchObject({ added: ["n2"] });
   const { nodes } = await there.json<{ nodes: readonly NodeAnswer[] }>("node", "list");

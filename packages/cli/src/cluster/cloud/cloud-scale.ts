@@ -4,14 +4,15 @@ import { followNode } from "../../base/members/row.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { AgentWork } from "../provision/agents.ts";
 import type { MemberProvisioner } from "../provision/machines.ts";
-import { awaitOnDuty, type Scaling } from "../provision/scaling.ts";
+import { awaitMemberAgents, awaitOnDuty, type Scaling } from "../provision/scaling.ts";
 import { refreshJournal } from "./refresh.ts";
 
 export const prepareMembers = async (s: Scaling): Promise<MemberProvisioner> => ({
   add: ({ name }) => awaitAdded(s, name),
   remove: (name) => awaitRemoved(s, name),
-  finish: async () => {
+  finish: async (added) => {
     if (s.journal !== null) s.journal = await refreshJournal(s, s.journal);
+    await awaitMemberAgents(s, added);
   },
 });
 

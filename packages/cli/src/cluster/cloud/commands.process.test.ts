@@ -273,6 +273,7 @@ describe("cluster destroy in a cloud", () => {
     there.vendor.fake.servers.clear();
     there.vendor.fake.project.firewalls.length = 0;
     there.vendor.fake.project.networks.length = 0;
+    there.vendor.fake.project.groups.length = 0;
     const refused = await there.run("cluster", "destroy", "prod", "--yes", "--volumes");
     expect(refused).toMatchObject({ code: exit.rejected, stderr: expect.stringContaining("--at-most 0") });
     expectExit(await there.run("cluster", "destroy", "prod", "--yes", "--volumes", "--at-most", "0"), exit.done);

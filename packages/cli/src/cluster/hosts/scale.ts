@@ -1,7 +1,7 @@
 /** The part of `aether cluster scale` that installs on hosts and removes from them. */
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import type { MemberProvisioner } from "../provision/machines.ts";
-import { awaitOnDuty, presentNodes, type Scaling } from "../provision/scaling.ts";
+import { awaitMemberAgents, awaitOnDuty, presentNodes, type Scaling } from "../provision/scaling.ts";
 import type { NodeAnswer } from "../../base/context/api.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
@@ -37,6 +37,6 @@ export async function prepareMembers(s: Scaling, call: Invocation, size: number)
       if (row.address === null) await cluster.bringUp(node, withinMs);
       await awaitOnDuty(s, name);
     },
-    finish: async () => undefined,
+    finish: (added) => awaitMemberAgents(s, added),
   };
 }

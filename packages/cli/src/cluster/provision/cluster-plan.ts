@@ -1,7 +1,7 @@
 /** Steps 1 and 2 of a bootstrap: read and validate the cluster file, then resolve the cluster secret or generate one. */
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { resolve } from "node:path";
 import { make as redact, type Redacted, value as reveal } from "effect/Redacted";
 import {
@@ -33,6 +33,7 @@ import type { Did } from "./steps.ts";
 import { keepCreatedResources } from "@aether/core/internal/config/created-resources";
 import { writeDurably } from "@aether/system/internal/durable-file";
 import { parseDefaultPolicy } from "@aether/core/internal/workloads/spec/default-backup";
+import { findSecretForBackups } from "../../base/pki/outliving-secret.ts";
 
 /** What the file asks for. */
 export interface ClusterPlan {
@@ -149,7 +150,12 @@ function buildPlan(file: string, text: string, c: ClusterConfiguration): Cluster
  * Returns the cluster secret: the one that the file gives or, if it names none, one of 32 random bytes, made once and kept with mode 0600.
  * It also saves the token of the backups' remote for the nodes. In a cloud, references that do not resolve here are asked of the provider.
  */
-export async function resolveSecret(plan: ClusterPlan, folder: ClusterFolder, shell: Shell): Promise<Did<Redacted>> {
+export async function resolveSecret(
+  plan: ClusterPlan,
+  folder: ClusterFolder,
+  shell: Shell,
+  needsOldSecret = false,
+): Promise<Did<Redacted>> {
   const parsed = parseClusterFile(plan.text, await resolvedSources(plan, folder, shell));
   if ("errors" in parsed) throw invalid(plan.file, parsed.errors);
   const { remoteToken } = parsed.ok.backup;
@@ -166,6 +172,13 @@ export async function resolveSecret(plan: ClusterPlan, folder: ClusterFolder, sh
   if (clusterSecret !== null) return { result: clusterSecret, detail: "the cluster secret is given by the file" };
   const kept = await keptSecret(folder);
   if (kept !== null) return { result: kept, detail: "already there: the cluster secret" };
+  // A cluster from a backup needs the old one's secret, which its destruction has kept. Reading the backup shows whether it fits.
+  const oldFile = needsOldSecret ? await findSecretForBackups(shell.home, plan.name) : null;
+  if (oldFile !== null) {
+    const old = await readFile(oldFile, "utf8");
+    await writeDurably(folder.secret, old, 0o600);
+    return { result: redact(old.trim()), detail: `the old cluster's secret, from ${oldFile}` };
+  }
   const secret = randomBytes(32).toString("base64url");
   await writeDurably(folder.secret, `${secret}\n`, 0o600);
   return { result: redact(secret), detail: `cluster secret made, kept in ${folder.secret}` };

@@ -1,4 +1,5 @@
 /** What one run of `aether cluster scale` shares with the providers. */
+import { memberRolesIn } from "@aether/core/internal/config/member-roles";
 import { clientOf, type NodeAnswer } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import type { ClusterFolder } from "../../base/home/home.ts";
@@ -6,6 +7,7 @@ import type { Journal } from "../../base/home/journal.ts";
 import { byNodeName } from "../../base/members/members.ts";
 import { followNode } from "../../base/members/row.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { absentAgents, untilNone } from "./agents.ts";
 
 export interface Scaling {
   readonly shell: Shell;
@@ -33,4 +35,12 @@ export async function awaitOnDuty(
     if (node?.duty === "on-duty") return { ready: null };
     return { waiting: (await explain?.()) ?? `${name} is ${node?.duty ?? "not known yet"}` };
   });
+}
+
+/** On machines a member starts its own agent, some time after it is on duty. Until then the node takes no work and no volume. */
+export async function awaitMemberAgents(s: Scaling, members: readonly string[]): Promise<void> {
+  const { configuration } = await clientOf(s.connection.api).cluster.get({ timeoutMs: s.withinMs });
+  if (members.length === 0 || !memberRolesIn(configuration).agents) return;
+  const hint = "an agent's log is on its machine: sudo journalctl -u aetherd-agent";
+  await untilNone(s, "the new members' agents are on duty", hint, () => absentAgents(s, members));
 }

@@ -75,6 +75,8 @@ export class NodeNames {
   readonly #waitingSince = new Map<string, number>();
   /** The peers that each container's /etc/hosts has, as JSON, by the task's id. */
   readonly #peersGiven = new Map<string, string>();
+  /** The tasks whose containers could not be given their peers at the last try. */
+  #lackingPeers: ReadonlySet<string> = new Set();
   /** The lasting addresses. Their module is loaded only when a task uses a service. */
   #addresses: Promise<ServiceAddresses> | undefined;
   #canMountHosts: Promise<boolean> | undefined;
@@ -182,6 +184,7 @@ export class NodeNames {
   /** Gives running containers and the DNS proxy the names of services that have joined their group. */
   async #followPeers(): Promise<void> {
     const { supervisor, launcher, setHosts, log } = this.#options;
+    const lacking = new Set<string>();
     for (const task of this.#view === undefined ? [] : supervisor().tasks) {
       const peers = this.directory.peersOf(task);
       const given = this.#peersGiven.get(task.id);
@@ -193,9 +196,17 @@ export class NodeNames {
         // A start meanwhile has made a new container, and noted what that got.
         if (isSet === true && this.#peersGiven.get(task.id) === given) this.#peersGiven.set(task.id, text);
       } catch (error) {
-        log.warn("service-name-not-given", { why: reasonOf(error), next: `if this lasts, restart ${task.workload}` });
+        lacking.add(task.id);
+        log.warn("service-name-not-given", {
+          task: task.id,
+          why: reasonOf(error),
+          next: `if this lasts, restart ${task.workload}`,
+        });
       }
     }
+    // The warning ends when the container has its names, or is gone.
+    for (const task of this.#lackingPeers) if (!lacking.has(task)) log.info("service-name-not-lacking", { task });
+    this.#lackingPeers = lacking;
     await (await this.#privateNames)?.updateProxy();
   }
 
