@@ -2,7 +2,6 @@
  * `aether node replace NODE`: the node keeps its name, and comes back on an empty disk. Its volumes move to other nodes first, or a person
  * gives them up by name. Interrupted, it resumes.
  */
-import { unconfirmedVolumes, withoutSetAside } from "@aether/core/internal/cluster/consent/shapes";
 import { withConnection, withContext, type Connection } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { viewCluster } from "../../base/members/members.ts";
@@ -13,9 +12,8 @@ import { exit } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { readDiskStakes } from "../../storage/volume/disk-stakes.ts";
 import { findMachines } from "../machines/machines-of.ts";
-import { electionMs, type Vacating } from "../vacate/steps.ts";
+import { electionMs, noteLostVolumes, type Vacating } from "../vacate/steps.ts";
 
 const waitMs = 600_000;
 
@@ -47,12 +45,4 @@ async function findLivingMembers(all: Connection, home: string, given: string): 
   const node = sameNode(given, members);
   const ordered = members.toSorted((a, b) => Number(a.name === node) - Number(b.name === node));
   return { ...all.context, endpoints: ordered.flatMap(({ answers, address }) => (answers && address !== null ? [address] : [])) };
-}
-
-/** Their instances wait: Aether never starts one on an empty volume by itself. */
-async function noteLostVolumes({ shell, connection }: Vacating, name: string): Promise<void> {
-  for (const { volume, lastBackupAt } of unconfirmedVolumes(withoutSetAside(await readDiskStakes(connection.api, name)))) {
-    const restore = lastBackupAt === null ? "" : `to restore its backup: aether volume restore ${volume}; `;
-    shell.err(`note: ${name} no longer has the data of ${volume}; ${restore}to start empty: aether volume remove ${volume}\n`);
-  }
 }

@@ -103,3 +103,11 @@ export async function undrain(api: Api, name: string): Promise<void> {
   const { duty } = await readNode(api, name);
   if (duty === "draining" || duty === "decommissioned") await askDuty(api, name, "undrain", {});
 }
+
+/** Their instances wait: Aether never starts one on an empty volume by itself. */
+export async function noteLostVolumes({ shell, connection }: Vacating, name: string): Promise<void> {
+  for (const { volume, lastBackupAt } of unconfirmedVolumes(withoutSetAside(await readDiskStakes(connection.api, name)))) {
+    const restore = lastBackupAt === null ? "" : `to restore its backup: aether volume restore ${volume}; `;
+    shell.err(`note: ${name} no longer has the data of ${volume}; ${restore}to start empty: aether volume remove ${volume}\n`);
+  }
+}
