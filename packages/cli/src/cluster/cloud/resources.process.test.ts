@@ -51,7 +51,6 @@ it("--rollback leaves nothing, a further run creates it again, and orphans finds
   const resumed = await stage.bootstrap("--timeout", "1s");
   expectExit(resumed, exit.notReady);
   expect(resumed.stderr).toContain("1 already there");
-  expect(leftovers()).toContain("placement group aether-prod-");
   const orphanKinds = async () => {
     const { resources } = await stage.json<{ resources: readonly OrphanResource[] }>("cloud", "orphans", stage.operator.file);
     return resources.map(({ kind }) => kind);
@@ -60,6 +59,17 @@ it("--rollback leaves nothing, a further run creates it again, and orphans finds
   rmSync(stage.operator.home, { recursive: true });
   expect(await orphanKinds()).toEqual(["load-balancer", "firewall", "placement-group", "network"]);
   expectExit(await stage.run("cloud", "orphans", stage.operator.file, "--delete", "--yes"), exit.done);
+  expect(leftovers()).toBe("");
+});
+
+it("a new cluster's member at Hetzner is in the placement group that Aether creates", async () => {
+  const atHetzner = await CloudStage.open("prod", 1, () => hetzner(deaf));
+  stage = atHetzner;
+  expectExit(await stage.bootstrap("--timeout", "1s"), exit.notReady);
+  const { project, servers } = atHetzner.vendor.fake;
+  const made = project.groups.find(({ name }) => name?.startsWith("aether-prod-") === true);
+  expect([...servers.values()].map(({ placementGroup }) => placementGroup)).toEqual([made?.id ?? "none was made"]);
+  expectExit(await stage.run("cluster", "destroy", "prod", "--yes"), exit.done);
   expect(leftovers()).toBe("");
 });
 
@@ -134,4 +144,22 @@ it("the role that Aether has created at AWS follows load_balancer", async () => 
   expectExit(await stage.run("cluster", "apply", stage.operator.file, "--yes"), exit.done);
   const policies = [...atAws.vendor.fake.iam.roles.values()].flatMap((role) => [...role.policies.values()]);
   expect(policies.join()).toContain("targetgroup/own-group/");
+});
+
+it("a role with an older release's policy gets today's from an upgrade", async () => {
+  const atAws = await CloudStage.open("prod", 1, aws);
+  stage = atAws;
+  editFile('\n[aws]\ninstance_profile = "aether-node"', "create_identity = true");
+  expectExit(await stage.bootstrap(), exit.done);
+  const { policies } = [...atAws.vendor.fake.iam.roles.values()][0]!;
+  const todays = policies.get("leader")!;
+  policies.set("leader", todays.replaceAll("DescribeVpcs", "DescribeTags"));
+
+  atAws.vendor.fake.deniedActions.push("iam:*");
+  const refused = await stage.run("cluster", "upgrade", "--yes");
+  expectExit(refused, exit.done);
+  expect(refused.stderr).toContain("the leader's identity keeps its old permissions");
+  atAws.vendor.fake.deniedActions.pop();
+  expectExit(await stage.run("cluster", "upgrade", "--yes"), exit.done);
+  expect(policies.get("leader")).toBe(todays);
 });

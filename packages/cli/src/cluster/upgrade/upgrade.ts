@@ -9,6 +9,7 @@
  * 5. Upgrade the members, one at a time (`upgradeMembers`). The agents stage the release meanwhile. A failure ends the command,
  *    and restarts no agent.
  * 6. Wait until a cluster that was below the floor has raised its level, and upgrade the agents.
+ * 7. In a cloud, give the identity that Aether has created the permissions of this release.
  *
  * See docs/internals/cluster/upgrades.md.
  */
@@ -46,6 +47,7 @@ import {
 } from "./agents.ts";
 import { Bundles, type Bundle } from "./bundles.ts";
 import { readChangedDefaults, renderChangedDefaults, type ChangedDefault } from "./changed-defaults.ts";
+import { renewIdentity } from "./identity.ts";
 import { finalize } from "./finalize.ts";
 import { membersToUpgrade, misfits, releaseBefore } from "./plan.ts";
 import { roll } from "./roll.ts";
@@ -135,6 +137,7 @@ async function upgrade(upgrading: Upgrading): Promise<void> {
   // Agents come after the members, also with --back: members must not have to wait for an agent, and they can serve newer agents.
   const agentOutcome = await untilInterrupted(shell, () => upgradeAgents(plan.agentUpgrade));
   progress.end();
+  if (!plan.target.back) await renewIdentity(connection.api, shell);
   printOutcome(upgrading, plan, agentOutcome, await viewCluster(connection, shell.home));
 }
 
