@@ -1,4 +1,4 @@
-/** Networks, firewalls, load balancers, placement groups and volumes, which Hetzner lists, makes, changes and deletes by the same pattern of calls. */
+/** The objects that Hetzner lists, makes, changes and deletes by the same pattern of calls, such as networks and volumes. */
 import * as Schema from "effect/Schema";
 import { absentAsNull } from "../contract/failure.ts";
 import { foreignResource, isOwnedBy, resourceName } from "../contract/owned-resources.ts";
