@@ -349,3 +349,17 @@ describe("whatever happens, in whatever order", () => {
     );
   });
 });
+
+it.each([
+  [true, 2],
+  [false, 1],
+])(
+  "without heal_after, a lost member is replaced only where the members are on spot machines (%s)",
+  (hasSpotMembers, attempt) => {
+    const cloud = new ModelledCloud(3);
+    Object.assign(cloud.settings, { healAfterMs: null, hasSpotMembers });
+    loseMachine(cloud, "n3");
+    settled(cloud);
+    expect([cloud.rowOf("n3")?.attempt, cloud.faults]).toEqual([attempt, []]);
+  },
+);

@@ -5,6 +5,7 @@
 import { cloudInstances, type CloudInstanceRow, type Tried } from "../../cluster/cloud-instance/state.ts";
 import { machinePoolOf } from "../../cluster/agent/machine-pool.ts";
 import type { World } from "../../kernel/world.ts";
+import { zoneOfDisk } from "../../storage/cloud-disk/holders.ts";
 import { cloudDisks } from "../../storage/cloud-disk/state.ts";
 import { addedAgents } from "../node-scaling/state.ts";
 
@@ -43,7 +44,8 @@ export function placesOf(world: World, places: Places, node: string): NodePlaces
 /** A disk cannot be attached to a machine in another zone. */
 function findZoneOfDisks(world: World, node: string): string | undefined {
   const disks = world.by(cloudDisks, "node", node).map(({ row }) => row);
-  return disks.find((disk) => disk.node === node && disk.state === "kept" && disk.made !== null)?.made?.zone;
+  const assigned = disks.find((disk) => disk.node === node && disk.state === "kept");
+  return assigned && zoneOfDisk(world, assigned);
 }
 
 /** The zone of the node's last machine. A member leaves it for one with fewer members, so that replacements can spread a quorum. */

@@ -11,6 +11,9 @@ import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict"
 import { initialise, memberOf, RulesBench } from "@aether/core/internal/testing/rules-bench";
 import { expect, it } from "vitest";
 import { machineInPool, placesIn, settingsOfNode } from "./pools.ts";
+import { makeJoins } from "../../cluster/enrollment/joins.ts";
+import { readUserData } from "../../cluster/enrollment/testing/read-user-data.ts";
+import { joinsGiven } from "./testing/fleet-world.ts";
 
 const head = `[cluster]\nname = "home"\n[security]\ncluster_secret = "long-enough"\n[cloud]\nprovider = "gcp"\nregion = "r"
 instance_type = "small"\nother_instance_types = ["tiny"]\ndisk_size = "50GiB"\n`;
@@ -128,4 +131,12 @@ it("health names the local volumes on spot machines", () => {
   }
   const { notes = [] } = withChecklistNotes(world, evaluateHealth(world, 0));
   expect(notes).toContainEqual(expect.stringContaining("would be lost with their spot machines: n2-db.0.data on n2;"));
+});
+
+it("a machine fetches the bundle of its own pool", async () => {
+  const urlOf = (name: string): string => `https://example.com/${name}.tar.gz#sha256=${"0".repeat(64)}`;
+  const machine = { size: "s", image: "i", publicIp: true, networks: [], firewalls: [], sshKeys: [] };
+  const joins = await makeJoins({ ...joinsGiven(machine, (zone) => zone), bundleUrlOf: urlOf });
+  const { userData } = joins.specOf({ node: "a1", attempt: 1, zone: "a", size: "s", agent: { join: ["10.0.0.1:8400"] } });
+  expect(JSON.stringify(readUserData(userData))).toContain("https://example.com/a1.tar.gz");
 });
