@@ -56,6 +56,7 @@ describe("preflight on AWS", () => {
       "the network true: subnet-1b2c3d4e with 250 free addresses",
       "the security group true: sg-0a1b2c3d",
       expect.stringContaining("the quota true"),
+      "the credentials may create disks true: DryRunOperation",
     ]);
   });
 
