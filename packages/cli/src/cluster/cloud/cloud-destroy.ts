@@ -57,11 +57,13 @@ interface Doom {
 export async function planDestruction(cluster: DoomedCluster, settings: CloudSettings): Promise<Destruction> {
   const { call, shell, name, journal } = cluster;
   const atMost = call.integer("at-most");
+  // If no member answers, nobody knows how many agents the leader has added.
+  const addedMax = (settings.pools ?? []).reduce((sum, { max = 0 }) => sum + max, 0);
   const doomed: Doomed = {
     name,
     settings,
     clusterId: journalOwnerId(journal),
-    expected: atMost ?? cluster.nodeCount,
+    expected: atMost ?? cluster.nodeCount + addedMax,
     entranceBalancers: await findEntranceBalancers(shell.home, name),
     created: createdResourcesIn(journal?.configuration),
     isMachinesOnly: call.switched("machines-only"),

@@ -22,6 +22,8 @@ import { addedAgents } from "./state.ts";
 import { kindOfDisk, zoneOfDisk } from "../../storage/cloud-disk/holders.ts";
 import { findDiskSet } from "../../scheduling/disks/disk-set.ts";
 import { constraintsOfSet } from "../../scheduling/disks/waiting-disks.ts";
+import { describeDisks } from "../../scheduling/demand/waiting-work.ts";
+import { successors } from "../../workloads/successor/state.ts";
 
 const biddersMax = 1_000;
 
@@ -101,17 +103,9 @@ export class SpareRoom {
       return workload === undefined ? [] : describeInstance(world, workload, row.reservation, new Set([row.slot]));
     });
     const disks = world.by(cloudDisks, "node", node).map((disk): Work => {
-      const bound = { zone: zoneOfDisk(world, disk.row), diskKind: kindOfDisk(world, disk.row) };
+      const place = { zone: zoneOfDisk(world, disk.row), diskKind: kindOfDisk(world, disk.row) };
       const constraints = constraintsOfSet(world, findDiskSet(world, disk));
-      return {
-        name: disk.id,
-        reservation: noReservation,
-        constraints: [constraints],
-        ports: [],
-        storages: [{ driver: "cloud" }],
-        disks: 1,
-        bound,
-      };
+      return describeDisks({ ...place, disks: [disk.id], reservation: noReservation, constraints });
     });
     return [...instances, ...disks];
   }
@@ -150,5 +144,6 @@ export function isReadyToDrain(world: World, node: string, quietMs: number, now:
       new AvailabilityBudget(world, workload, listInstances(world, workload), now).tryTakeDown(placement, "move")
     );
   };
-  return disks.every(({ row }) => isMounted(row)) && carried.every(canMove);
+  const awaitsWork = world.countBy(successors, "node", node) > 0;
+  return !awaitsWork && disks.every(({ row }) => isMounted(row)) && carried.every(canMove);
 }

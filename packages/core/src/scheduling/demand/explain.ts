@@ -6,10 +6,12 @@ import type { Workload } from "../../workloads/placement/instances.ts";
 import { planWorkload, type Plan } from "../plan/plan.ts";
 import { listScaledPools, type ScaledPool } from "./scaled-pool.ts";
 import { packDemand, type Supply } from "./supply.ts";
-import { describeDisks, listWaitingInstances } from "./waiting-work.ts";
+import { asksForNode, describeDisks, listWaitingInstances } from "./waiting-work.ts";
 import { listWaitingDisks } from "../disks/waiting-disks.ts";
 import { findDisk } from "../../storage/cloud-disk/users.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
+import { reservationIn } from "../../workloads/capacity/ledger.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 
 /** The workload is packed alone, so two that compete for a pool's last machine may both name it. */
 export function explainSupply(readersWorld: World, workload: Workload, now: number, plan?: Plan): readonly Reason[] {
@@ -30,6 +32,17 @@ export function explainSupply(readersWorld: World, workload: Workload, now: numb
       ...(isAtMax ? [{ reason: "pool-max", detail: atMax }] : []),
     ];
   });
+}
+
+/** For a plan: whether a pool would add a machine for an instance that no node takes for these reasons. */
+export function foreseeSupply(
+  world: World,
+  { constraints, template }: WorkloadSpec,
+  reasons: readonly Reason[],
+): readonly string[] {
+  const work = { name: "", reservation: reservationIn(world, template), constraints: [constraints], ports: [], disks: 0 };
+  const pool = listScaledPools(world).find((each) => packDemand(world, each, [work], Infinity).machines.length > 0);
+  return pool !== undefined && asksForNode(reasons) ? [`pool ${pool.name} would add machines, up to its max of ${pool.max}`] : [];
 }
 
 function explainMachine(world: World, pool: ScaledPool, { name, state }: Supply["machines"][number]): Reason | undefined {

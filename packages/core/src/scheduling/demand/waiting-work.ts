@@ -13,6 +13,9 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { planWorkload, type Plan } from "../plan/plan.ts";
 import { describeInstance, type Work } from "./packing.ts";
 import { listWaitingDisks, type WaitingDisks } from "../disks/waiting-disks.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { memberRolesIn } from "../../config/member-roles.ts";
+import type { Reason } from "../../workloads/auction/reasons.ts";
 
 /** One such reason shows that a node would take the instance if it had room. */
 const lackOfRoom = new Set(["cpu", "memory", "disk", "disk-full", "full", "cloud-disk", "spread"]);
@@ -21,11 +24,16 @@ const lackOfNodes = new Set(["pool", "class", "labels", "duty", "contact", "agen
 /** Of one workload. The rest is counted when these have been placed. */
 const instancesMax = 2_000;
 
-/** No auction is held before the first agent has joined. */
-const hasNeverHadAgent = (world: World): boolean => world.count(generations) === 0;
+/** No auction is held before the first agent has joined. Members that have agents bring it by themselves. */
+const needsFirstAgent = (world: World): boolean =>
+  world.count(generations) === 0 && !memberRolesIn(theCluster(world)?.row.configuration).agents;
+
+/** Whether another node could end a wait that has these reasons. */
+export const asksForNode = (reasons: readonly Reason[]): boolean =>
+  reasons.some(({ reason }) => lackOfRoom.has(reason)) || reasons.every(({ reason }) => lackOfNodes.has(reason));
 
 export function listWaitingWork(world: World, now: number): readonly Work[] {
-  const rows = hasNeverHadAgent(world) ? [...world.all(workloads)] : [...world.all(auctions)];
+  const rows = needsFirstAgent(world) ? [...world.all(workloads)] : [...world.all(auctions)];
   const waiting = rows.toSorted((a, b) => byText(a.id, b.id)).flatMap(({ id }) => world.get(workloads, id) ?? []);
   const instances = waiting.flatMap((each) => listWaitingInstances(world, each, planWorkload(world, each, now)));
   // Each member of a group stands for all of it.
@@ -73,11 +81,8 @@ export function listWaitingInstances(
 }
 
 function countListed(world: World, { id }: Workload, { obstacles }: Plan, vacancyCount: number): number {
-  if (hasNeverHadAgent(world)) return obstacles.filter(({ reason }) => reason === "agents").length;
+  if (needsFirstAgent(world)) return obstacles.filter(({ reason }) => reason === "agents").length;
   const failed = world.get(auctions, id)?.row;
-  const reasons = failed === undefined ? [] : knownReasons(failed).map(({ reason }) => reason);
-  if (reasons.length === 0 || reasons.includes("preemption")) return 0;
-  return reasons.some((reason) => lackOfRoom.has(reason)) || reasons.every((reason) => lackOfNodes.has(reason))
-    ? vacancyCount
-    : 0;
+  if (failed === undefined || failed.reasons.some(({ reason }) => reason === "preemption")) return 0;
+  return asksForNode(knownReasons(failed)) ? vacancyCount : 0;
 }

@@ -14,6 +14,7 @@ import { findOwnerNode } from "./shared-network.ts";
 import { listKeptRootDisks } from "../../workloads/placement/own-files.ts";
 import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
 import { disksOfPlacement } from "../../storage/cloud-disk/users.ts";
+import { isLeavingAsSpare } from "../../maintenance/node-scaling/state.ts";
 
 /** Whether a move was requested, or the node is no agent that takes work any more, is off duty, or does not match the constraints. */
 export function mustLeaveNode(world: World, workload: Workload, { row }: Placement): boolean {
@@ -32,6 +33,9 @@ export const isOnDrainingNode = (world: World, { row }: Placement): boolean =>
  * An instance that can overlap with a second placement is never stopped so. Nor is one that leaves for another cause, such as a constraint.
  */
 export function mayStopWithoutSuccessor(world: World, placement: Placement): boolean {
+  // A drain that is only to save a machine is undone instead.
+  const agent = world.get(agents, placement.row.node)?.row;
+  if (agent !== undefined && isLeavingAsSpare(agent)) return false;
   const isNodeLeaving = isOnDrainingNode(world, placement) || findCandidate(world, placement.row.node) === undefined;
   return isNodeLeaving && !mayOverlap(world, placement);
 }

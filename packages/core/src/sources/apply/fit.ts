@@ -30,6 +30,7 @@ import { liveServices, wantedRelease } from "../object/application.ts";
 import type { Change, DrainFit, Fit } from "./shapes.ts";
 import { findBackupLack, listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
+import { foreseeSupply } from "../../scheduling/demand/explain.ts";
 
 export interface Demand {
   /** Of the workload or the service. */
@@ -106,8 +107,12 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
     instances += trial.slots.length;
     warnings.push(...trial.backups.warnings);
     warnings.push(...volumesOfWorkload(world, demand.workload).flatMap(({ id }) => explainBusyFile(world, id)));
-    const reasons = failures[0]?.list().map(tallyText);
-    if (reasons === undefined) continue;
+    const tallies = failures[0]?.list();
+    if (tallies === undefined) continue;
+    const reasons = [
+      ...tallies.map(tallyText),
+      ...(demand.spec.type === "daemon" ? [] : foreseeSupply(world, demand.spec, tallies)),
+    ];
     const counts = {
       instances: trial.slots.length,
       placed: trial.slots.length - failures.length,

@@ -8,6 +8,7 @@ import { memory } from "../../workloads/scheduler/testing/market.ts";
 import { configurationOf, PoolMarket } from "./testing/pool-market.ts";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { deployCommand } from "../../delivery/deployments/testing/site.ts";
+import { estimateFit } from "@aether/core/internal/sources/apply/fit";
 
 const minute = 60_000;
 const pool = (keys = "max = 3", name = "default"): string => `[[pools]]\nname = "${name}"\n${keys}\n`;
@@ -101,6 +102,23 @@ describe("adding agents", () => {
       "now",
       "machines",
     ]);
+  });
+
+  it("gives a cluster whose members have no agents its first one", async () => {
+    const m = new PoolMarket(`[members]\nagents = false\n${pool()}`, 0);
+    await m.run("web", { replicas: 3 }, memory(3));
+    await m.pass(5_000);
+    expect(m.billed).toHaveLength(2);
+  });
+
+  it("tells a plan that the pool would add the room, unless no machine could have the instance", () => {
+    const m = new PoolMarket(pool());
+    const answers = { n1: { v: 1, offer: m.box("n1").offer, bids: [], lacks: {} } };
+    const reasonsFor = (gib: number) =>
+      estimateFit(m.world, [{ name: "web", workload: "web", spec: specOf({ replicas: 3 }, memory(gib)), needs: [] }], answers)
+        .waiting[0]?.reasons;
+    expect(reasonsFor(3)?.at(-1)).toBe("pool default would add machines, up to its max of 3");
+    expect(reasonsFor(9)).toHaveLength(1);
   });
 
   it("refuses an order that was planned for another number of agents, or beyond max", async () => {

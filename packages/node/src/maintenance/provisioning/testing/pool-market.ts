@@ -30,6 +30,12 @@ import { cloudInstanceController, type CloudConnection } from "../controller.ts"
 import { placesIn } from "../pools.ts";
 import { nodeScalingController } from "../scaling-controller.ts";
 import { serviceController } from "../../../delivery/deployments/service-controller.ts";
+import { cloudDisk } from "@aether/core/internal/storage/cloud-disk/cloud-disk";
+import { findDiskCall } from "@aether/core/internal/storage/cloud-disk/review";
+import { cloudDisks, isMounted } from "@aether/core/internal/storage/cloud-disk/state";
+import { diskMoveController } from "../../../storage/migration/disk-moves.ts";
+import { serveDisk } from "../../../storage/migration/testing/cloud-site.ts";
+import { generationController } from "@aether/core/internal/cluster/generation/controller";
 
 export interface VendorMachine {
   readonly node: string;
@@ -68,10 +74,10 @@ export class PoolMarket extends Market {
   /** `file`: the rest of the cluster file after `[cloud]`. */
   constructor(file: string, membersWithAgents = 1) {
     super();
-    for (const [at, { name, address }] of firstMembers(3).entries()) {
+    for (const [at, { name }] of firstMembers(3).entries()) {
       const place = { zone: zones[at] ?? "", size: "medium" };
       this.machines.set(`${name}-1`, { node: name, attempt: 1, ...place, madeAt: 0 });
-      this.must("AdoptInstance", name, { attempt: 1, ...place, instance: `${name}-1`, address });
+      this.must("AdoptInstance", name, { attempt: 1, ...place, instance: `${name}-1`, address: "192.0.2.7:7400" });
       this.must("DescribeInstance", name, { instance: `${name}-1`, zone: place.zone, spot: false });
       if (at < membersWithAgents) this.join(name, offerOf("medium"));
     }
@@ -106,9 +112,14 @@ export class PoolMarket extends Market {
     this.store.announce([]);
   }
 
+  /** It returns when the leader has noticed, and the fence is proven. */
   async deleteMachine(node: string): Promise<void> {
     for (const machine of this.machines.values()) if (machine.node === node) machine.deletedAt ??= this.clock.now();
     await this.contact(node, "lost");
+    const isMember = this.world.get(cloudInstances, node)?.row.agent === undefined;
+    if (isMember) this.must("RecordContact", node, { contact: "lost" }, leader);
+    await this.pass(45_000);
+    for (let step = 0; step < 3; step++) this.must("ReviewFences", node, { names: [node] }, leader);
   }
 
   override reportAgent(name: string, more: object = {}): void {
@@ -116,8 +127,12 @@ export class PoolMarket extends Market {
   }
 
   override apply(events: readonly DomainEvent[]): void {
+    // The market begins a generation at once. Here the real controller does, when the first agent is expected.
+    if (events[0]?.type === "GenerationBegun" && this.world.count(agents) === 0) return;
     const nodes = events.map(({ type, id }) => (type.startsWith("Agent") ? id : this.world.get(placements, id)?.row.node));
     super.apply(events);
+    for (const id of new Set(events.flatMap((event) => (event.type.startsWith("CloudDisk") ? event.id : []))))
+      this.clock.after(100, () => this.#serveDisk(id));
     for (const node of new Set(nodes))
       if (node !== undefined && this.#isOrderedToStop(node)) this.clock.after(100, () => this.#confirmStop(node));
   }
@@ -125,7 +140,8 @@ export class PoolMarket extends Market {
   protected override createWorld(): PlainWorld {
     const bench = new RulesBench();
     bench.now = 0;
-    bench.try({ ...initialise(3), provider: "gcp", configuration: configurationOf("") });
+    const members = firstMembers(3).map((each) => ({ ...each, address: `192.0.2.7:${7400 + each.member}` }));
+    bench.try({ ...initialise(3), members, provider: "gcp", configuration: configurationOf("") });
     for (const { name, member } of firstMembers(3)) bench.try({ type: "AdmitNode", id: name, member }, leader);
     bench.try({ type: "MarkClusterReady", id: "home" });
     return bench.world;
@@ -143,13 +159,28 @@ export class PoolMarket extends Market {
         () => new Date(0),
       ),
     });
-    return [machines, nodeScalingController(ports), fromPure(agentController), serviceController];
+    const ofDisks = cloudDisk.controller === undefined ? [] : [fromPure(cloudDisk.controller)];
+    return [
+      machines,
+      nodeScalingController(ports),
+      fromPure(agentController),
+      fromPure(generationController),
+      serviceController,
+      diskMoveController(ports),
+      ...ofDisks,
+    ];
   }
 
   /** The runner may start before this class's fields exist. */
   subscribe(changed: () => void): () => void {
     this.clock.immediate(() => (this.#reconnect = changed));
     return () => undefined;
+  }
+
+  #serveDisk(id: string): void {
+    const disk = this.world.get(cloudDisks, id);
+    const isAtRest = disk !== undefined && isMounted(disk.row) && findDiskCall(this.world, disk.row) === null;
+    if (disk !== undefined && !isAtRest) serveDisk(this, disk, "pd");
   }
 
   #isOrderedToStop(node: string): boolean {

@@ -24,6 +24,7 @@ import type { AuctionPorts } from "../../../workloads/scheduler/controller.ts";
 import { attachmentController } from "../../attachments/controller.ts";
 import { volumeTargetController } from "../auctions.ts";
 import { diskMoveController } from "../disk-moves.ts";
+import type { Market } from "../../../workloads/scheduler/testing/market.ts";
 
 export const data = { name: "data", path: "data", sizeBytes: GiB, driver: "folder" } as const;
 
@@ -114,7 +115,7 @@ export class CloudSite extends Site {
 
   async work(rounds = 30): Promise<void> {
     for (let round = 0; round < rounds; round++) {
-      for (const disk of this.disks) this.#serve(disk);
+      for (const disk of this.disks) serveDisk(this, disk, "gp3", this.holdsReleases);
       for (const { id, row } of this.world.all(volumeMigrations))
         for (const [role, receipt] of Object.entries(copyReceipts[row.phase] ?? {}))
           this.receipt(row[role as "source"].node, "ReportVolumeMigration", id, { [role]: receipt });
@@ -137,27 +138,27 @@ export class CloudSite extends Site {
   isEvacuating(node = "a1"): boolean {
     return this.world.get(agents, node)!.row.evacuating;
   }
+}
 
-  #serve({ id, row }: CloudDisk): void {
-    const record = (outcome: object): void => this.must("RecordCloudDisk", id, { outcome }, leader);
-    const call = findDiskCall(this.world, row);
-    const zone = this.world.get(cloudInstances, row.node ?? "")?.row.zone;
-    if (call?.call === "make")
-      return record({ is: "made", ref: `vol-${id}`, zone, kind: "gp3", sizeGiB: call.sizeGiB, uuid: id });
-    if (call?.call === "attach") return record({ is: "attached", round: call.round, devices: ["/dev/sdb"] });
-    if (call?.call === "detach") return record({ is: "detached", round: call.round });
-    if (call?.call === "grow") return record({ is: "grown", sizeGiB: call.sizeGiB });
-    if (call?.call === "delete") return record({ is: "absent" });
-    if (row.attachment === null || this.box(row.attachment.node).silent) return;
-    const { node, round, phase } = row.attachment;
-    if (phase === "releasing") {
-      if (!this.holdsReleases) this.receipt(node, "ReportCloudDisk", id, { round, state: "released", fault: null });
-      return;
-    }
-    const usage = { usedBytes: 0, totalBytes: GiB, isEmpty: listSizesOnDisk(this.world, id).length === 0 };
-    const state = row.isFormatted ? { state: "mounted", usage } : { state: "formatted" };
-    this.receipt(node, "ReportCloudDisk", id, { round, ...state, fault: null });
+/** Plays the next step of the vendor or of the node. */
+export function serveDisk(market: Market, { id, row }: CloudDisk, kind: string, holdsReleases = false): void {
+  const record = (outcome: object): void => market.must("RecordCloudDisk", id, { outcome }, leader);
+  const call = findDiskCall(market.world, row);
+  const zone = market.world.get(cloudInstances, row.node ?? "")?.row.zone;
+  if (call?.call === "make") return record({ is: "made", ref: `vol-${id}`, zone, kind, sizeGiB: call.sizeGiB, uuid: id });
+  if (call?.call === "attach") return record({ is: "attached", round: call.round, devices: ["/dev/sdb"] });
+  if (call?.call === "detach") return record({ is: "detached", round: call.round });
+  if (call?.call === "grow") return record({ is: "grown", sizeGiB: call.sizeGiB });
+  if (call?.call === "delete") return record({ is: "absent" });
+  if (row.attachment === null || market.box(row.attachment.node).silent) return;
+  const { node, round, phase } = row.attachment;
+  if (phase === "releasing") {
+    if (!holdsReleases) market.receipt(node, "ReportCloudDisk", id, { round, state: "released", fault: null });
+    return;
   }
+  const usage = { usedBytes: 0, totalBytes: GiB, isEmpty: listSizesOnDisk(market.world, id).length === 0 };
+  const state = row.isFormatted ? { state: "mounted", usage } : { state: "formatted" };
+  market.receipt(node, "ReportCloudDisk", id, { round, ...state, fault: null });
 }
 
 /** db.0 runs on a1, with its volume. */
