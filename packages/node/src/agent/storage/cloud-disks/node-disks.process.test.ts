@@ -13,7 +13,9 @@ import { probeNeed } from "../../workloads/bid/needs.ts";
 import { Runtimes } from "../../workloads/runtime/list.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { isInstalled, runTool, toolEnvironment } from "../../workloads/runtime/tool.ts";
+import { StoragePools } from "../pools/storage-pools.ts";
 import { Replicator } from "../replication/replicator.ts";
+import { findExceededLimit } from "../volumes/limits.ts";
 import { deleteVolume } from "../volumes/volumes.ts";
 import { gib } from "./device.ts";
 import { isMounted, unmount } from "./file-system.ts";
@@ -300,6 +302,20 @@ describe.skipIf(!isInstalled("mkfs.xfs") || whyNoSmallDisk("ext4") !== null)("a 
     for (const need of ["driver:cloud", `driver:cloud ${node.location}`, hasData]) expect(await lackOf(need)).toBeNull();
     await node.mountNewDisk();
     expect(await lackOf(hasData)).toContain("is missing");
+  });
+
+  it("has its volumes measured, for their limits", async () => {
+    const node = new TestNode();
+    await node.mountNewDisk();
+    await node.writeRow();
+    await runTool("fallocate", ["--length", "10MiB", node.file]);
+    const order = { ...node.storage, wanted: "kept", index: 5, sizeBytes: 2 ** 20, isLimited: true, used: true } as const;
+    const volumes = () => new Map([[volume, order]]);
+    const pools = new StoragePools({ clock, log, node: "n1", driver: node.runtimes.driver, volumes, onChange: () => undefined });
+    await pools.measureFolders();
+    const figures = { orderOf: () => order, measuredBytes: (id: string) => pools.volumeBytes(id, order) };
+    const writer = { workload: "db", slot: "0", template: { volumes: [{ name: "data" }] } } as unknown as Task;
+    expect(findExceededLimit(figures, writer)).toContain("more than its size");
   });
 
   it("keeps a volume that its former node still sees", async () => {

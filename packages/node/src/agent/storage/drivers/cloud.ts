@@ -3,7 +3,6 @@ import { diskAtLocation } from "@aether/core/internal/storage/cloud-disk/order";
 import { isInstalled } from "../../workloads/runtime/tool.ts";
 import { isOnAbsentDisk } from "../cloud-disks/wait.ts";
 import { SharedDriver } from "./shared-folder.ts";
-import { measureFileSystem } from "./file-system.ts";
 
 export class CloudDriver extends SharedDriver {
   readonly #location: string;
@@ -12,8 +11,6 @@ export class CloudDriver extends SharedDriver {
     super(location);
     this.#location = location;
   }
-
-  measurePool = async () => measureFileSystem(await this.placeOf(""));
 
   /** Whether the node can mount disks. It gets this one only after it has won the auction. */
   override probe(): Promise<string | null> {

@@ -10,7 +10,7 @@ import { sumParts } from "@aether/core/internal/monitoring/disk-contents/protoco
 import type { DiskContents, Measurement } from "@aether/core/internal/monitoring/disk-contents/routes";
 import { isHeldBy, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { Offer, PoolSupply } from "@aether/core/internal/workloads/bid/protocol";
-import { parseStorageKey, snapshotPoolOf, storagePoolOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
+import { isShared, parseStorageKey, snapshotPoolOf, storagePoolOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import type { AgentPorts } from "../../ports.ts";
 import { measureFolders } from "../../workloads/bid/meter.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
@@ -196,7 +196,7 @@ const storageIn = (key: string): Storage =>
 
 /** The folders of a volume at a location. */
 function foldersOf(id: string, order: VolumeOrder): readonly string[] {
-  if (order.location === undefined || storagePoolOf(order) === undefined) return [];
+  if (order.location === undefined || isShared(order.driver)) return [];
   const folder = join(order.location, "aether-volumes", id);
   return order.holders === undefined ? [folder] : [folder, replicaFolder(folder)];
 }
