@@ -15,7 +15,7 @@ import { JourneyCluster, memberCount } from "./journey-cluster.ts";
 import type { BackupRepository, JourneyPort } from "./port.ts";
 import { chooseSteps, lastStep, runStep } from "./steps.ts";
 
-const shortForm = "scan,balancer,heal";
+const shortForm = "scan,balancer,loss,heal";
 
 export function describeCloudJourney(provider: CloudName, rebuildProvider: CloudName = provider): void {
   const obstacle = notesObstacle("nmap") ?? cloudLabObstacle();

@@ -38,8 +38,8 @@ export class JourneyCluster {
     return JSON.parse(stdout) as Answer;
   }
 
-  eventually<Result>(attempt: () => Promise<Result>, withinMs = this.port.patienceMs): Promise<Result> {
-    return eventually(withinMs, 3_000, attempt);
+  eventually<Result>(attempt: () => Promise<Result>, withinMs = this.port.patienceMs, pauseMs = 3_000): Promise<Result> {
+    return eventually(withinMs, pauseMs, attempt);
   }
 
   readFile(name: string): string {
@@ -75,6 +75,24 @@ export class JourneyCluster {
     await this.aether(`cluster apply ${clusterFile} --yes`);
   }
 
+  async applyFile(text: string): Promise<void> {
+    this.writeFile(clusterFile, text);
+    await this.aether(`cluster apply ${clusterFile} --yes`);
+  }
+
+  /** The nodes that are no members. */
+  async listAgents(): Promise<readonly string[]> {
+    const { nodes } = await this.json<{ nodes: { name: string; roles: string[]; left: boolean }[] }>("node list");
+    return nodes.filter(({ roles, left }) => !roles.includes("member") && !left).map(({ name }) => name);
+  }
+
+  /** The database's volumes share one cloud disk. */
+  async findDatabase(): Promise<{ readonly node: string; readonly location: string }> {
+    const { volumes } = await this.json<{ volumes: { node: string; driver: string; location: string }[] }>("volume list");
+    assert(volumes[0]?.driver === "cloud", "the database is on no cloud disk");
+    return volumes[0];
+  }
+
   async listMembers(): Promise<readonly MemberView[]> {
     const { members } = await this.json<StatusView>("cluster status");
     return members.filter(({ duty }) => duty === "on-duty");
@@ -82,9 +100,9 @@ export class JourneyCluster {
 
   /** The member that has the database's volumes, and the two others. A leader comes first, because its loss is the harder case. */
   async findMembers(): Promise<{ readonly database: MemberView; readonly others: readonly [MemberView, MemberView] }> {
-    const { volumes } = await this.json<{ volumes: { node: string }[] }>("volume list");
+    const { node } = await this.findDatabase();
     const members = await this.listMembers();
-    const database = members.find(({ name }) => name === volumes[0]?.node);
+    const database = members.find(({ name }) => name === node);
     const [first, second] = members.filter((member) => member !== database);
     assert(database && first && second, "the cluster lacks a member, or the database is on none");
     return { database, others: second.role === "leader" ? [second, first] : [first, second] };

@@ -72,12 +72,13 @@ async function findOpenPorts(host: string, ports: readonly number[]): Promise<re
 }
 
 async function listBilled(account: Account): Promise<readonly string[]> {
-  const { compute, infrastructure } = openProvider(account);
+  const { compute, infrastructure, disks } = openProvider(account);
   const labels = clusterLabels(account.cluster);
   const machines = (await callProvider(compute.list(labels))).map(({ id }) => `machine ${id}`);
-  if (infrastructure === undefined) return machines;
+  const diskNames = disks === undefined ? [] : (await callProvider(disks.list(labels))).map(({ name }) => `disk ${name}`);
+  if (infrastructure === undefined) return [...machines, ...diskNames];
   const resources = await Promise.all(resourceKinds.map((kind) => callProvider(infrastructure.list(kind, labels))));
-  return [...machines, ...resources.flat().map(({ kind, name }) => `${kind} ${name}`)];
+  return [...machines, ...diskNames, ...resources.flat().map(({ kind, name }) => `${kind} ${name}`)];
 }
 
 function openProvider({ cluster, folder, provider }: Account): CloudProvider {

@@ -6,7 +6,9 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { exit } from "../../../base/terminal/failure.ts";
 import { buildNotesProject } from "../notes-project.ts";
+import { adoptDisk, burst, growVolume, loseDatabaseMachine, moveDisk } from "./disk-steps.ts";
 import { memberCount, type JourneyCluster } from "./journey-cluster.ts";
+import { expectServed, listSiteAddresses, visitEveryMs } from "./site.ts";
 
 export interface Step {
   readonly name: string;
@@ -22,19 +24,23 @@ const firstSteps: readonly Step[] = [
 export const optionalSteps: readonly Step[] = [
   { name: "scan", title: "a stranger reaches only ssh, the entrances and the members", act: scan },
   { name: "balancer", title: "a load balancer gives the site one address", act: addLoadBalancer },
+  { name: "loss", title: "the database's machine is deleted, and its disk serves on another without a command", act: loseDatabaseMachine },
+  { name: "grow", title: "the database's volume grows while it is in use", act: growVolume },
+  { name: "move", title: "a drain moves the database's disk", act: moveDisk },
+  { name: "burst", title: "a burst of work adds a node, which is removed afterwards", act: burst },
   { name: "heal", title: "a deleted machine is reported and replaced, and the new one runs containers", act: heal },
   { name: "replace", title: "the database's machine is replaced, and its volumes move first", act: replace },
   { name: "drain", title: "a member is drained and shut down, and another is added", act: drainAndShutDown },
   { name: "quorum", title: "two of three machines are deleted, and the cluster recovers on the third", act: loseQuorum },
+  { name: "adopt", title: "all machines are deleted, and a new cluster adopts the disk", act: adoptDisk },
   { name: "rebuild", title: "all machines are deleted, and the cluster is rebuilt from its backups", act: rebuild },
 ];
 
-export const lastStep: Step = { name: "destroy", title: "nothing is left at the vendor", act: destroy };
+export const lastStep: Step = { name: "destroy", title: "nothing is left at the vendor but the disk that the command names", act: destroy };
 
 /** Of ssh, of an entrance, and the two of a member, which take only TLS. */
 const publicPorts = [22, 80, 443, 7400, 8400];
 const containerPorts = [5432, 6379, 8000];
-const visitEveryMs = 1_000;
 
 /** All but the last. `names`: of optional steps, with commas. Without them, it is the whole journey. */
 export function chooseSteps(names?: string): readonly Step[] {
@@ -156,24 +162,12 @@ async function rebuild(cluster: JourneyCluster): Promise<void> {
 
 async function destroy(cluster: JourneyCluster): Promise<void> {
   await cluster.port.visitor.leave();
-  await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes --volumes`);
+  const printed = await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes`);
+  const disks = [...new Set(printed.match(/\bdisk-[\da-z]+/g))];
+  assert.equal(disks.length, 1, `destroy does not name the one disk:\n${printed}`);
+  assert.equal((await cluster.port.listBilled()).length, disks.length);
+  await cluster.aether(`cloud orphans cluster.toml --delete-disk ${disks.join()} --yes`);
   assert.deepEqual(await cluster.port.listBilled(), []);
-}
-
-/** What the operator puts into DNS. A load balancer's address stands there for each entrance, so that a round of visits meets them all. */
-async function listSiteAddresses(cluster: JourneyCluster): Promise<readonly string[]> {
-  return (await cluster.awaitEntrances()).map(({ balancerHost, publicHost }) => balancerHost ?? publicHost);
-}
-
-async function expectServed(cluster: JourneyCluster): Promise<void> {
-  const { visitor } = cluster.port;
-  const addresses = await listSiteAddresses(cluster);
-  const hasLoadBalancer = new Set(visitor.entrances).size === 1;
-  if (hasLoadBalancer)
-    assert.deepEqual(addresses, visitor.entrances, "the load balancer's address has not outlived the machines");
-  visitor.entrances = addresses;
-  await visitor.untilServed();
-  assert.deepEqual(await visitor.missing(), [], "acknowledged notes are lost");
 }
 
 async function expectContainerRuns(cluster: JourneyCluster, node: string): Promise<void> {

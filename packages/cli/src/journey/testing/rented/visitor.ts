@@ -68,6 +68,11 @@ export class NotesVisitor {
     });
   }
 
+  /** Beside the visits. */
+  writeNote(entrance: string): Promise<void> {
+    return this.#write(entrance, ++this.#lastNote);
+  }
+
   /** `place`: an address, with a port unless that is 80. */
   async readNotes(place: string): Promise<readonly number[]> {
     const lines = (await this.#ask(place, "notes")).split("\n");
@@ -101,11 +106,15 @@ export class NotesVisitor {
   }
 
   async #visit(note: number): Promise<void> {
-    await this.#ask(this.#entrance(note), `notes?${note}`);
-    this.acknowledged.push(note);
+    await this.#write(this.#entrance(note), note);
     const shown = await this.readNotes(this.#entrance(note + 1));
     if (!shown.includes(note)) throw new Error(`the note ${note} was acknowledged, and is not shown`);
     this.visits++;
+  }
+
+  async #write(entrance: string, note: number): Promise<void> {
+    await this.#ask(entrance, `notes?${note}`);
+    this.acknowledged.push(note);
   }
 
   #entrance(turn: number): string {
