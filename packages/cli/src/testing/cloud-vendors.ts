@@ -60,6 +60,7 @@ export function hetzner(machines: Machines) {
       fake.servers.delete(Number(id));
       balancer.targets = balancer.targets.filter(({ server }) => server.id !== Number(id));
       machines.destroy(id);
+      fake.volumes.releaseAllOf(Number(id));
     },
     violations: () => fake.violations,
   } satisfies Vendor & { readonly fake: FakeHetzner };
