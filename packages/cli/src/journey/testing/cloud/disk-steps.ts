@@ -15,9 +15,12 @@ export async function loseDatabaseMachine(cluster: JourneyCluster): Promise<void
   const deletedAt = performance.now();
   await cluster.eventually(async () => assert(visitor.failures.length > 0, "the deletion has not disturbed the visitor"));
   // A visit takes turns among the entrances, and a dead one makes it wait for its timeout.
-  const living = new Set(visitor.entrances).size === 1 ? visitor.entrances : visitor.entrances.filter((host) => host !== database.publicHost);
-  await cluster.eventually(() => visitor.writeNote(living[0] ?? ""), 2 * cluster.port.patienceMs, 500);
-  report(`the site took a write ${Math.round((performance.now() - deletedAt) / 1_000)} s after the deletion of its database's machine`);
+  const living =
+    new Set(visitor.entrances).size === 1 ? visitor.entrances : visitor.entrances.filter((host) => host !== database.publicHost);
+  await cluster.eventually(() => visitor.writeNote(living[0] ?? ""), cluster.port.patienceMs, 500);
+  report(
+    `the site took a write ${Math.round((performance.now() - deletedAt) / 1_000)} s after the deletion of its database's machine`,
+  );
 
   const after = await cluster.findDatabase();
   assert.notEqual(after.node, before.node);

@@ -24,7 +24,11 @@ const firstSteps: readonly Step[] = [
 export const optionalSteps: readonly Step[] = [
   { name: "scan", title: "a stranger reaches only ssh, the entrances and the members", act: scan },
   { name: "balancer", title: "a load balancer gives the site one address", act: addLoadBalancer },
-  { name: "loss", title: "the database's machine is deleted, and its disk serves on another without a command", act: loseDatabaseMachine },
+  {
+    name: "loss",
+    title: "the database's machine is deleted, and its disk serves on another without a command",
+    act: loseDatabaseMachine,
+  },
   { name: "grow", title: "the database's volume grows while it is in use", act: growVolume },
   { name: "move", title: "a drain moves the database's disk", act: moveDisk },
   { name: "burst", title: "a burst of work adds a node, which is removed afterwards", act: burst },
@@ -36,7 +40,11 @@ export const optionalSteps: readonly Step[] = [
   { name: "rebuild", title: "all machines are deleted, and the cluster is rebuilt from its backups", act: rebuild },
 ];
 
-export const lastStep: Step = { name: "destroy", title: "nothing is left at the vendor but the disk that the command names", act: destroy };
+export const lastStep: Step = {
+  name: "destroy",
+  title: "nothing is left at the vendor but the disk that the command names",
+  act: destroy,
+};
 
 /** Of ssh, of an entrance, and the two of a member, which take only TLS. */
 const publicPorts = [22, 80, 443, 7400, 8400];

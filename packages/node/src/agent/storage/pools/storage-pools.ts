@@ -10,7 +10,13 @@ import { sumParts } from "@aether/core/internal/monitoring/disk-contents/protoco
 import type { DiskContents, Measurement } from "@aether/core/internal/monitoring/disk-contents/routes";
 import { isHeldBy, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { Offer, PoolSupply } from "@aether/core/internal/workloads/bid/protocol";
-import { isShared, parseStorageKey, snapshotPoolOf, storagePoolOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
+import {
+  isShared,
+  parseStorageKey,
+  snapshotPoolOf,
+  storagePoolOf,
+  type Storage,
+} from "@aether/core/internal/workloads/spec/storage";
 import type { AgentPorts } from "../../ports.ts";
 import { measureFolders } from "../../workloads/bid/meter.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
