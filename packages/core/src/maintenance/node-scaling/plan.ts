@@ -150,7 +150,7 @@ class Planner {
     const world = this.#world;
     // An agent that was spare stays the first choice, or each new instance would restart the wait. Otherwise the emptiest is.
     const ranked = candidates
-      .filter(({ id, row }) => (agentLifecycle(row) === "expected" || row.duty === "on-duty") && findTie(world, id) === null)
+      .filter((agent) => mayGo(world, agent))
       .map(({ id, row }) => ({
         id,
         row,
@@ -209,6 +209,11 @@ class Planner {
     if (this.#now < at) this.nextAt = Math.min(this.nextAt, at);
     return this.#now >= at;
   }
+}
+
+function mayGo(world: World, { id, row }: Stored<AgentRow>): boolean {
+  if (agentLifecycle(row) === "expected") return isDispensable(world, id);
+  return !row.revoked && row.duty === "on-duty" && findTie(world, id) === null;
 }
 
 /** Zones and sizes are named only if the work needs that, so that a later change of the file applies to the order. */

@@ -1,6 +1,6 @@
 import { addedAgents } from "@aether/core/internal/maintenance/node-scaling/state";
 import { changeOf } from "@aether/core/internal/config/changes";
-import { memberOf } from "@aether/core/internal/testing/rules-bench";
+import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
@@ -9,12 +9,27 @@ import { configurationOf, PoolMarket } from "./testing/pool-market.ts";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { deployCommand } from "../../delivery/deployments/testing/site.ts";
 import { estimateFit } from "@aether/core/internal/sources/apply/fit";
+import { answerWhy } from "../../monitoring/why/answer-why.ts";
+import type { LogSource } from "../../monitoring/why/read-back.ts";
 
 const minute = 60_000;
 const pool = (keys = "max = 3", name = "default"): string => `[[pools]]\nname = "${name}"\n${keys}\n`;
 const where = (more: Partial<WorkloadSpec["constraints"]>) => ({ constraints: { ...specOf().constraints, ...more } });
 const nodesOf = (m: PoolMarket, name: string) => m.show(name).instances.map(({ node }) => node);
 const reasonsOf = (m: PoolMarket, type: string) => m.events(type).map((event) => (event as { because?: string }).because);
+
+/** What `aether why` says, with a log that is compacted. */
+async function askWhy({ world, clock }: PoolMarket, thing: string): Promise<string> {
+  const first = world.index + 1;
+  const source: LogSource = {
+    world,
+    applied: world.index,
+    stats: () => ({ first, historyFirst: first, rows: 0, inFlight: 0, sessions: 0, flushed: 0 }),
+    entries: async () => ({ compacted: true, first }),
+  };
+  const answer = await answerWhy(source, { thing, caller: operator, now: clock.now(), trafficOf: () => undefined });
+  return "rejected" in answer ? answer.message : answer.chain.map(({ text }) => text).join("\n");
+}
 
 /** n1 has room for two instances of 3 GiB, and so has each agent. */
 async function grown(replicas: number, file = pool()): Promise<PoolMarket> {
@@ -93,6 +108,9 @@ describe("adding agents", () => {
     await m.run("web", { replicas: 6 }, memory(3));
     await m.pass(2 * minute);
     expect(m.why("web")?.at(-1)).toMatch(/^pool-max: pool default has its max of 1; .*aether cluster apply FILE$/);
+    expect(await askWhy(m, "workload/web")).toMatch(
+      /no node takes 2 instances: memory: .*; pool-max: pool default has its max of 1/,
+    );
     m.configure(pool("max = 2"));
     await m.pass(2 * minute);
     expect(m.show("web").ready).toBe(6);
