@@ -61,7 +61,9 @@ export function mayKeepWork(world: World, name: string, wanted: Constraints): bo
 }
 
 export function matchesProfile(world: World, name: string, own: AgentRow["profile"], wanted: Constraints): boolean {
-  const profile = withMachineLabels(world, name, own);
+  // A plan asks this for each instance, and the machine's labels cost another row.
+  const asksForLabels = Object.keys(wanted.labels).length + Object.keys(wanted.notLabels).length > 0;
+  const profile = asksForLabels ? withMachineLabels(world, name, own) : own;
   return mismatch({ name, profile, pool: poolOf(world, own), isIdle: hasIdleClass(world, own) }, wanted) === null;
 }
 
