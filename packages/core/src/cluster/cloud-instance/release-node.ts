@@ -21,7 +21,7 @@ export function releaseNode(world: World, machine: CloudInstanceRow): readonly D
   return [...endWork(world, node), ...expected];
 }
 
-/** For the entry that proves the node's machine deleted. A cloud disk outlives it, and synchronous copies record their own hosts. */
+/** For the entry that proves the node's machine deleted. Synchronous copies record their own hosts. */
 export function recordLostVolumes(world: World, node: string): readonly DomainEvent[] {
   if (!supports(world, "lostVolumes") || !isProvided(world, node)) return [];
   return world

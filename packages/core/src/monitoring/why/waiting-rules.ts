@@ -34,6 +34,7 @@ import { listUnmetNeeds } from "./needs.ts";
 import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { lostVolume, waitingDisk } from "./volume-rules.ts";
+import { resolveBackupPolicy } from "../../storage/backup/target.ts";
 
 interface Wait {
   readonly workload: Workload;
@@ -61,14 +62,16 @@ export function explainWait(workload: Workload, waiting: Waiting, inquiry: Inqui
   const own = waiting.reasons.filter(({ reason }) => reason !== "pool" || reasons.length === 1);
   const text = `no node takes ${count}: ${own.map((each) => each.text).join("; ")}`;
   const symptom = link(`auction/${workload.id}`, text, onset);
+  const hasRepository = (volume: string): boolean => resolveBackupPolicy(world, volume).repository !== undefined;
   const cause = firstOf(waitingRules, { workload, reasons, former, lastPlaced: all[0]?.row.placed.index ?? 0 }, inquiry);
-  return cause === undefined ? fault(symptom, chooseNextStep(workload.id, text)) : because(symptom, cause);
+  return cause === undefined ? fault(symptom, chooseNextStep(workload.id, text, hasRepository)) : because(symptom, cause);
 }
 
 /** Only the words of a bid tell that a node lacks a volume's data, as each node does in a cluster that was made from a backup. */
-export function chooseNextStep(workload: string, reasons: string): string {
+export function chooseNextStep(workload: string, reasons: string, hasRepository: (volume: string) => boolean): string {
   const volume = /the data of volume ([\w.-]+) is missing/.exec(reasons)?.[1];
-  return volume === undefined ? `aether workload show ${workload}` : `aether volume restore ${volume}`;
+  if (volume === undefined) return `aether workload show ${workload}`;
+  return hasRepository(volume) ? `aether volume restore ${volume}` : `aether volume show ${volume}`;
 }
 
 const stoppedService: Rule<Wait> = ({ workload, reasons }, inquiry) =>

@@ -23,6 +23,7 @@ import { TypedName } from "../guards.tsx";
 import { PlanLines, PlannedAction } from "../planned-action.tsx";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import { bringVolumesBack, type RecoveryClient } from "@aether/core/internal/storage/recovery/bring-back";
+import { isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";
 
 export const RecoverNode = ({ node }: { readonly node: string }) => (
   <PlannedAction
@@ -56,7 +57,9 @@ function nullIfNotFound(error: unknown): null {
 
 async function readLostVolumes(node: string) {
   const stakes = await call<Stakes>(apiPaths.stakes.node(node));
-  const volumes = await Promise.all(stakes.volumes.map(({ volume }) => readVolume(volume)));
+  const onOwnDisk = await Promise.all(stakes.volumes.map(({ volume }) => readVolume(volume)));
+  const listed = await call<{ readonly volumes: readonly VolumeShown[] }>(apiPaths.workloads.volumes);
+  const volumes = [...onOwnDisk, ...listed.volumes.filter(({ driver }) => isOnCloudDisk(driver))];
   return selectVolumes(node, volumes, isAnswering(await call<FenceShown>(apiPaths.fences.get(node))));
 }
 

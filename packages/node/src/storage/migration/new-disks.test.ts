@@ -1,5 +1,5 @@
 /** How volumes come onto cloud disks. */
-import { CloudDiskLost } from "@aether/core/internal/storage/cloud-disk/events";
+import { CloudDiskAdopted, CloudDiskLost } from "@aether/core/internal/storage/cloud-disk/events";
 import { listSizesOnDisk } from "@aether/core/internal/storage/cloud-disk/users";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
@@ -13,6 +13,8 @@ import { Market } from "../../workloads/scheduler/testing/market.ts";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { ask, id, policy, refusal, report, restore } from "../jobs/testing/job-market.ts";
 import { CloudSite, data, withDatabase } from "./testing/cloud-site.ts";
+import { locationOfDisk } from "@aether/core/internal/storage/cloud-disk/order";
+import { VolumeBound, VolumeRebound, VolumeUsed } from "@aether/core/internal/storage/volume/events";
 
 const replicated = { ...data, replication: { everyMs: 60_000, maxPauseMs: 5_000 } };
 const service = (name: string, volume: string, more = ""): string =>
@@ -147,4 +149,29 @@ it("a volume whose disk is lost is restored onto a new one", async () => {
   await finishRestore(c, await ask(c, restore));
   expect([c.where("db"), c.disks.length, c.volume().leftovers]).toEqual([["a1 running"], 1, []]);
   expect(c.diskOf().id).not.toBe(lost);
+});
+
+/** The rows that a rebuild's restore gives a volume on the disk disk-0001, whose node was `node` in the old cluster. */
+const restoredVolume = (node: string) => [
+  VolumeBound.of("db.0.data", { node, driver: "folder", sizeBytes: data.sizeBytes, tenant: null }),
+  VolumeRebound.of("db.0.data", { storage: { driver: "cloud", location: locationOfDisk("disk-0001") } }),
+  VolumeUsed.of("db.0.data", {}),
+];
+
+it.each(["a1", "a7"])("an adopted disk goes to a node of its zone, although its volume's row names %s", async (node) => {
+  const c = await CloudSite.open();
+  c.add("b1", "zone-b");
+  const made = { ref: "vol-1", zone: "zone-b", kind: "gp3", sizeGiB: 10, uuid: "" };
+  c.apply([...restoredVolume(node), CloudDiskAdopted.of("disk-0001", { ...made, owner: "db" })]);
+  await withDatabase({}, {}, c);
+  expect([c.where("db"), c.disks.map((disk) => disk.id), c.volume().node]).toEqual([["b1 running"], ["disk-0001"], "b1"]);
+});
+
+it("a volume whose disk a rebuild could not adopt is restored onto a new one", async () => {
+  const c = await CloudSite.open();
+  c.apply(restoredVolume("a7"));
+  await withDatabase({ backup: policy }, {}, c);
+  expect(c.where("db")).toEqual([]);
+  await finishRestore(c, await ask(c, restore));
+  expect([c.where("db"), c.disks.length]).toEqual([["a1 running"], 1]);
 });
