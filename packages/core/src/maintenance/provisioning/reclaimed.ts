@@ -11,7 +11,7 @@ export const memberHealAfterMs = (settings: {
 }): number | null => settings.healAfterMs ?? (settings.hasSpotMembers === true ? spotMemberHealAfterMs : null);
 
 /**
- * AWS and Azure delete the machine. Google stops it, which the provider shows as `failed` until a fence has confirmed the stop.
+ * AWS deletes the machine. Google and Azure stop it, which the provider shows as `failed` until a fence has confirmed the stop.
  * A machine that is `stopped` without a fence belongs to a cluster that was stopped, and is about to be started.
  */
 export function isReclaimed(world: World, row: CloudInstanceRow, seenState: string | undefined): boolean {

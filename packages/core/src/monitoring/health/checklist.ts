@@ -128,7 +128,7 @@ const isSinglePlace = ({ provider, region, zones }: CloudSettings): boolean =>
 function findVolumesOnSpot(world: World): string | null {
   const names = [...world.all(volumes)].flatMap(({ id, row }) => {
     const { spotVendor } = spotVendorField(world, row.node);
-    const isAtRisk = spotVendor !== undefined && row.wanted === "kept" && isLostWithSpotMachine(spotVendor, row.driver);
+    const isAtRisk = spotVendor !== undefined && row.wanted === "kept" && isLostWithSpotMachine(row.driver);
     return isAtRisk ? `${volumeFullName(world, id)} on ${row.node}` : [];
   });
   return names.length === 0 ? null : `volumes that would be lost with their spot machines: ${someOf(names.toSorted(), namesMax)}`;

@@ -3,14 +3,8 @@ import { defaultPoolName } from "../../kernel/grammar.ts";
 import { abilitiesOf, isOnCloudDisk } from "../spec/drivers.ts";
 import type { Constraints } from "../spec/spec.ts";
 
-/** AWS and Google keep an attached disk when they take its machine back. Azure's eviction is said to delete a machine's disks. */
-const vendorsThatKeepDisks: readonly string[] = ["aws", "gcp"];
-
-/** Whether a volume of this driver would be lost with a spot machine of this vendor. */
-export function isLostWithSpotMachine(vendor: string, driver: string): boolean {
-  if (isOnCloudDisk(driver)) return !vendorsThatKeepDisks.includes(vendor);
-  return abilitiesOf(driver).reach !== "shared";
-}
+/** Whether a volume of this driver would be lost with a spot machine. An attached cloud disk stays when the vendor takes its machine back. */
+export const isLostWithSpotMachine = (driver: string): boolean => !isOnCloudDisk(driver) && abilitiesOf(driver).reach !== "shared";
 
 /** Where volumes are to lie. */
 export type Storages = readonly { readonly driver: string }[];
@@ -18,7 +12,7 @@ export type Storages = readonly { readonly driver: string }[];
 /** "spot" if a node must not get such volumes. `vendor` is undefined unless it is a spot machine, and `wanted` if no workload has them. */
 export function barOfSpot(vendor: string | undefined, wanted: Constraints | undefined, storages: Storages): "spot" | null {
   if (vendor === undefined || (wanted !== undefined && acceptsSpot(wanted))) return null;
-  return storages.some(({ driver }) => isLostWithSpotMachine(vendor, driver)) ? "spot" : null;
+  return storages.some(({ driver }) => isLostWithSpotMachine(driver)) ? "spot" : null;
 }
 
 /** Whether a file has chosen its machines in a way that can mean spot machines. Whether a node fits that choice is checked elsewhere. */

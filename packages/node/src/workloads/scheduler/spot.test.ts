@@ -4,7 +4,7 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { agentView } from "@aether/core/internal/cluster/agent/view";
 import { whyNotTarget } from "@aether/core/internal/migration/volume/plan";
 import { findCandidate } from "@aether/core/internal/workloads/placement/eligibility";
-import { isLostWithSpotMachine } from "@aether/core/internal/workloads/placement/spot";
+import { barOfSpot } from "@aether/core/internal/workloads/placement/spot";
 import { volumes as volumeTable } from "@aether/core/internal/storage/volume/state";
 import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
@@ -60,9 +60,8 @@ it("neither a replica nor a migration takes data to a spot machine", async () =>
   expect(replicaOf()).toBe("a3");
 });
 
-it("a cloud disk is safe on a spot machine only where an eviction keeps it", () => {
-  expect(["aws", "gcp", "azure"].filter((vendor) => isLostWithSpotMachine(vendor, "cloud"))).toEqual(["azure"]);
-  expect(isLostWithSpotMachine("azure", "nfs")).toBe(false);
+it.each(["aws", "gcp", "azure"])("a spot machine at %s may have volumes that outlive it", (vendor) => {
+  expect(["cloud", "nfs", "folder"].map((driver) => barOfSpot(vendor, anywhere, [{ driver }]))).toEqual([null, null, "spot"]);
 });
 
 it("only a spot machine's agent is told to poll, and its notice drains it at once, with a reason and a deadline", async () => {
