@@ -35,7 +35,7 @@ export function makeDisks(parts: DiskParts): Disks {
   let turn = Math.floor(parts.clock.now() / 1000);
   return vendorDisks<Volume>(parts, {
     fault,
-    leastGiB: 1,
+    roundUp: (sizeGiB) => sizeGiB,
     mostGiB: 65_536,
     lateDetachMs: 0,
     ensure: (spec, signal) => ensure(parts, spec, signal),

@@ -115,6 +115,11 @@ describe("disks at Azure", () => {
     expect(world.fake.leftovers()).toEqual(["disks data"]);
   });
 
+  it("rounds a size up to the one that it bills", async () => {
+    const { disks } = await open();
+    expect([10, 16, 17, 1_024, 20_000, 40_000].map(disks.roundUp)).toEqual([16, 16, 32, 1_024, 32_767, 40_000]);
+  });
+
   it("passes on that an attached disk cannot grow beyond 4 TiB", async () => {
     const { disks, ref, instance } = await open();
     await runPromise(disks.attach(ref, instance.id));

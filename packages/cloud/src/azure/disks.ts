@@ -21,14 +21,17 @@ export interface DiskParts extends ObjectParts {
 
 /** Every size takes a Standard SSD, with or without a zone. Premium kinds would bind a disk to some of the sizes. */
 const diskKind = "StandardSSD_LRS";
+const mostGiB = 32_767;
 const readDisk = sparseJsonReader(DiskShape);
+
+/** Azure bills the next power of two, and its largest disk is just below one. A size above that stays, and is refused. */
+const roundUp = (sizeGiB: number): number => Math.max(sizeGiB, Math.min(mostGiB, 2 ** Math.ceil(Math.log2(sizeGiB))));
 
 export const makeDisks = (parts: DiskParts): Disks =>
   vendorDisks(parts, {
     fault,
-    // Azure bills a power of two, so 10 GiB would cost as much.
-    leastGiB: 16,
-    mostGiB: 32_767,
+    roundUp,
+    mostGiB,
     lateDetachMs: 0,
     ensure: async (spec, signal) => describeDisk(parts, await ensure(parts, spec, signal), signal),
     read: async (ref, signal) => describeDisk(parts, await fetchDisk(parts, ref, signal), signal),

@@ -29,8 +29,8 @@ export interface VendorDisk {
 }
 
 export interface Disks {
-  /** The smallest disk that Aether orders here. */
-  readonly leastGiB: number;
+  /** The size to order for a disk that needs this much: one that the vendor makes, and all that it would bill. */
+  readonly roundUp: (sizeGiB: number) => number;
   /**
    * For how long a detach whose answer was lost may still take the disk from its next machine. It is 0 where a detach names the machine,
    * because a late one then finds nothing to do.

@@ -14,7 +14,7 @@ export interface DiskParts {
 }
 
 /** What each vendor implements. A `disk` has just been read. */
-export interface DiskCalls<Disk extends VendorDisk = VendorDisk> extends Pick<Disks, "leastGiB" | "lateDetachMs"> {
+export interface DiskCalls<Disk extends VendorDisk = VendorDisk> extends Pick<Disks, "roundUp" | "lateDetachMs"> {
   /** Makes a failure in the provider's name. */
   readonly fault: (error: Without<"provider">) => CloudFailure;
   readonly mostGiB: number;
@@ -38,7 +38,7 @@ export interface DiskCalls<Disk extends VendorDisk = VendorDisk> extends Pick<Di
 const nameGrammar = /^[a-z0-9]([a-z0-9-]{0,53}[a-z0-9])?$/;
 
 export function vendorDisks<Disk extends VendorDisk>({ clock, times }: DiskParts, calls: DiskCalls<Disk>): Disks {
-  const { fault, leastGiB, mostGiB, lateDetachMs } = calls;
+  const { fault, roundUp, mostGiB, lateDetachMs } = calls;
   const refuse = (op: string, message: string | null): void => {
     if (message !== null) throw fault({ _tag: "Invalid", op, message });
   };
@@ -53,14 +53,14 @@ export function vendorDisks<Disk extends VendorDisk>({ clock, times }: DiskParts
   };
   const onMachine = oneAtATime();
   return {
-    leastGiB,
+    roundUp,
     lateDetachMs,
     ensure: (spec) =>
       asEffect(async (signal) => {
         const op = `create disk ${spec.name}`;
         refuse(op, nameGrammar.test(spec.name) ? null : `the name must match ${nameGrammar.source}`);
         refuse(op, labelFault(spec.labels) ?? sizeFault(spec.sizeGiB));
-        const disk = await calls.ensure({ ...spec, sizeGiB: Math.max(spec.sizeGiB, leastGiB) }, signal);
+        const disk = await calls.ensure(spec, signal);
         if (carries(disk.labels, spec.labels)) return withoutExtras(disk);
         throw fault({ _tag: "Conflict", kind: "exists", op, message: `a disk with other labels has the name ${spec.name}` });
       }),

@@ -24,7 +24,7 @@ interface Disk extends VendorDisk {
 export const makeDisks = (parts: ComputeParts): Disks =>
   vendorDisks<Disk>(parts, {
     fault,
-    leastGiB: 10,
+    roundUp: (sizeGiB) => Math.max(sizeGiB, 10),
     mostGiB: 65_536,
     lateDetachMs: 0,
     ensure: async (spec, signal) => describeDisk(parts, await ensure(parts, spec, signal), signal),

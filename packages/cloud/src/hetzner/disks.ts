@@ -43,7 +43,7 @@ const volumesOf = (parts: ComputeParts) => new Collection(parts, "volume", volum
 export const makeDisks = (parts: ComputeParts): Disks =>
   vendorDisks<Disk>(parts, {
     fault,
-    leastGiB: 10,
+    roundUp: (sizeGiB) => Math.max(sizeGiB, 10),
     mostGiB: 10_240,
     lateDetachMs,
     ensure: (spec, signal) => ensure(parts, spec, signal),

@@ -144,8 +144,9 @@ export function diskConformance(name: string, makeWorld: (machines: Machines) =>
       expect(refused).toMatchObject({ _tag: "Conflict", kind: "exists" });
     });
 
-    it("raises a size to the least that it orders", async () => {
-      expect((await run(disks.ensure({ ...spec(), sizeGiB: 1 }))).sizeGiB).toBe(disks.leastGiB);
+    it("rounds a size up to one that the vendor makes", async () => {
+      const sizeGiB = disks.roundUp(1);
+      expect(await run(disks.ensure({ ...spec(), sizeGiB }))).toMatchObject({ sizeGiB });
     });
 
     it.each([
@@ -299,7 +300,8 @@ export function diskConformance(name: string, makeWorld: (machines: Machines) =>
       const step = async <A>(act: (faulty: Disks) => Effect<A, CloudError>): Promise<A> => {
         let isDue = true;
         const plan: FaultPlan = ({ method, body }) => {
-          const isRead = method === "GET" || /(^|&)Action=(Describe|Get)|^grant_type=/.test(new TextDecoder().decode(body ?? undefined));
+          const isRead =
+            method === "GET" || /(^|&)Action=(Describe|Get)|^grant_type=/.test(new TextDecoder().decode(body ?? undefined));
           if (isRead || !isDue) return undefined;
           isDue = false;
           return fault;

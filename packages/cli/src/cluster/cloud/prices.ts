@@ -150,14 +150,17 @@ export interface DiskPrice {
   readonly currency: "EUR" | "USD";
   /** Null if it is unknown. */
   readonly monthlyPerGiB: number | null;
+  /** The size of the smallest disk. */
+  readonly leastGiB: number;
 }
 
 /** Of the disks that hold volumes. */
 export async function fetchDiskPrice({ provider, region }: CloudSettings, cloud: CloudProvider | null): Promise<DiskPrice> {
-  if (provider !== "hetzner") return { currency: lists[provider].currency, monthlyPerGiB: lists[provider].diskGiB };
+  const leastGiB = provider === "azure" ? 16 : 10;
+  if (provider !== "hetzner") return { currency: lists[provider].currency, monthlyPerGiB: lists[provider].diskGiB, leastGiB };
   const asked = cloud?.prices === undefined ? null : await attempt(cloud.prices);
   const prices = asked !== null && "done" in asked ? asked.done : undefined;
-  return { currency: prices?.currency ?? "EUR", monthlyPerGiB: prices?.volumeGiBMonthly?.(region) ?? null };
+  return { currency: prices?.currency ?? "EUR", monthlyPerGiB: prices?.volumeGiBMonthly?.(region) ?? null, leastGiB };
 }
 
 export const monthlyText = ({ currency, monthlyPerGiB }: DiskPrice, sizeGiB: number): string =>
@@ -166,7 +169,7 @@ export const monthlyText = ({ currency, monthlyPerGiB }: DiskPrice, sizeGiB: num
     : `some ${(monthlyPerGiB * sizeGiB).toFixed(sizeGiB === 1 ? 3 : 2)} ${currency} a month`;
 
 export const describeDiskPrice = (price: DiskPrice): string =>
-  `on the vendor's disks, from 10 GiB for each application with data, at ${monthlyText(price, 1)} for each GiB`;
+  `on the vendor's disks, from ${price.leastGiB} GiB for each application with data, at ${monthlyText(price, 1)} for each GiB`;
 
 /** "some 0.21 USD an hour, 153 USD a month", or that it is unknown. */
 export function costText({ currency, hourly }: Pick<Estimate, "currency" | "hourly">, machines: number): string {

@@ -4,7 +4,8 @@ import { abilitiesOf, isOnCloudDisk } from "../spec/drivers.ts";
 import type { Constraints } from "../spec/spec.ts";
 
 /** Whether a volume of this driver would be lost with a spot machine. An attached cloud disk stays when the vendor takes its machine back. */
-export const isLostWithSpotMachine = (driver: string): boolean => !isOnCloudDisk(driver) && abilitiesOf(driver).reach !== "shared";
+export const isLostWithSpotMachine = (driver: string): boolean =>
+  !isOnCloudDisk(driver) && abilitiesOf(driver).reach !== "shared";
 
 /** Where volumes are to lie. */
 export type Storages = readonly { readonly driver: string }[];

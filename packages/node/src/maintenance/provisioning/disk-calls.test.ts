@@ -113,6 +113,14 @@ describe("a cloud disk", () => {
     expect(await listed()).toMatchObject([{ sizeGiB: 50 }]);
   });
 
+  it("has, and records, all of the size that the vendor bills", async () => {
+    const { guests, pass, listed, row } = await mountedDisk((disks) => ({ ...disks, roundUp: (size) => (size <= 16 ? 16 : 32) }));
+    expect(await listed()).toMatchObject([{ sizeGiB: 16 }]);
+    guests.usage = { ...guests.usage, usedBytes: 13 * gib };
+    await pass(30);
+    expect([...(await listed()), row()?.made]).toMatchObject([{ sizeGiB: 32 }, { sizeGiB: 32 }]);
+  });
+
   it("outlives its last volume until its node has seen that it holds no file", async () => {
     const { guests, pass, listed, write, row } = await mountedDisk();
     write(VolumeDeleted.of(volume, {}));

@@ -94,8 +94,7 @@ export class DiskCalls {
       case "make": {
         const name = `aether-${cluster.name.slice(0, 16)}-${cluster.id.slice(0, 8)}-${disk.id}`;
         const labels = diskLabels(cluster, disk.id, disk.row.owner);
-        const sizeGiB = Math.max(call.sizeGiB, disks.leastGiB);
-        const making = disks.ensure({ name, labels, sizeGiB, beside: call.machine as InstanceId });
+        const making = disks.ensure({ name, labels, sizeGiB: disks.roundUp(call.sizeGiB), beside: call.machine as InstanceId });
         return map(making, ({ ref, zone, kind, sizeGiB }) => ({ is: "made", ref, zone, kind, sizeGiB, uuid: uuidOf(name) }));
       }
       case "attach":
@@ -106,8 +105,10 @@ export class DiskCalls {
         }));
       case "detach":
         return as(disks.detach(call.ref, call.machine as InstanceId), { is: "detached", round: call.round });
-      case "grow":
-        return as(disks.grow(call.ref, call.sizeGiB), { is: "grown", sizeGiB: call.sizeGiB });
+      case "grow": {
+        const sizeGiB = disks.roundUp(call.sizeGiB);
+        return as(disks.grow(call.ref, sizeGiB), { is: "grown", sizeGiB });
+      }
       case "delete":
         return gen(function* () {
           const selector = { [labelKeys.clusterId]: cluster.id, [labelKeys.disk]: disk.id };
