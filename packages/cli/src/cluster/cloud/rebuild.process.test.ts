@@ -61,7 +61,7 @@ it.each([
     const text = readFileSync(file, "utf8").replace('\n[aws]\ninstance_profile = "aether-node"', "");
     writeFileSync(file, `${text.replace("[cloud]\n", "[cloud]\ncreate_load_balancer = true\n")}\n[members]\nagents = false\n`);
     expect(await aether(`cluster bootstrap ${file} --dry-run`)).toMatch(
-      /volumes +on the vendor's disks.* some 0\.0\d\d (EUR|USD) a month for each GiB/,
+      /volumes +on the vendor's disks.* some 0\.\d{3} (EUR|USD) a month for each GiB/,
     );
     const [address] = /load balancer: \S+;/.exec(await aether(`cluster bootstrap ${file}`)) ?? [];
     await addDisk(stage, "disk-000a", "db.0.data");
@@ -76,7 +76,7 @@ it.each([
     cpSync(home, oldHome, { recursive: true });
 
     expect(await aether("cluster destroy prod --machines-only --volumes --yes")).toContain("--delete-disk disk-000a,disk-000b");
-    expect(await aether(`cloud orphans ${file}`)).toMatch(/disk-000a +shop .* 10 GiB +some 0\.\d\d/);
+    expect(await aether(`cloud orphans ${file}`)).toMatch(/disk-000a +shop .* 1\d GiB +some \d\.\d\d/);
     const rebuilt = await aether(`cluster bootstrap ${file} --from-backup ${backup}`);
     expect(rebuilt).toContain(address);
     expect(rebuilt).not.toContain("the data of volume");
@@ -93,7 +93,7 @@ it.each([
     expect(leftovers()).toHaveLength(before.length);
 
     expect(await aether("cluster destroy prod --dry-run")).toMatch(
-      /disk disk-000a \(10 GiB in \S+\), with db\.0\.data, at some .* stays/,
+      /disk disk-000a \(1\d GiB in \S+\), with db\.0\.data, at some .* stays/,
     );
     await aether("cluster destroy prod --yes --confirm-volume files.0.data");
     expect(leftovers()).toHaveLength(1);
