@@ -130,7 +130,7 @@ async function bootstrap(
   const file =
     written.cloud === null
       ? written
-      : await (await import("../cloud/default-zones.ts")).withDefaultZones(written, journal, shell);
+      : await (await import("../cloud/default-zones.ts")).withDefaultZones(written, journal, shell, asked.from !== null);
   const wanted = planToBootstrap(file, journal, asked.restored);
   await steps.open(wanted, folder);
   const plan = planInForce(wanted, steps.journal);

@@ -14,7 +14,9 @@ export async function dryRun(file: string | undefined, call: Invocation, shell: 
   const { result: plan } = await readClusterFile(file ?? fileDefault, shell);
   const { journal: path } = clusterFolder(shell.home, plan.name);
   const journal = await readJournal(path);
-  const { shown, words } = journal?.state === "ready" ? await found(plan, journal, shell) : await wouldMake(plan, journal, shell);
+  const isFromBackup = call.text("from-backup") !== undefined;
+  const { shown, words } =
+    journal?.state === "ready" ? await found(plan, journal, shell) : await wouldMake(plan, journal, shell, isFromBackup);
   if (plan.cloud?.spot === true) shell.err(`warning: ${spotWarning.detail}: ${spotWarning.hint}\n`);
   shell.out(call.output === "json" ? `${JSON.stringify(shown)}\n` : words);
   return exit.done;
@@ -25,13 +27,13 @@ interface Shown {
   readonly words: string;
 }
 
-async function wouldMake(plan: ClusterPlan, journal: Journal | null, shell: Shell): Promise<Shown> {
+async function wouldMake(plan: ClusterPlan, journal: Journal | null, shell: Shell, isFromBackup: boolean): Promise<Shown> {
   refuseEvenSize(plan, journal);
   refuseOpenSsh(planToBootstrap(plan, journal).configuration);
   const begun = (journal?.identity ?? null) === null ? "" : `${plan.name} was begun and not finished; a run goes on with it\n`;
   if (plan.cloud !== null) {
     const { planCloud, renderCloudPlan } = await import("../cloud/cloud-plan.ts");
-    const file = await (await import("../cloud/default-zones.ts")).withDefaultZones(plan, journal, shell);
+    const file = await (await import("../cloud/default-zones.ts")).withDefaultZones(plan, journal, shell, isFromBackup);
     const shown = await planCloud(file, planToBootstrap(file, journal).cloud ?? plan.cloud, journal, shell);
     return { shown, words: begun + renderCloudPlan(shown) };
   }
