@@ -86,7 +86,7 @@ export async function adoptDisk(cluster: JourneyCluster): Promise<void> {
   await cluster.deleteMachines(await cluster.listMembers());
   await visitor.leave();
 
-  await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes --machines-only`);
+  await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes --machines-only --volumes`);
   await cluster.aether("cluster bootstrap --from-backup with-disks");
   visitor.begin(await listSiteAddresses(cluster), visitEveryMs);
   await expectServed(cluster);

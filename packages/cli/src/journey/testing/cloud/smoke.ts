@@ -55,7 +55,7 @@ async function confirmCost(account: Account, { steps, isConfirmed }: SmokeOption
   await cluster.port.listBilled();
   print(`${plan.stdout}steps: ${names.join(", ")}`);
   if (account.repository === undefined) print("the step rebuild is left out, because it needs --repository");
-  print("All steps order 11 such machines, at most 4 at a time. A vendor may bill a whole hour for each.");
+  print("All steps order about 20 such machines, at most 6 at a time, and a disk. A vendor may bill a whole hour for each.");
   if (isConfirmed) return;
   if (!process.stdin.isTTY) throw new Error("this costs money, and there is no terminal to confirm it on: add --yes");
   using terminal = createInterface({ input: process.stdin, output: process.stderr });
@@ -107,7 +107,7 @@ async function destroy(account: Account): Promise<boolean> {
 }
 
 const formatDestroyCommand = (account: Account): string =>
-  `AETHER_HOME=${shellWord(homeOf(account))} npx aether cluster destroy --config ${shellWord(join(account.folder, "cluster.toml"))}`;
+  `AETHER_HOME=${shellWord(homeOf(account))} npx aether cluster destroy --volumes --config ${shellWord(join(account.folder, "cluster.toml"))}`;
 
 function refuse(error: unknown): number {
   process.stderr.write(`error: ${errorText(error)}\nhint: npm run smoke -- --help\n`);

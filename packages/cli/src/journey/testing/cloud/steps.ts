@@ -42,7 +42,7 @@ export const optionalSteps: readonly Step[] = [
 
 export const lastStep: Step = {
   name: "destroy",
-  title: "nothing is left at the vendor but the disk that the command names",
+  title: "nothing is left at the vendor unnoticed",
   act: destroy,
 };
 
