@@ -105,7 +105,7 @@ function describeMove(
   const followsVolumes = workload.type === "service" && workload.volumes?.some(({ id }) => movingVolumes.has(id));
   if (followsVolumes && (old === undefined || old.state === "stopping" || old.state === "stopped"))
     return going("waits for its volumes");
-  if (followsVolumes && workload.kind !== "vm") return resting("runs on while its volumes are copied");
+  if (followsVolumes && workload.kind !== "vm") return resting("runs on while its volumes prepare to move");
   if (old?.state === "succeeded" || old?.state === "failed" || old?.state === "stopped") return resting(old.state);
   if (old?.state === "stopping")
     return going(old.migration?.fault ? `is stopping: it cannot migrate: ${old.migration.fault}` : "is stopping");
