@@ -60,9 +60,12 @@ export async function growVolume(cluster: JourneyCluster): Promise<void> {
   await expectServed(cluster);
 }
 
-/** No two of these instances fit one of the machines, which have two processors. */
+/** Each instance wants a node of its own, so one waits whatever size the machines have. */
 export async function burst(cluster: JourneyCluster): Promise<void> {
-  cluster.writeFile("burst.toml", 'name = "burst"\ncommand = "exec sleep 3600"\nreplicas = 4\ncpu = 1.05\nmemory = "16MiB"\n');
+  cluster.writeFile(
+    "burst.toml",
+    'name = "burst"\ncommand = "exec sleep 3600"\nreplicas = 4\nspread = "node"\nspread_strict = true\n',
+  );
   await cluster.aether("run burst.toml --detach");
   await cluster.eventually(async () => assert.match(await cluster.aether("workload list"), /^burst .*\b4\/4\b/m));
   assert.notDeepEqual(await cluster.listAgents(), [], "the burst has added no node");
