@@ -160,7 +160,7 @@ async function carryOut(
   const balancer = asked.plan.cloud === null ? null : await import("./load-balancer.ts");
   const a = { ...asked, plan: (await balancer?.prepareLoadBalancer(asked, cluster)) ?? asked.plan };
   const { shell, plan } = a;
-  await balancer?.grantTargetGroup(a, cluster.configuration);
+  await balancer?.extendIdentity(a, cluster.configuration);
   await openPortOfNewNetwork(shell, cluster, plan.configuration);
   await provideRepositorySecrets(a.connection.api, shell, plan.configuration);
   const secrets = await withToken(a, wanted);

@@ -66,13 +66,19 @@ export async function prepareLoadBalancer(
   return { ...plan, configuration: withCreatedResources(plan.configuration, withResource(created, balancer)) };
 }
 
-/** The role that Aether has created at AWS names the target group of `[cloud] load_balancer`, and the leader cannot change its own role. */
-export async function grantTargetGroup({ plan, shell, inform: report }: Applying, inForce: unknown): Promise<void> {
+/**
+ * The leader cannot change the identity that Aether has created for it. At AWS that names the target group of `[cloud] load_balancer`.
+ * One that an older release has made may not use disks.
+ */
+export async function extendIdentity({ plan, shell, inform: report }: Applying, inForce: unknown): Promise<void> {
   const created = createdResourcesIn(plan.configuration);
-  if (plan.cloud?.provider !== "aws" || created?.identity === undefined) return;
-  const { loadBalancer } = plan.cloud;
-  if (loadBalancer === null || loadBalancer === parseCloudSettings(inForce)?.loadBalancer) return;
-  report("letting the leader change the target group");
+  if (plan.cloud === null || created?.identity === undefined) return;
+  const { provider: vendor, loadBalancer, volumes } = plan.cloud;
+  const before = parseCloudSettings(inForce);
+  const getsTargetGroup = vendor === "aws" && loadBalancer !== null && loadBalancer !== before?.loadBalancer;
+  const getsDisks = volumes === "cloud" && before?.volumes !== "cloud";
+  if (!getsTargetGroup && !getsDisks) return;
+  report("updating the leader's permissions");
   await provider(
     ensureResource("identity", { name: plan.name, id: created.cluster_id, configuration: plan.configuration }, shell),
   );
