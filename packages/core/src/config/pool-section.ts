@@ -8,7 +8,7 @@ import { key } from "./toml/keys.ts";
 const poolNodesMax = 1_000;
 const labelPattern = /^[a-z0-9](?:[a-z0-9._/-]{0,61}[a-z0-9])?=[^=\p{Cc}\p{Cs}]{0,128}$/u;
 
-export const removeAfterDefault = "5m";
+export const removeAfterDefault = "3m";
 const removeAfterFits = (value: string): boolean => parseDurationMs(value) >= 5_000 && parseDurationMs(value) <= 7 * 86_400_000;
 
 /** One `[[pools]]` entry. A name has no dot, because the stored keys are "POOL.KEY". */

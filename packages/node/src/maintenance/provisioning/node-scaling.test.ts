@@ -193,7 +193,7 @@ describe("removing agents", () => {
     await m.pass(30 * minute);
     expect(m.agents).toEqual(["a1"]);
     await m.run("web", { replicas: 3 }, memory(1));
-    await m.pass(4 * minute);
+    await m.pass(2.5 * minute);
     expect(nodesOf(m, "web")).toContain("a1");
 
     let fewestReady = 3;
