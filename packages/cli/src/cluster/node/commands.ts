@@ -184,7 +184,7 @@ export const nodeCommands: readonly CommandSpec[] = [
     args: [nodeArgument],
     flags: [
       deadline("then stop whatever still runs on it"),
-      { name: "keep-volumes", kind: "switch", about: "leave the volumes on it; their instances stop until it is undrained" },
+      { name: "keep-volumes", kind: "switch", about: "copy no volume; instances with local ones stop until it is undrained" },
       { name: "dry-run", kind: "switch", about: "say what would happen to its volumes and instances; change nothing" },
       { name: "yes", short: "y", kind: "switch", about: "agree to stop instances that can run nowhere else" },
       reason,

@@ -47,16 +47,20 @@ export class CloudSite extends Site {
 
   static async open(cloud: object = { volumes: "cloud" }, pools: object = {}): Promise<CloudSite> {
     const site = new CloudSite();
-    Object.assign(theCluster(site.world)!.row, { provider: "aws" });
-    site.apply([
+    await site.enterCloud(cloud, pools);
+    return site;
+  }
+
+  protected async enterCloud(cloud: object, pools: object): Promise<void> {
+    Object.assign(theCluster(this.world)!.row, { provider: "aws" });
+    this.apply([
       FeatureLevelRaised.of("home", { from: 1, level: 9 }),
       MachineSizeRecorded.of("small", { cpus: 8, memoryMiB: 10_240, disksMax: 2, diskKind: "gp3" }),
       MachineSizeRecorded.of("odd", { cpus: 8, memoryMiB: 10_240, disksMax: 2, diskKind: "hyperdisk" }),
     ]);
-    site.configure(cloud, pools);
-    site.giveMachine("a1", "zone-a");
-    for (const node of ["a2", "edge"]) await site.order("DrainAgent", node);
-    return site;
+    this.configure(cloud, pools);
+    this.giveMachine("a1", "zone-a");
+    for (const node of ["a2", "edge"]) await this.order("DrainAgent", node);
   }
 
   protected override moreControllers(ports: AuctionPorts) {
@@ -101,9 +105,13 @@ export class CloudSite extends Site {
 
   async deleteMachine(node: string): Promise<void> {
     await this.contact(node, "lost");
+    this.recordDeletion(node);
+    await this.work();
+  }
+
+  recordDeletion(node: string): void {
     this.must("RecordGone", node, { attempt: this.world.get(cloudInstances, node)!.row.attempt, how: deletedAtVendor }, leader);
     while (this.reviewFence(node));
-    await this.work();
   }
 
   /** As the API does it. */
@@ -115,7 +123,7 @@ export class CloudSite extends Site {
 
   async work(rounds = 30): Promise<void> {
     for (let round = 0; round < rounds; round++) {
-      for (const disk of this.disks) serveDisk(this, disk, "gp3", this.holdsReleases);
+      for (const disk of this.disks) this.serve(disk);
       for (const { id, row } of this.world.all(volumeMigrations))
         for (const [role, receipt] of Object.entries(copyReceipts[row.phase] ?? {}))
           this.receipt(row[role as "source"].node, "ReportVolumeMigration", id, { [role]: receipt });
@@ -137,6 +145,10 @@ export class CloudSite extends Site {
 
   isEvacuating(node = "a1"): boolean {
     return this.world.get(agents, node)!.row.evacuating;
+  }
+
+  protected serve(disk: CloudDisk): void {
+    serveDisk(this, disk, "gp3", this.holdsReleases);
   }
 }
 
