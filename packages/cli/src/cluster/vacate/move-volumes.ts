@@ -34,7 +34,8 @@ export async function planVolumeMoves(
   givenUp: readonly string[],
 ): Promise<PlannedVolumes> {
   const stakes = unconfirmedVolumes(withoutSetAside(await readDiskStakes(api, node.name)));
-  if (stakes.length === 0) return { moves: [], stuck: [] };
+  // A cloud disk is not at stake, but its instances should run on until another node can take it.
+  if (stakes.length === 0 && !(await hasCloudDisk(api, node))) return { moves: [], stuck: [] };
   const { volumeMoves = [] } = await clientOf(api).plans.drain(node.name);
   for (const move of volumeMoves) shell.err(`${printable(formatMove(move))}\n`);
   const moves = volumeMoves.filter(({ whyNot }) => whyNot === undefined);
@@ -62,6 +63,12 @@ export async function moveVolumes(
     const left = await moves.poll();
     return left === undefined ? { ready: null } : { waiting: left.text, advanced: left.advanced || left.busy };
   });
+}
+
+async function hasCloudDisk(api: Api, { name, agent }: NodeAnswer): Promise<boolean> {
+  if (agent?.contact !== "reachable") return false;
+  const { items } = await allItems(api, volumesRoute, {});
+  return items.some(({ node, disk }) => node === name && disk !== undefined);
 }
 
 /** Only a kept copy is in the way of such a volume, so the user is not offered to give up the live data. */

@@ -8,7 +8,7 @@ import { listUsedServices } from "../../workloads/spec/bindings.ts";
 import { devicePaths } from "../../workloads/spec/privileges.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { isReader, volumeIdOf, withStorage } from "../../workloads/spec/storage.ts";
+import { isReader, volumeIdOf, withStorage, asDeclared } from "../../workloads/spec/storage.ts";
 import { jobsOf } from "../application/jobs.ts";
 import { endsUpStopped, type Service } from "../application/state.ts";
 import type { DeclaredService, ServiceRelease } from "../release/release.ts";
@@ -112,7 +112,7 @@ function countInstances({ id, row, release }: Original, { resized }: SourceData)
 function withPresentStorage(world: World, service: string, spec: WorkloadSpec): WorkloadSpec {
   const volumes = spec.template.volumes.map((entry) => {
     const present = isReader(entry) ? undefined : declarationOf(world, volumeIdOf(service, "0", entry));
-    return present === undefined ? entry : withStorage(entry, present);
+    return present === undefined ? entry : withStorage(entry, asDeclared(present));
   });
   return { ...spec, template: { ...spec.template, volumes } };
 }

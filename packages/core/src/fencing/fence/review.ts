@@ -21,6 +21,7 @@ import { proveByDeletion } from "./deletion.ts";
 import { awaitsFailover } from "../../storage/failover/automatic.ts";
 import { cloudDisks } from "../../storage/cloud-disk/state.ts";
 import { placementsOnDisk } from "../../storage/cloud-disk/users.ts";
+import { isTakenDown } from "../../maintenance/operation/state.ts";
 
 /** The next event of this node's fence, or null. */
 export function review(world: World, guards: Guards, node: string, now: number): FenceEvent | null {
@@ -84,7 +85,7 @@ export function needsProof(world: World, node: string): boolean {
   const agent = world.get(agents, node)?.row;
   if (agent === undefined || !isMonitored(agent)) return false;
   const host = hostKey(node, agent.incarnation);
-  if (holdsUnusedDisk(world, node, agent.incarnation)) return true;
+  if (holdsUnusedDisk(world, node, agent.incarnation) && !isTakenDown(world, node)) return true;
   if (agentLifecycle(agent) !== "active") return world.countBy(placements, "singleton", host) > 0;
   // Only exclusive placements have volumes, which spares reading the rows of most nodes.
   if (world.countBy(placements, "movable", host) > world.countBy(placements, "exclusive", node)) return true;

@@ -21,7 +21,7 @@ import { whyUsersRunOn } from "../../scheduling/plan/held-drain.ts";
 import { hasInputs, listInputs } from "../../scheduling/plan/succession.ts";
 import { CloudDiskAssigned, CloudDiskMoveDelayed, CloudDiskMovePlanned } from "../../storage/cloud-disk/events.ts";
 import { cloudDisks } from "../../storage/cloud-disk/state.ts";
-import { listContents } from "../../storage/cloud-disk/users.ts";
+import { listContents, volumesOnDisk } from "../../storage/cloud-disk/users.ts";
 import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
 import { VolumeMoved } from "../../storage/volume/events.ts";
@@ -47,6 +47,9 @@ export function planDiskStep(world: World, id: string, now: number): DiskStep | 
   // After a recovery nothing is moved until all agents have reported.
   if (disk?.row.state !== "kept" || !isSettled(world)) return null;
   const { node, target, delay } = disk.row;
+  // A restore of the cluster may bring back a volume's row with the node that the disk had then.
+  const strays = volumesOnDisk(world, id).filter(({ row }) => row.node !== node);
+  if (node !== null && strays.length > 0) return { events: strays.map((volume) => VolumeMoved.of(volume.id, { node })) };
   const request = findRequest(world, disk);
   const isLeaving = request !== undefined || mustLeave(world, disk);
   const hasLostTarget = target !== undefined && findCandidate(world, target)?.unavailable !== null;

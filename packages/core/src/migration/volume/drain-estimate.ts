@@ -8,7 +8,7 @@ import type { PlannedMove } from "../../maintenance/drain-plan/shapes.ts";
 import { holderOfThing } from "../../maintenance/operation/state.ts";
 import { showLeftBehind } from "../../scheduling/mobility/left-behind.ts";
 import { holdsUpDrain } from "../../scheduling/mobility/migratable.ts";
-import { usersOfVolume } from "../../storage/failover/volume-failover.ts";
+import { usersOfVolume, isResponding } from "../../storage/failover/volume-failover.ts";
 import { listTiedVolumes, type Volume } from "../../storage/volume/state.ts";
 import { Tallies } from "../../workloads/auction/reasons.ts";
 import { Ledger } from "../../workloads/capacity/ledger.ts";
@@ -87,7 +87,7 @@ export function estimateMoves(
 
 function findDiskLot(world: World, { row }: Volume): DiskLot | undefined {
   const disk = findDisk(world, row);
-  if (disk?.row.state !== "kept") return undefined;
+  if (disk?.row.state !== "kept" || !isResponding(world, row.node)) return undefined;
   const lot = describeLot(world, findDiskSet(world, disk));
   return { ...lot, nodes: lot.nodes.filter((node) => node !== row.node) };
 }

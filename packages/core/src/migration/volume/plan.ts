@@ -42,8 +42,8 @@ import {
   volumeIdOf,
   type Storage,
   type VolumeUse,
-  anyCloudDisk,
   lacksDisk,
+  asDeclared,
 } from "../../workloads/spec/storage.ts";
 import { locationFaults, whyNotDrbd, whyNotShared } from "../../workloads/spec/volume-rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -111,7 +111,7 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
   if (requestRefusal !== null) return requestRefusal;
   const ownRefusal = volumeRefusal(world, volume, destination.storage);
   if (ownRefusal !== null) return ownRefusal;
-  // Companions change only their node, and keep their driver.
+  // Companions change only their node, and keep their driver. A copy of one on a cloud disk gets another disk.
   for (const companion of companions) {
     const companionRefusal = volumeRefusal(world, companion, companion.row);
     if (companionRefusal !== null) return companionRefusal;
@@ -119,7 +119,7 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
 
   const moves = [
     describeMove(volume, owner, destination.changesStorage ? destination.storage : undefined),
-    ...companions.map((companion) => describeMove(companion, owner, storageElsewhere(companion.row))),
+    ...companions.map((companion) => describeMove(companion, owner, asDeclared(companion.row))),
   ];
   if (moves.length > movedMax)
     return reject("too_large", `${moves.length} volumes would go with ${id}, and at most ${movedMax} can`, "run fewer instances");
@@ -140,14 +140,11 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
 /** A request that names no node goes to the best bidder. If it names a storage, the volume stays on its node instead. */
 function resolveDestination({ row }: Volume, request: MoveRequest): Destination {
   const node = request.to ?? (request.storage === undefined ? null : row.node);
-  const named = request.storage ?? storageElsewhere(row);
+  const named = request.storage ?? asDeclared(row);
   const keepsDisk = node === row.node && lacksDisk(named) && isOnCloudDisk(row.driver);
   const storage = keepsDisk ? storageOf(row) : named;
   return { node, storage, changesStorage: !isSamePlace(storage, row) };
 }
-
-/** A copy of a volume on a cloud disk gets another disk, which is chosen with the node. */
-const storageElsewhere = (storage: Storage): Storage => (isOnCloudDisk(storage.driver) ? anyCloudDisk : storageOf(storage));
 
 /** The other local volumes of the instance and of its group on the same node, without those that it only reads from another workload. */
 function findCompanions(world: World, owner: Owner, volume: Volume): readonly Volume[] {

@@ -7,7 +7,6 @@ import { isProven } from "../../fencing/fence/state.ts";
 import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
-import { whyOutOfReach } from "../../storage/cloud-disk/holders.ts";
 import type { CloudDisk, CloudDiskRow } from "../../storage/cloud-disk/state.ts";
 import { findDisk, placementsOnDisk, volumesOnDisk } from "../../storage/cloud-disk/users.ts";
 import { isResponding } from "../../storage/failover/volume-failover.ts";
@@ -26,6 +25,7 @@ import { isShared, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { isOpen, volumeJobs } from "../../storage/job/state.ts";
+import { isUsableOnNode } from "../../storage/cloud-disk/holders.ts";
 
 export interface DiskUser {
   readonly workload: Workload;
@@ -72,7 +72,7 @@ export function findDiskSet(world: World, start: CloudDisk): DiskSet {
 /** Whether the disk is to have another node. That of a silent node stays until a fence has proven that nothing writes to it. */
 export function mustLeave(world: World, disk: CloudDisk): boolean {
   const node = disk.row.node ?? "";
-  const isUsable = isResponding(world, node) && whyOutOfReach(world, disk.row, node) === null;
+  const isUsable = isUsableOnNode(world, disk.row);
   if (isUsable && findCandidate(world, node)?.unavailable === "duty") return true;
   if (placementsOnDisk(world, disk).length > 0) return false;
   const set = findDiskSet(world, disk);

@@ -8,10 +8,9 @@ import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { isSamePlace, lacksDisk, storageOf, withStorage, type Storage } from "../../workloads/spec/storage.ts";
 import { DiskAllocator, getsDiskOn, requestOfVolumes, type DiskRequest } from "../cloud-disk/allocate.ts";
 import { asBorn } from "../claim/new-volume.ts";
-import { whyOutOfReach } from "../cloud-disk/holders.ts";
+import { whyOutOfReach, isUsableOnNode } from "../cloud-disk/holders.ts";
 import { isMounted } from "../cloud-disk/state.ts";
-import { findDisk } from "../cloud-disk/users.ts";
-import { isResponding } from "../failover/volume-failover.ts";
+import { findDisk, sizeDuringJob } from "../cloud-disk/users.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { replacedBy, replacesData, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { VolumeMoved, VolumeRebound } from "../volume/events.ts";
@@ -25,22 +24,31 @@ export function explainDiskDelay(world: World, volume: string, task: JobTask): s
   const row = world.get(volumes, volume)?.row;
   const disk = row && findDisk(world, row)?.row;
   if (disk?.state !== "kept" || !(needsData(task) || replacesData(task))) return null;
-  const isAnswering = isResponding(world, disk.node ?? "");
-  if (isAnswering && isMounted(disk) && disk.target === undefined) return null;
+  const isUsable = isUsableOnNode(world, disk);
+  if (isUsable && isMounted(disk) && disk.target === undefined) return null;
   // No node of its zone can take the disk. A restore in another zone is the way on.
-  const isGivenUp = !needsData(task) && !isAnswering && disk.delay !== undefined;
+  const isGivenUp = !needsData(task) && !isUsable && disk.delay !== undefined;
   return isGivenUp ? null : `${volume} waits for its cloud disk; see: aether volume show ${volume}`;
 }
 
 /** Undefined if the job makes no volume that needs a disk on this node. Without a node: on any node. */
 export function requestOfJob(world: World, job: VolumeJobRow, node?: string): DiskRequest | undefined {
-  const wanted = listDiskless(world, job, node).map((id) => ({ id, sizeBytes: declarationOf(world, id)?.sizeBytes ?? 0 }));
+  const wanted = listDiskless(world, job, node).map((id) => ({
+    id,
+    sizeBytes: sizeDuringJob(world, job, id, declarationOf(world, id)?.sizeBytes ?? 0),
+  }));
   if (wanted.length === 0) return undefined;
   const isRequired = wanted.some(
     ({ id }) => world.get(volumes, id) === undefined && isOnCloudDisk(entryOfVolume(world, id)?.driver ?? ""),
   );
   const request = { ...requestOfVolumes(world, wanted), isRequired };
   return node === undefined || getsDiskOn(world, node, request) ? request : undefined;
+}
+
+/** Why the node cannot attach the disk that the job needs, or null. */
+export function whyNoDiskFor(world: World, { id, row }: VolumeJob, node: string): string | null {
+  const request = requestOfJob(world, row, node);
+  return request === undefined ? null : new DiskAllocator(world, id).whyNotOn(node, request);
 }
 
 /** For the entry that orders the job. `onNewStorage` corrects the storage in the terms of each of its volumes. */

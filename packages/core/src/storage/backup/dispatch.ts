@@ -68,10 +68,9 @@ import { locateRepository, repositoryOf, sharedRepository } from "../job/reposit
 import { findRekeyingMember } from "./repositories/review.ts";
 import { findOwnRepository, findRecord, usesClusterStorage } from "../repository/state.ts";
 import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
-import { explainDiskDelay, placeRestored, requestOfJob } from "./cloud-disks.ts";
+import { explainDiskDelay, placeRestored, requestOfJob, whyNoDiskFor } from "./cloud-disks.ts";
 import { isVolumeLost } from "../volume/loss.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
-import { DiskAllocator } from "../cloud-disk/allocate.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -364,7 +363,7 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   if (keptCopy !== null) return keptCopy;
   const request = requestOfJob(world, job.row, node);
   const [, lack] = Object.entries(bid.lacks).find(([need]) => request !== undefined || need !== driverNeed(anyCloudDisk)) ?? [];
-  const obstacle = lack ?? (request === undefined ? null : new DiskAllocator(world, job.id).whyNotOn(node, request));
+  const obstacle = lack ?? whyNoDiskFor(world, job, node);
   if (obstacle !== null) return obstacle;
   const reservation = request === undefined ? buildBidRequest(world, job).reservation : noReservation;
   const supply = { offer: bid.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };

@@ -83,7 +83,7 @@ import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 import { backupPolicyOf } from "../../workloads/spec/default-backup.ts";
 import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
-import { rebindRestored } from "./cloud-disks.ts";
+import { rebindRestored, whyNoDiskFor } from "./cloud-disks.ts";
 import { describeLoss } from "../volume/loss.ts";
 
 type Events = readonly DomainEvent[];
@@ -169,6 +169,9 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   // A job that waited for an upgrade would raise no alert, and a volume would go without backups unnoticed.
   const agentFault = findAgentFault(world, row, dispatch.node);
   if (agentFault !== null) return endJob(world, job, failure(id, agentFault));
+  const diskFault = whyNoDiskFor(world, job, dispatch.node);
+  if (diskFault !== null)
+    return endJob(world, job, failure(id, `${dispatch.node} cannot attach a further cloud disk: ${diskFault}`));
 
   const needsPause = takesSnapshot(row.task, resolveBackupPolicy(world, row.volume));
   const unpausable = needsPause ? whyNoSnapshot(world, row.volume, dispatch.node) : null;

@@ -48,3 +48,7 @@ export function whyOutOfReach(world: World, disk: CloudDiskRow, node: string): s
   const nodeKind = machineSizeOf(world, node)?.diskKind ?? diskKind;
   return nodeKind === (diskKind ?? nodeKind) ? null : `its size takes no disk of the kind ${diskKind}`;
 }
+
+/** Whether the node that is to have the disk answers, and can attach it. */
+export const isUsableOnNode = (world: World, disk: CloudDiskRow): boolean =>
+  disk.node !== null && isResponding(world, disk.node) && whyOutOfReach(world, disk, disk.node) === null;

@@ -5,9 +5,9 @@ import type { Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { volumeFullName } from "../../workloads/placement/volume-users.ts";
-import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
+import { usersOfVolume } from "../failover/volume-failover.ts";
 import type { Volume } from "../volume/state.ts";
-import { whyOutOfReach, zoneOfDisk } from "./holders.ts";
+import { zoneOfDisk, isUsableOnNode } from "./holders.ts";
 import { findDisk } from "./users.ts";
 import { answerOf, isMounted, type CloudDiskRow } from "./state.ts";
 
@@ -32,10 +32,11 @@ export function explainDiskWait(world: World, { id, row }: Pick<Volume, "id" | "
   if (disk.state === "lost") return `${subject} is gone; see: aether volume show ${id}`;
   if (disk.target !== undefined) return `${subject} is moving to ${disk.target}`;
   const node = disk.node ?? "";
-  const isUsable = isResponding(world, node) && whyOutOfReach(world, disk, node) === null;
+  const isUsable = isUsableOnNode(world, disk);
   // A disk whose node has too little room may stay, if room is made there.
   if (isUsable && (disk.delay === undefined || findCandidate(world, node)?.unavailable === null)) return null;
   if (disk.delay !== undefined) return `${subject} waits for a node in the zone ${zoneOfDisk(world, disk)}: ${disk.delay}`;
+  if (disk.attachment === null) return `${subject} is about to get another node`;
   return `${subject} moves to another node once ${row.node} is proven off; see: aether fence show ${row.node}`;
 }
 
@@ -67,6 +68,6 @@ function stateOfDisk(world: World, disk: CloudDiskRow): DiskShown["state"] {
   if (disk.state !== "kept") return disk.state;
   if (disk.made === null) return "creating";
   if (disk.target !== undefined) return "moving";
-  if (disk.delay !== undefined || !isResponding(world, disk.node ?? "")) return "waiting";
+  if (disk.delay !== undefined || !isUsableOnNode(world, disk)) return "waiting";
   return isMounted(disk) ? "mounted" : "attaching";
 }

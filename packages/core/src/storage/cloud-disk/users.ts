@@ -5,10 +5,12 @@ import { templateOf } from "../../workloads/placement/decide.ts";
 import { placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import type { Storage } from "../../workloads/spec/storage.ts";
-import { replacedBy, volumeJobs } from "../job/state.ts";
+import { replacedBy, volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { volumes, type Volume } from "../volume/state.ts";
 import { diskAtLocation, locationOfDisk } from "./order.ts";
 import { cloudDisks, type CloudDisk } from "./state.ts";
+import { catalogOf } from "../backup/state.ts";
+import { findReportedBytes } from "../../workloads/capacity/volume-limit.ts";
 
 export interface SizedVolume {
   readonly id: string;
@@ -30,14 +32,28 @@ export function listContents(world: World, disk: string): readonly SizedVolume[]
   const restored = world.by(volumeJobs, "view", node).flatMap(({ row }) =>
     replacedBy(row).flatMap((id, position) => {
       const place = row.order?.disks?.[position] ?? row.order;
-      return place?.location === location ? { id, sizeBytes: place.sizeBytes } : [];
+      return place?.location === location ? { id, sizeBytes: sizeDuringJob(world, row, id, place.sizeBytes) } : [];
     }),
   );
   const copied = world
     .by(volumeMigrations, "node", node)
-    .flatMap(({ row }) => row.volumes.filter(({ from, to }) => (spareRole(row) === "source" ? from : to).location === location));
+    .flatMap(({ row }) =>
+      row.volumes
+        .filter(({ from, to }) => (spareRole(row) === "source" ? from : to).location === location)
+        .map(({ id, sizeBytes }) => ({ id, sizeBytes: sizeBytes || (findReportedBytes(world, row.source.node, id) ?? 0) })),
+    );
   const present = volumesOnDisk(world, disk).map(({ id, row }) => ({ id, sizeBytes: row.sizeBytes }));
-  return [...new Map([...restored, ...copied, ...present].map((volume) => [volume.id, volume])).values()];
+  return [...new Map([...present, ...copied, ...restored].map((volume) => [volume.id, volume])).values()];
+}
+
+/** A restore puts the backup's data beside the present data, and a volume without a size may hold more than a new disk. */
+export function sizeDuringJob(world: World, { task, volume }: VolumeJobRow, id: string, sizeBytes: number): number {
+  const backup =
+    task.kind === "restore" ? catalogOf(world, task.from).backups.find((each) => each.id === task.backup) : undefined;
+  const usedBytes = findReportedBytes(world, world.get(volumes, volume)?.row.node ?? "", volume) ?? 0;
+  const neededBytes = usedBytes + (backup?.bytes ?? backup?.listedBytes ?? 0);
+  // The size of a machine's backup is that of all its disks.
+  return id === volume || task.kind === "clone" ? Math.max(sizeBytes, neededBytes) : sizeBytes;
 }
 
 /** The sizes in bytes of all that the disk holds or is about to get. A disk for which this is empty is deleted once it has no files. */

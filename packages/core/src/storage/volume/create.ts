@@ -20,7 +20,7 @@ import { plus } from "../../workloads/bid/protocol.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
-import { isShared, type Storage, declaredKey, parseStorageKey, anyCloudDisk } from "../../workloads/spec/storage.ts";
+import { isShared, type Storage, declaredKey, anyCloudDisk, asDeclared } from "../../workloads/spec/storage.ts";
 import { locationFaults } from "../../workloads/spec/volume-rules.ts";
 import { storageRefusal } from "../../workloads/tenant/policy.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -71,7 +71,7 @@ function withDefaults(
   if (command.from === undefined) return { driver: chooseDefaultDriver(world, command), ...command, tenant };
   // A repetition may come after the snapshot is removed, so the volume's own row comes first as the model of its storage.
   const model = world.get(volumes, command.id)?.row ?? snapshot?.source;
-  const inheritedStorage = model !== undefined && model.tenant === tenant ? parseStorageKey(declaredKey(model)) : {};
+  const inheritedStorage = model !== undefined && model.tenant === tenant ? asDeclared(model) : {};
   const inheritedNode = snapshot !== undefined && isTiedToNode(snapshot) ? { node: snapshot.source.node } : {};
   return { driver: "folder", ...inheritedStorage, ...inheritedNode, ...command, tenant };
 }

@@ -67,8 +67,9 @@ export const snapshotPoolOf = (storage: Storage): string | undefined =>
 export const storageKey = ({ driver, location, options }: Storage): string =>
   [driver, location, options].filter((word) => word !== undefined).join(" ");
 
-/** The key of the storage as a file would name it. No file names a cloud disk. */
-export const declaredKey = (storage: Storage): string => (isOnCloudDisk(storage.driver) ? storage.driver : storageKey(storage));
+/** The storage as a file would name it. No file names a cloud disk. */
+export const asDeclared = (storage: Storage): Storage => (isOnCloudDisk(storage.driver) ? anyCloudDisk : storageOf(storage));
+export const declaredKey = (storage: Storage): string => storageKey(asDeclared(storage));
 
 /** What a bidder must have for this storage. A node mounts a cloud disk only after it has won. */
 export const driverNeed = (storage: Storage): string => `driver:${declaredKey(storage)}`;

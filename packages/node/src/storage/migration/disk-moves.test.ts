@@ -18,6 +18,8 @@ import { askForBids } from "../../workloads/scheduler/ask-for-bids.ts";
 import { memory } from "../../workloads/scheduler/testing/market.ts";
 import { ask, id, policy, report, restore } from "../jobs/testing/job-market.ts";
 import { CloudSite, data, withDatabase } from "./testing/cloud-site.ts";
+import { CloudDiskAdopted } from "@aether/core/internal/storage/cloud-disk/events";
+import { VolumeBound, VolumeLocated, VolumeMoved, VolumeUsed } from "@aether/core/internal/storage/volume/events";
 
 const growingPool = { "default.name": "default", "default.max": 3 };
 const agentsOf = (c: CloudSite) => ({ ask: async (question: Question) => c.bidsOf(question.names, question) });
@@ -273,4 +275,38 @@ it("a rehearsal says that a node's loss loses nothing, and that the zone's loss 
   expect(await outcomeOf("zone=zone-a")).toMatchObject({ verdict: "waits", causes: [expect.stringContaining("loses nothing")] });
   c.add("near", "zone-a");
   expect(await outcomeOf("a1")).toMatchObject({ verdict: "returns", causes: [expect.stringContaining("with its cloud disk")] });
+});
+
+it("a disk that a new cluster has adopted gets a node in its zone, and its volume follows", async () => {
+  const c = await CloudSite.open();
+  c.add("far", "zone-b");
+  c.apply([
+    CloudDiskAdopted.of("disk-0123", { owner: "db", ref: "vol-1", zone: "zone-b", kind: "gp3", sizeGiB: 10, uuid: "1" }),
+    VolumeBound.of(id, { node: "a1", driver: "cloud", sizeBytes: GiB, tenant: null }),
+    VolumeLocated.of(id, { location: "/var/lib/aether-disks/disk-0123" }),
+    VolumeUsed.of(id, {}),
+  ]);
+  await withDatabase({}, {}, c);
+  expect([c.where("db"), c.disks.length, c.events("CloudDiskFormatted")]).toEqual([["far running"], 1, []]);
+});
+
+it("a volume whose row names another node than its disk's is put right", async () => {
+  const c = await withDatabase();
+  c.apply([VolumeMoved.of(id, { node: "a2" })]);
+  await c.work(3);
+  expect(c.volume().node).toBe("a1");
+});
+
+it("a volume is restored onto a new disk if its node has come back in another zone", async () => {
+  const c = await withDatabase({ backup: policy });
+  await c.deleteMachine("a1");
+  c.giveMachine("a1", "zone-b");
+  await c.contact("a1", "reachable");
+  while (c.reviewFence("a1"));
+  const job = await ask(c, restore);
+  await c.work();
+  await report(c, job, { staged: true });
+  await report(c, job, { outcome: {} });
+  await c.work();
+  expect([c.where("db"), c.diskOf().row.made?.zone]).toEqual([["a1 running"], "zone-b"]);
 });

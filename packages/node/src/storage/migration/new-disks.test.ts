@@ -11,7 +11,7 @@ import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs"
 import { expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
-import { ask, id, policy, refusal, report, restore } from "../jobs/testing/job-market.ts";
+import { ask, id, policy, refusal, report, restore, made, ordered } from "../jobs/testing/job-market.ts";
 import { CloudSite, data, withDatabase } from "./testing/cloud-site.ts";
 import { locationOfDisk } from "@aether/core/internal/storage/cloud-disk/order";
 import { VolumeBound, VolumeRebound, VolumeUsed } from "@aether/core/internal/storage/volume/events";
@@ -174,4 +174,32 @@ it("a volume whose disk a rebuild could not adopt is restored onto a new one", a
   expect(c.where("db")).toEqual([]);
   await finishRestore(c, await ask(c, restore));
   expect([c.where("db"), c.disks.length]).toEqual([["a1 running"], 1]);
+});
+
+it("the disk for a volume without a size holds its backup beside its present data", async () => {
+  const c = await withDatabase({ backup: policy }, { volumes: [{ ...data, sizeBytes: 0 }] });
+  await report(c, await ask(c, { kind: "backup" }), { outcome: { backup: { ...made.backup, bytes: 30 * GiB } } });
+  for (const upkeep of ordered(c)) await report(c, upkeep.id, { outcome: {} });
+  c.reportAgent("a1", { level: 9, volumeUsage: [{ volume: id, usedBytes: 10 * GiB }] });
+  await ask(c, restore);
+  await c.work();
+  expect(c.diskOf().row.made?.sizeGiB).toBe(50);
+});
+
+it("the copy of an application gets a disk of its own", async () => {
+  const c = await CloudSite.open();
+  await c.deploy(service("db", ""));
+  await c.work();
+  await c.order("CopyApplication", "trial", { original: "shop", source: { kind: "present" }, internet: true });
+  const { id: job, row } = ordered(c)[0]!;
+  const name = "name" in row.task ? row.task.name : "";
+  const taken = { outcome: { snapshot: { name, consistency: "frozen" }, snapshots: [name] } };
+  for (const state of [{ reached: "prepared" }, { reached: "captured" }, taken]) await report(c, job, state);
+  await c.work(50);
+  const own = c.disks.find((disk) => disk.row.owner === "trial");
+  expect(ordered(c)[0]?.row.order).toMatchObject({
+    task: { kind: "clone" },
+    location: c.volume().location,
+    disks: [{ driver: "cloud", location: `/var/lib/aether-disks/${own?.id}` }],
+  });
 });

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { VmCapture } from "@aether/core/internal/storage/job/shapes";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
-import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { isShared, isSamePlace } from "@aether/core/internal/workloads/spec/storage";
 import { runPath } from "../../workloads/runtime/launcher.ts";
 import type { DiskDriver, Task } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
@@ -157,12 +157,14 @@ export async function cloneDisks(job: Job, disks: readonly JobVolume[], name: st
       const driver = await job.on(target).driver();
       if (swap === null && (await driver.has(target.volume)))
         throw new Error(`the node has other data of a volume ${target.volume}; choose another name`);
-      const volume = disks[at]?.volume ?? "";
-      if (driver.linkClone !== undefined && (await shouldLink(job, driver, volume))) {
+      const original = disks[at] ?? target;
+      const { volume } = original;
+      if (driver.linkClone !== undefined && isSamePlace(original, target) && (await shouldLink(job, driver, volume))) {
         await driver.prepareBase?.(volume, name, withRoom);
         return driver.linkClone(volume, name, target.volume, meet);
       }
-      const source = await driver.openSnapshot(volume, name, withRoom);
+      // The copy may lie on another cloud disk than its original.
+      const source = await (await job.on(original).driver()).openSnapshot(volume, name, withRoom);
       const fill = async (draft: Disk): Promise<void> => {
         await withRoom((signal) => copyDisk(source, draft, vm?.clone?.keepsTpm === true, signal));
         await source.close();

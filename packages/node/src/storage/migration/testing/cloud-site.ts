@@ -64,7 +64,7 @@ export class CloudSite extends Site {
   }
 
   protected override moreControllers(ports: AuctionPorts) {
-    const nouns = registry.nouns.filter(({ name }) => ["operation", "volume-migration", "cloud-disk"].includes(name));
+    const nouns = registry.nouns.filter(({ name }) => ["operation", "volume-migration", "cloud-disk", "app-copy"].includes(name));
     const pure = nouns.flatMap(({ controller }) => (controller ? fromPure(controller) : []));
     return [...pure, volumeTargetController(ports), diskMoveController(ports), attachmentController(ports)];
   }

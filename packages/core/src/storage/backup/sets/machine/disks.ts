@@ -4,7 +4,7 @@ import { asRunning, type Workload } from "../../../../workloads/placement/instan
 import { workloadOfVolume } from "../../../../workloads/placement/volume-users.ts";
 import { firmwarePath } from "../../../../workloads/spec/firmware.ts";
 import type { Template, WorkloadSpec } from "../../../../workloads/spec/spec.ts";
-import { isReader, slotOf, storageOf, volumeIdOf } from "../../../../workloads/spec/storage.ts";
+import { isReader, slotOf, storageOf, volumeIdOf, asDeclared } from "../../../../workloads/spec/storage.ts";
 import { workloads } from "../../../../workloads/workload/state.ts";
 import { bootFilesOf } from "../../../job/machine-files.ts";
 import type { VmTask } from "../../../job/shapes.ts";
@@ -95,7 +95,7 @@ export function templateOfSnapshot(world: World, { id, row: { template } }: VmSn
   const present = template.volumes.map((entry) => {
     const row = isReader(entry) ? undefined : world.get(volumes, volumeIdOf(workload, slot, entry))?.row;
     const { location: _location, options: _options, ...rest } = entry;
-    return row === undefined ? entry : { ...rest, ...storageOf(row), sizeBytes: Math.max(entry.sizeBytes, row.sizeBytes) };
+    return row === undefined ? entry : { ...rest, ...asDeclared(row), sizeBytes: Math.max(entry.sizeBytes, row.sizeBytes) };
   });
   return { ...template, volumes: present };
 }
