@@ -21,7 +21,7 @@ import { whyUsersRunOn } from "../../scheduling/plan/held-drain.ts";
 import { hasInputs, listInputs } from "../../scheduling/plan/succession.ts";
 import { CloudDiskAssigned, CloudDiskMoveDelayed, CloudDiskMovePlanned } from "../../storage/cloud-disk/events.ts";
 import { cloudDisks } from "../../storage/cloud-disk/state.ts";
-import { listContents, volumesOnDisk } from "../../storage/cloud-disk/users.ts";
+import { listContents, volumesOnDisk, listKeptCopies } from "../../storage/cloud-disk/users.ts";
 import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
 import { VolumeMoved } from "../../storage/volume/events.ts";
@@ -36,6 +36,7 @@ import type { MoveCloudDisks } from "../volume/commands.ts";
 import { volumeMigrations } from "../volume/state.ts";
 import { chooseNode, describeLot, hasUnheardNode, type DiskLot } from "./choose.ts";
 import { findRequest } from "./request.ts";
+import { VolumeMigrationNodeLeft } from "../volume/events.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -150,8 +151,9 @@ function holdRoom(world: World, user: DiskUser, node: string): Events {
   ];
 }
 
-/** Snapshots lie on the disk, so they go along. */
+/** Snapshots lie on the disk, so they go along. So does a copy that a dead node has kept, which that node can then delete no more. */
 const assign = (world: World, { disks, volumes }: DiskSet, node: string): Events => [
   ...disks.map(({ id }) => CloudDiskAssigned.of(id, { node })),
+  ...disks.flatMap((disk) => listKeptCopies(world, disk)).map(({ id }) => VolumeMigrationNodeLeft.of(id, { role: "source" })),
   ...volumes.flatMap(({ id, row }) => [VolumeMoved.of(id, { node }), ...relistSnapshots(world, id, node, row, true)]),
 ];

@@ -8,7 +8,7 @@ import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
 import type { CloudDisk, CloudDiskRow } from "../../storage/cloud-disk/state.ts";
-import { findDisk, placementsOnDisk, volumesOnDisk } from "../../storage/cloud-disk/users.ts";
+import { findDisk, placementsOnDisk, volumesOnDisk, listKeptCopies } from "../../storage/cloud-disk/users.ts";
 import { isResponding } from "../../storage/failover/volume-failover.ts";
 import { unbound, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { auctions } from "../../workloads/auction/state.ts";
@@ -58,14 +58,14 @@ export function findDiskSet(world: World, start: CloudDisk): DiskSet {
   }
   const disks = [...reached.values()].toSorted((a, b) => byText(a.id, b.id));
   const placements = new Map(disks.flatMap((disk) => placementsOnDisk(world, disk)).map((each) => [each.id, each]));
-  const [tie] = [...users.values()].flatMap((user) => findTie(world, user, start.row.node) ?? []);
+  const [tieOfUser] = [...users.values()].flatMap((user) => findTie(world, user, start.row.node) ?? []);
   return {
     first: disks[0] ?? start,
     disks,
     volumes: disks.flatMap(({ id }) => volumesOnDisk(world, id)),
     users: [...users.values()],
     placements: [...placements.values()],
-    tie,
+    tie: tieOfUser ?? findTieOfCopy(world, disks),
   };
 }
 
@@ -129,6 +129,12 @@ function findTie(world: World, user: DiskUser, node: string | null): DiskSet["ti
     return disk === undefined || (disk.row.node !== node && isResponding(world, disk.row.node ?? ""));
   });
   return other && { node: other.row.node, why: `${nameOf(user)} also needs ${other.id} on ${other.row.node}` };
+}
+
+function findTieOfCopy(world: World, disks: readonly CloudDisk[]): DiskSet["tie"] {
+  const [migration] = disks.flatMap((disk) => listKeptCopies(world, disk));
+  const node = migration?.row.source.node ?? "";
+  return isResponding(world, node) ? { node, why: `${node} keeps a copy from migration ${migration?.id} on it` } : undefined;
 }
 
 /** Whether no running host can have the disk mounted. */

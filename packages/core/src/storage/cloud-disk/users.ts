@@ -1,6 +1,6 @@
 /** What lies on a cloud disk, and who uses it. */
 import type { World } from "../../kernel/world.ts";
-import { spareRole, volumeMigrations } from "../../migration/volume/state.ts";
+import { spareRole, volumeMigrations, type VolumeMigration } from "../../migration/volume/state.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { placements, type Placement, type PlacementRow } from "../../workloads/placement/state.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
@@ -71,3 +71,12 @@ export function placementsOnDisk(world: World, { id, row }: Pick<CloudDisk, "id"
   const onNode = world.by(placements, "node", row.node ?? "");
   return onNode.filter((placement) => disksOfPlacement(world, placement.row).some((disk) => disk.id === id));
 }
+
+/** The migrations whose source keeps its copy on the disk. Only that node can delete it. */
+export const listKeptCopies = (world: World, { id, row }: CloudDisk): readonly VolumeMigration[] =>
+  world
+    .by(volumeMigrations, "node", row.node ?? "")
+    .filter(
+      (migration) =>
+        spareRole(migration.row) === "source" && migration.row.volumes.some(({ from }) => from.location === locationOfDisk(id)),
+    );

@@ -310,3 +310,16 @@ it("a volume is restored onto a new disk if its node has come back in another zo
   await c.work();
   expect([c.where("db"), c.diskOf().row.made?.zone]).toEqual([["a1 running"], "zone-b"]);
 });
+
+it("a disk with a migration's kept copy stays with the node that is to delete it, unless that node dies", async () => {
+  const c = await withDatabase();
+  const disk = c.diskOf().id;
+  await migrate(c, { storage: { driver: "folder" } });
+  c.add("near", "zone-a");
+  await c.order("DrainAgent", "a1");
+  await c.work();
+  expect([c.disks.find((each) => each.id === disk)?.row.node, c.isEvacuating()]).toEqual(["a1", false]);
+  await c.deleteMachine("a1");
+  expect(c.events("CloudDiskAssigned")).toMatchObject([{ id: disk, node: "near" }]);
+  expect(c.events("VolumeMigrationNodeLeft")).toHaveLength(1);
+});

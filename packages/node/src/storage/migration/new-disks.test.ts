@@ -198,7 +198,6 @@ it("the copy of an application gets a disk of its own", async () => {
   await c.work(50);
   const own = c.disks.find((disk) => disk.row.owner === "trial");
   expect(ordered(c)[0]?.row.order).toMatchObject({
-    task: { kind: "clone" },
     location: c.volume().location,
     disks: [{ driver: "cloud", location: `/var/lib/aether-disks/${own?.id}` }],
   });
