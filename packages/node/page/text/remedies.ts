@@ -86,7 +86,7 @@ export const plannedCommands = {
 /** Why a command that changes something has no button. */
 const terminalReasons = {
   "it needs the files or logins on your computer":
-    /^aether (?:backup drill|cluster (?:apply|recover|start|upgrade)|deploy|node replace|run)\b/,
+    /^aether (?:backup drill|cluster (?:apply|recover|start|upgrade)|deploy|node (?:replace|ssh)|run)\b/,
   "only a command brings back the data that a node has set aside": /^aether volume restore \S+ --aside /,
   "only a command may overrule the verdict on a release": /^aether app promote \S+ --force$/,
   "a browser's session may not change whom the cluster trusts": /^aether node (?:accept-host-key|revoke) /,

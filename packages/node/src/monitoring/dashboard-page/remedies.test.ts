@@ -64,7 +64,7 @@ function listRemedies(): readonly string[] {
 it("every remedy of a finding has a button, a page, or a reason to have neither", () => {
   const others = {
     "the finding brings its request": /^aether (?:agent abandon|backup create|fence start|fence unlock|machine approve)/,
-    "it only shows something": / (?:check|disk|list|logs|show|status|--help)(?: |$)|^aether network$/,
+    "it only shows something": / (?:check|disk|history|list|logs|show|status|--help)(?: |$)|^aether network$/,
     "it answers a defect in Aether's own check": /^aether alert rule set x --off$/,
   };
   const isCovered = (command: string): boolean =>

@@ -17,7 +17,8 @@ it.for([
   );
   const copier = { send, isComplete: async () => false, setClosed: async () => undefined, hasWriter: () => false };
   const ports = { copier, clock: { now: Date.now, after }, log: { warn: () => undefined }, onChange: () => undefined };
-  const move = { phase, mode: "precopy", target: { node: "a2", endpoint: { host: "", port: 1 } } } as Move;
+  const volumes: Move["volumes"] = [];
+  const move = { phase, mode: "precopy", volumes, target: { node: "a2", endpoint: { host: "", port: 1 } } } as Move;
   const orders = { settled: true } as Orders;
   const source = new Source(ports as unknown as MovePorts, "source", move, orders);
   source.update(move, orders);
