@@ -9,7 +9,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { hasSingleton } from "../../cluster/member/removal-risks.ts";
 import { nothing, reject } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { listLiveAgents, listScaledPools } from "../../scheduling/demand/scaled-pool.ts";
+import { countOrderable, listLiveAgents, listScaledPools } from "../../scheduling/demand/scaled-pool.ts";
 import { cloudDisks } from "../../storage/cloud-disk/state.ts";
 import { AddAgents, DrainSpareAgent, KeepSpareAgent, RemoveAddedAgent } from "./commands.ts";
 import { AddedAgentReleased, AgentAddedForDemand, SpareAgentKept } from "./events.ts";
@@ -26,8 +26,8 @@ export const isDispensable = (world: World, node: string): boolean =>
 
 export const nodeScalingRules = [
   AddAgents.decidedBy((world, { id, count, orders }) => {
-    const max = findPool(world, id)?.max ?? 0;
-    if (listLiveAgents(world, id).length !== count || count + orders.length > max)
+    const pool = findPool(world, id);
+    if (pool === undefined || listLiveAgents(world, id).length !== count || orders.length > countOrderable(world, pool))
       return reject("stale", `pool ${id} has changed`);
     const names = freshNames(world, orders.length);
     const events = orders.flatMap((order, at) => {

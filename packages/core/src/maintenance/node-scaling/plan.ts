@@ -19,7 +19,13 @@ import type { Command } from "../../kernel/command.ts";
 import { byText } from "../../kernel/sort-steps.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import type { Target, Work } from "../../scheduling/demand/packing.ts";
-import { listLiveAgents, listPlaces, listScaledPools, type ScaledPool } from "../../scheduling/demand/scaled-pool.ts";
+import {
+  countOrderable,
+  listLiveAgents,
+  listPlaces,
+  listScaledPools,
+  type ScaledPool,
+} from "../../scheduling/demand/scaled-pool.ts";
 import { packDemand } from "../../scheduling/demand/supply.ts";
 import { listWaitingWork } from "../../scheduling/demand/waiting-work.ts";
 import { isTurnedDown } from "../../scheduling/plan/overlap.ts";
@@ -98,7 +104,8 @@ class Planner {
     for (const agent of leaving) this.#followDrain(agent, needed.has(agent.id) || isBelowMin, demand);
 
     const orders = machines.flatMap((machine) => (machine.state === "new" ? describeOrder(this.#world, pool, machine) : []));
-    while (count + orders.length < pool.min) orders.push({ because: `pool ${pool.name} has fewer agents than its min` });
+    const countMissing = Math.min(pool.min - count, countOrderable(this.#world, pool));
+    while (orders.length < countMissing) orders.push({ because: `pool ${pool.name} has fewer agents than its min` });
     // The work that waits may be that of a drain which is being undone.
     const isUndoing = this.commands.some(({ type }) => type === KeepSpareAgent.type);
     if (orders.length > 0 && !isUndoing && this.#hasLasted(`pool ${pool.name}`, burstMs))
@@ -106,7 +113,7 @@ class Planner {
 
     for (const agent of added) {
       if (agent.row.contact === "lost") this.#planLost(pool, agent.id);
-      else if (needed.has(agent.id)) this.#retryAfterQuota(agent.id);
+      else if (needed.has(agent.id) || count <= pool.min) this.#retryAfterQuota(agent.id);
     }
     const others = added.filter(({ id, row }) => !needed.has(id) && row.contact !== "lost" && !isLeavingAsSpare(row));
     // The room that a drain is about to take is not known, so the other agents' times only run on.

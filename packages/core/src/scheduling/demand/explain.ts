@@ -4,7 +4,7 @@ import type { World } from "../../kernel/world.ts";
 import { machineStarting, type Reason } from "../../workloads/auction/reasons.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { planWorkload, type Plan } from "../plan/plan.ts";
-import { listScaledPools, type ScaledPool } from "./scaled-pool.ts";
+import { countLostMachines, listScaledPools, type ScaledPool } from "./scaled-pool.ts";
 import { packDemand, type Supply } from "./supply.ts";
 import { asksForNode, describeDisks, listWaitingInstances } from "./waiting-work.ts";
 import { listWaitingDisks } from "../disks/waiting-disks.ts";
@@ -26,10 +26,9 @@ export function explainSupply(readersWorld: World, workload: Workload, now: numb
   ];
   return pools.flatMap((pool) => {
     const { machines, isAtMax } = packDemand(world, pool, demand, now);
-    const atMax = `pool ${pool.name} has its max of ${pool.max}; raise that in [[pools]], then: aether cluster apply FILE`;
     return [
       ...machines.flatMap((machine) => explainMachine(world, pool, machine) ?? []),
-      ...(isAtMax ? [{ reason: "pool-max", detail: atMax }] : []),
+      ...(isAtMax ? [{ reason: "pool-max", detail: describeMax(world, pool) }] : []),
     ];
   });
 }
@@ -43,6 +42,12 @@ export function foreseeSupply(
   const work = { name: "", reservation: reservationIn(world, template), constraints: [constraints], ports: [], disks: 0 };
   const pool = listScaledPools(world).find((each) => packDemand(world, each, [work], Infinity).machines.length > 0);
   return pool !== undefined && asksForNode(reasons) ? [`pool ${pool.name} would add machines, up to its max of ${pool.max}`] : [];
+}
+
+function describeMax(world: World, { name, max }: ScaledPool): string {
+  const lost = countLostMachines(world, name);
+  if (lost > max) return `pool ${name} has ${lost} lost agents whose machines are still billed; see: aether health`;
+  return `pool ${name} has its max of ${max}; raise that in [[pools]], then: aether cluster apply FILE`;
 }
 
 function explainMachine(world: World, pool: ScaledPool, { name, state }: Supply["machines"][number]): Reason | undefined {

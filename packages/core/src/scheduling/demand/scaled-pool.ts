@@ -1,6 +1,7 @@
 /** The pools whose agents follow demand, and the machines that they can order. */
 import { machinePoolOf } from "../../cluster/agent/machine-pool.ts";
 import { agents, type AgentRow } from "../../cluster/agent/state.ts";
+import { cloudInstances, isDeleted } from "../../cluster/cloud-instance/state.ts";
 import { supports, theCluster } from "../../cluster/cluster/state.ts";
 import { machineSizes } from "../../cluster/machine-size/state.ts";
 import { parseCloudSettings, settingsOfPool, sizesOf, zonesOf, type CloudSettings } from "../../config/cloud-settings.ts";
@@ -32,6 +33,8 @@ export function listScaledPools(world: World): readonly ScaledPool[] {
   // Every reader of a waiting workload comes here, and parsing the settings is slow.
   const hasMax = Object.keys(storedPoolsIn(cluster?.configuration)).some((key) => key.endsWith(".max"));
   if (!hasMax || cluster?.state !== "ready" || !supports(world, "nodeScaling")) return [];
+  // A cluster that was recovered on another computer has given up all its machines, and new ones could not reach it.
+  if (world.countBy(cloudInstances, "state", "enrolled") === 0) return [];
   const settings = parseCloudSettings(cluster.configuration);
   if (settings?.pools === undefined) return [];
   return settings.pools.flatMap(({ name, min = 0, max, zones, remove_after = removeAfterDefault }) => {
@@ -44,6 +47,20 @@ export function listScaledPools(world: World): readonly ScaledPool[] {
 /** The agents that count towards `min` and `max`. A lost one does not, or it could keep the machine away that its work needs. */
 export const listLiveAgents = (world: World, pool: string): readonly Stored<AgentRow>[] =>
   world.by(agents, "managed", "staying").filter(({ id, row }) => row.contact !== "lost" && machinePoolOf(world, id) === pool);
+
+/** The pool's lost agents whose machines are still billed. */
+export const countLostMachines = (world: World, pool: string): number =>
+  world
+    .by(agents, "managed", "staying")
+    .filter(({ id, row }) => row.contact === "lost" && machinePoolOf(world, id) === pool)
+    .filter(({ id }) => !isDeleted(world.get(cloudInstances, id)?.row)).length;
+
+/**
+ * How many more machines the pool may order. Only `max` lost machines are left out of the count: work that hangs each machine that it gets,
+ * or a bad network, would otherwise order machines without end, while the fences' guards keep the lost ones from being deleted.
+ */
+export const countOrderable = (world: World, { name, max }: ScaledPool): number =>
+  max - listLiveAgents(world, name).length - Math.max(0, countLostMachines(world, name) - max);
 
 /** The preferred size first. A size that the vendor has not described yet is left out. */
 export function listPlaces(

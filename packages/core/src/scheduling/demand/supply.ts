@@ -11,7 +11,7 @@ import { matchesProfile } from "../../workloads/placement/eligibility.ts";
 import { hasOnlyDaemons } from "../../workloads/placement/instances.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { largestFirst, tryAdding, type Place, type Target, type Work } from "./packing.ts";
-import { listLiveAgents, listPlaces, type ScaledPool } from "./scaled-pool.ts";
+import { countOrderable, listLiveAgents, listPlaces, type ScaledPool } from "./scaled-pool.ts";
 import { withMachineLabels } from "../../cluster/agent/machine-labels.ts";
 
 /**
@@ -33,13 +33,12 @@ export const warmUpMs = 120_000;
 
 export function packDemand(world: World, pool: ScaledPool, demand: readonly Work[], now: number): Supply {
   if (demand.length === 0) return { machines: [], isAtMax: false };
-  const live = listLiveAgents(world, pool.name);
-  const machines = live.flatMap((agent) => {
+  const machines = listLiveAgents(world, pool.name).flatMap((agent) => {
     const state = findState(world, agent, now);
     return state === undefined ? [] : { ...describeAgent(world, pool, agent), state };
   });
   machines.sort((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
-  let countLeft = pool.max - live.length;
+  let countLeft = countOrderable(world, pool);
   let isAtMax = false;
 
   const addToExisting = (work: Work): boolean => {

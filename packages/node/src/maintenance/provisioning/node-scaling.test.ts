@@ -1,4 +1,6 @@
 import { addedAgents } from "@aether/core/internal/maintenance/node-scaling/state";
+import { InstanceGone } from "@aether/core/internal/cluster/cloud-instance/events";
+import { abandonedByRecovery } from "@aether/core/internal/cluster/cloud-instance/state";
 import { changeOf } from "@aether/core/internal/config/changes";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -129,6 +131,15 @@ describe("adding agents", () => {
     expect(m.billed).toHaveLength(2);
   });
 
+  it("orders nothing for a cluster that was recovered on another computer, and has given up its machines", async () => {
+    const m = new PoolMarket(pool("min = 1\nmax = 3"));
+    const how = `${abandonedByRecovery} at entry 1`;
+    m.apply(["n1", "n2", "n3"].map((node) => InstanceGone.of(node, { attempt: 1, how, fruitless: 0 })));
+    await m.run("web", { replicas: 3 }, memory(3));
+    await m.pass(minute);
+    expect([m.agents, m.why("web")]).toEqual([[], [expect.stringContaining("memory")]]);
+  });
+
   it("tells a plan that the pool would add the room, unless no machine could have the instance", () => {
     const m = new PoolMarket(pool());
     const answers = { n1: { v: 1, offer: m.box("n1").offer, bids: [], lacks: {} } };
@@ -174,6 +185,15 @@ describe("a vendor that refuses", () => {
     m.launch = () => "boots";
     await m.pass(12 * minute);
     expect([m.show("web").ready, m.agents]).toEqual([3, ["a2"]]);
+  });
+
+  it("tries again for min after a quota's refusal", async () => {
+    const m = new PoolMarket(pool("min = 1\nmax = 1"));
+    m.launch = () => "Quota";
+    await m.pass(minute);
+    m.launch = () => "boots";
+    await m.pass(12 * minute);
+    expect(m.billed).toHaveLength(1);
   });
 
   it("does not let other work wait for a zone that is sold out", async () => {
@@ -346,6 +366,21 @@ describe("lost agents", () => {
     expect(m.show("web").ready).toBe(4);
     await m.pass(5 * minute);
     expect([m.agents, m.billed.map(({ node }) => node)]).toEqual([["a2"], ["a2"]]);
+  });
+
+  it.each([
+    ["work that hangs its machines", "max = 2", 6],
+    ["min", "min = 2\nmax = 2", 0],
+  ])("%s orders no more than twice max while the lost machines cannot be deleted", async (_what, keys, replicas) => {
+    const m = new PoolMarket(pool(keys));
+    if (replicas > 0) await m.run("web", { replicas }, memory(3));
+    for (let round = 0; round < 6; round++) {
+      await m.pass(2 * minute);
+      for (const name of m.agents) if (!m.box(name).silent) await m.contact(name, "lost");
+    }
+    await m.pass(2 * minute);
+    expect(m.billed).toHaveLength(4);
+    if (replicas > 0) expect(m.why("web")?.at(-1)).toMatch(/^pool-max: pool default has 4 lost agents whose machines/);
   });
 
   it("one with a singleton stays until its fence is proven", async () => {
