@@ -1,7 +1,7 @@
 /** `aether cluster start` and `stop` in a cloud. A machine that is gone is the leader's to replace. */
 import { minutes } from "effect/Duration";
 import { byRole } from "@aether/cloud/internal/contract/labels";
-import type { Instance } from "@aether/cloud/internal/contract/provider";
+import type { CloudProvider, Instance, Labels } from "@aether/cloud/internal/contract/provider";
 import type { Managed, Started, Starting } from "../provision/machines.ts";
 import { awaitNodes } from "../provision/provision.ts";
 import { ownLabels, provider, providerFor } from "../../base/provider/provider-call.ts";
@@ -20,7 +20,7 @@ const runWithin = minutes(10);
 export async function startInCloud(cluster: Starting): Promise<Started> {
   const { shell, folder, journal, inform } = cluster;
   const cloud = await providerFor(journal, folder, shell);
-  const instances = await provider(cloud.compute.list(ownLabels(journal)));
+  const instances = await listStaying(cloud, ownLabels(journal));
   const start = async (instance: Instance): Promise<void> => {
     if (instance.state === "running") return;
     inform(`starting ${instance.name}`);
@@ -55,21 +55,34 @@ export async function startInCloud(cluster: Starting): Promise<Started> {
 }
 
 export async function stopInCloud({ shell, folder, journal, inform }: Managed): Promise<readonly string[]> {
-  const { compute } = await providerFor(journal, folder, shell);
-  const running = (await provider(compute.list(ownLabels(journal)))).filter(({ state }) => state !== "stopped");
-  refuseUnstoppable(journal.name, running);
-  const names = running.map(({ name }) => name);
-  if (names.length > 0) inform(`stopping ${names.join(", ")}`);
-  const stop = (some: readonly Instance[]) => Promise.all(some.map(({ id }) => provider(compute.power(id, "stop-graceful"))));
-  // The members go first, or their leader would move the work of the first agents that stop.
-  const { members, agents } = byRole(running);
-  try {
-    await stop(members);
-  } finally {
-    await stop(agents);
-  }
-  return names;
+  return stopMachines(await providerFor(journal, folder, shell), journal.name, ownLabels(journal), inform);
 }
+
+/** Exported for its test. */
+export async function stopMachines(cloud: CloudProvider, cluster: string, labels: Labels, inform: Managed["inform"]) {
+  const listRunning = async () => (await listStaying(cloud, labels)).filter(({ state }) => state !== "stopped");
+  const running = await listRunning();
+  refuseUnstoppable(cluster, running);
+  if (running.length > 0) inform(`stopping ${running.map(({ name }) => name).join(", ")}`);
+  const stopped: string[] = [];
+  const stop = async ({ id, name, state }: Instance): Promise<void> => {
+    stopped.push(name);
+    if (state === "pending") await provider(cloud.compute.awaitState(id, ["running"], runWithin));
+    await provider(cloud.compute.power(id, "stop-graceful"));
+  };
+  // The members go first, or their leader would move the work of the first agents that stop.
+  try {
+    await Promise.all(byRole(running).members.map(stop));
+  } finally {
+    // Until now the leader may have added and removed agents.
+    await Promise.all(byRole(await listRunning()).agents.map(stop));
+  }
+  return stopped;
+}
+
+/** A machine that the leader has just deleted can be neither started nor stopped. */
+const listStaying = async ({ compute }: CloudProvider, labels: Labels): Promise<readonly Instance[]> =>
+  (await provider(compute.list(labels))).filter(({ state }) => state !== "deleting");
 
 /** Checked before any machine is stopped: stopping only some of them would cost the quorum and still leave the cluster running. */
 function refuseUnstoppable(cluster: string, running: readonly Instance[]): void {
