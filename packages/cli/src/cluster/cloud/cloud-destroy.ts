@@ -87,6 +87,7 @@ export async function planDestruction(cluster: DoomedCluster, settings: CloudSet
   return {
     nodes: instances.map((instance) => instance.name),
     erasedPath: "/",
+    sparesDisks: !doomed.isMachinesOnly && fates.some(({ isDeleted }) => !isDeleted),
     dryRun: async () => ({ fields: { ...plan.fields, ...stays }, text: plan.text + staysText }),
     question: `deletes ${count} of cluster ${name} ${where}, with ${whose} data and keys`,
     carryOut: (report) => destroyCloud(doomed, doom, (disk) => fateOf(disk).isDeleted, { shell, report }),
@@ -224,6 +225,9 @@ async function destroyCloud(
   if (doomed.isMachinesOnly) return;
   // No leader is left that could create a disk or a resource again.
   const { disks, resources } = await findDoom({ ...doomed, ...doom.owner }, shell);
+  for (const disk of disks)
+    if (!isDoomed(disk) && !doom.disks.some(({ ref }) => ref === disk.ref))
+      shell.err(`warning: the ${diskText(disk)} was made meanwhile, and stays; see: aether cloud orphans FILE\n`);
   for (const disk of disks.filter(isDoomed)) {
     report(`deleting the ${diskText(disk)}`);
     await deleteDisk(cloud, disk, shell);

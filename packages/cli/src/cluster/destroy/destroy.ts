@@ -44,6 +44,8 @@ export const run: Run = async (call, shell) => {
     shell.err("note: no member answers, so hosts that another computer has added may be missed\n");
   const machines = await machinesOf({ hosts, cloud: journal?.cloud ?? file?.cloud });
   const destruction = await machines.planDestruction(doomed);
+  if (call.switched("machines-only") && (journal?.cloud ?? file?.cloud ?? null) === null)
+    throw usage(`--machines-only is for a cluster in a cloud; nothing of ${name} would stay`, "leave it out");
   const volumes = await findDoomedVolumes(doomed, destruction);
   if (call.switched("dry-run")) {
     const { fields, text } = await destruction.dryRun();
@@ -56,7 +58,7 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   }
   await destruction.check?.();
-  await confirmDestruction(call, shell, { name, what: `this ${destruction.question}`, volumes });
+  await confirmDestruction(call, shell, name, destruction, volumes);
   await closeAudit(shell, name, journal);
   const secret = await keepSecretForBackups(shell, folder);
   await destroy(doomed, destruction);

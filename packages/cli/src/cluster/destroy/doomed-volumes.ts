@@ -42,8 +42,10 @@ export async function findDoomedVolumes(
   { shell, name, journal }: DoomedCluster,
   destruction: Destruction,
 ): Promise<DoomedVolumes> {
-  // A cluster that was never formed has run nothing, and a destruction that was interrupted has had its consent.
-  if (destruction.nodes.length === 0 || journal?.formed === false || journal?.state === "destroying") return noVolumes;
+  // A bootstrap that was refused has drawn no id, so the machines that were found by the name are another cluster's.
+  const hasRunNothing = journal?.formed === false && journal.identity !== null;
+  // A destruction that was interrupted has had its consent.
+  if (destruction.nodes.length === 0 || hasRunNothing || journal?.state === "destroying") return noVolumes;
   let found = unknownVolumes;
   const read = async ({ api }: Connection): Promise<void> => {
     // One member's own list is better than none, if the quorum then fails to answer.
@@ -115,17 +117,24 @@ export const showDoomedVolumes = ({ stakes, isComplete }: DoomedVolumes) => ({ s
 export async function confirmDestruction(
   call: Invocation,
   shell: Shell,
-  { name, what, volumes }: { readonly name: string; readonly what: string; readonly volumes: DoomedVolumes },
+  name: string,
+  { question, sparesDisks = false }: Pick<Destruction, "question" | "sparesDisks">,
+  volumes: DoomedVolumes,
 ): Promise<void> {
   shell.err(formatDoomedVolumes(volumes));
-  const refusal = call.switched("volumes") ? undefined : findRefusal(volumes, confirmedVolumes(call));
+  const refusal = call.switched("volumes") ? undefined : findRefusal(volumes, confirmedVolumes(call), sparesDisks);
   if (refusal !== undefined && !shell.inIsTerminal) throw refusal;
-  await confirmByName(shell, what, name, call.switched("yes") && refusal === undefined);
+  await confirmByName(shell, `this ${question}`, name, call.switched("yes") && refusal === undefined);
 }
 
-function findRefusal({ stakes, isComplete }: DoomedVolumes, confirmed: readonly string[]): Failure | undefined {
+function findRefusal(
+  { stakes, isComplete }: DoomedVolumes,
+  confirmed: readonly string[],
+  sparesDisks: boolean,
+): Failure | undefined {
+  const ofDisks = sparesDisks ? "; --volumes deletes the cloud disks too, unless you add --machines-only" : "";
   if (!isComplete) {
-    const hint = "to list them, first: aether cluster start; to delete them whatever they hold, add --yes --volumes";
+    const hint = `to list them, first: aether cluster start; to delete them whatever they hold, add --yes --volumes${ofDisks}`;
     return new Failure(
       exit.rejected,
       "this deletes volumes that cannot be listed, and there is no terminal to confirm it on",
@@ -137,6 +146,6 @@ function findRefusal({ stakes, isComplete }: DoomedVolumes, confirmed: readonly 
   return new Failure(
     exit.rejected,
     `this deletes ${counted(missing.length, "volume")} with data that no backup has, and there is no terminal to confirm it on`,
-    `back the data up first; only to give it up, add --yes with --volumes, or with ${formatConfirmFlag(missing)}`,
+    `back the data up first; only to give it up, add --yes with --volumes, or with ${formatConfirmFlag(missing)}${ofDisks}`,
   );
 }

@@ -25,6 +25,8 @@ export interface Destruction {
   readonly erasedPath: string;
   /** The shared volumes of a local cluster lie in its folder. */
   readonly erasesShared?: true;
+  /** Cloud disks would stay, and `--volumes` would delete them. */
+  readonly sparesDisks?: boolean;
   readonly dryRun: () => Promise<Shown>;
   /** Throws if it must not go ahead. It runs before the question, and again under the cluster's lock. */
   readonly check?: () => Promise<void>;

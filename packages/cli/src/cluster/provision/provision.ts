@@ -52,10 +52,8 @@ export async function findExistingCluster(b: Bootstrap, from: BackupPlace | null
     if (instances.length === 0) return { result: null, detail: "none: a new cluster" };
     const names = instances.map((instance) => instance.name).join(", ");
     // A cluster from a backup adopts the disks and the load balancer.
-    const hint =
-      from !== null && plan.cloud !== null
-        ? `remove them: aether cluster destroy ${plan.name} --machines-only`
-        : `remove them: aether cluster destroy ${plan.name} --yes`;
+    const flag = from !== null && plan.cloud !== null ? " --machines-only" : "";
+    const hint = `only if that cluster is yours and has ended, remove them: aether cluster destroy ${plan.name}${flag}`;
     throw new Failure(
       exit.rejected,
       `instances of a cluster ${plan.name} exist (${names}), but no journal tells whose they are`,
