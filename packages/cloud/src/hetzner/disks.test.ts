@@ -80,7 +80,12 @@ describe("Hetzner's volumes", () => {
 
   it("tells the facts of a size, and the price of a GiB", async () => {
     const { provider } = makeHetznerWorld();
-    expect(await runPromise(provider.describeSize!("cx33"))).toEqual({ cpus: 4, memoryMiB: 8192, disksMax: 16, diskKind: "volume" });
+    expect(await runPromise(provider.describeSize!("cx33"))).toEqual({
+      cpus: 4,
+      memoryMiB: 8192,
+      disksMax: 16,
+      diskKind: "volume",
+    });
     expect((await runPromise(provider.prices!)).volumeGiBMonthly?.("fsn1")).toBe(0.044);
   });
 });

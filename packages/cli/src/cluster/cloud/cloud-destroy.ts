@@ -145,7 +145,7 @@ function describeDoom(doomed: Doomed, { instances, certificates, resources }: Do
 async function findDoom(doomed: Doomed, shell: Shell): Promise<Doom> {
   const { name, created, isMachinesOnly } = doomed;
   const cloud = cloudProvider(name, doomed.settings, shell);
-  const found = await findBelongings(cloud, name, created);
+  const found = await findBelongings(cloud, name, { created, expectsDisks: doomed.settings.volumes === "cloud" });
   if (doomed.clusterId === null) shell.err(unlistedWarning(found));
   const clusterId = doomed.clusterId ?? findOnlyId(name, found.machines.length > 0 ? found.machines : found.disks);
   const creator = created?.cluster_id ?? doomed.clusterId ?? findOnlyId(name, found.resources);

@@ -15,11 +15,14 @@ export const diskIdOf = ({ labels, name }: VendorDisk): string => labels[labelKe
 
 export const diskText = (disk: VendorDisk): string => printable(`disk ${diskIdOf(disk)} (${disk.sizeGiB} GiB in ${disk.zone})`);
 
-/** Boot disks have the cluster's labels too. Credentials that were made for a cluster without cloud disks may not list any. */
-export async function listDisks({ disks }: CloudProvider, selector: Labels): Promise<readonly VendorDisk[]> {
+/**
+ * Boot disks have the cluster's labels too. Credentials that were made for a cluster without cloud disks may not list any. If disks are
+ * expected, that is a failure: they would stay billed without a word, or an older backup would take their place.
+ */
+export async function listDisks({ disks }: CloudProvider, selector: Labels, areExpected = false): Promise<readonly VendorDisk[]> {
   const asked = disks === undefined ? { done: [] } : await attempt(disks.list(selector));
   if ("done" in asked) return asked.done.filter(({ labels }) => labelKeys.disk in labels);
-  if (asked.error._tag === "Auth" && asked.error.kind === "forbidden") return [];
+  if (!areExpected && asked.error._tag === "Auth" && asked.error.kind === "forbidden") return [];
   throw toFailure(asked.error);
 }
 

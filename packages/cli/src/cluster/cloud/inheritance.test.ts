@@ -1,9 +1,10 @@
 import type { VendorDisk } from "@aether/cloud/internal/contract/disks";
 import type { CloudResource } from "@aether/cloud/internal/contract/infrastructure";
 import { diskLabels } from "@aether/cloud/internal/contract/labels";
-import type { Instance } from "@aether/cloud/internal/contract/provider";
+import type { CloudProvider, Instance } from "@aether/cloud/internal/contract/provider";
+import * as Effect from "effect/Effect";
 import { expect, it } from "vitest";
-import { chooseInheritance } from "./inheritance.ts";
+import { chooseInheritance, findInheritance } from "./inheritance.ts";
 import { listUsers, type Belongings } from "./namesakes.ts";
 
 const labelsOf = (id: string) => ({ "aether-cluster-id": id });
@@ -65,4 +66,16 @@ it("adopted resources are in use by the cluster that has none of its own", () =>
   const machines = [machineOf("heir"), machineOf("stranger")];
   const resources = [resourceOf("firewall"), resourceOf("firewall", "stranger")];
   expect(listUsers("old", { machines, resources })).toEqual([machineOf("heir")]);
+});
+
+it("a rebuild whose credentials may not list disks is refused, so that no older backup takes a disk's place", async () => {
+  const forbidden = { _tag: "Auth", kind: "forbidden", provider: "aws", op: "list disks", message: "not authorized" };
+  const vendor = {
+    name: "aws",
+    compute: { list: () => Effect.succeed([]) },
+    disks: { list: () => Effect.fail(forbidden) },
+  } as unknown as CloudProvider;
+  const heir = { name: "prod", clusterId: "new", configuration: { cloud } };
+  await expect(findInheritance(vendor, heir, old)).rejects.toThrow("not authorized");
+  await expect(findInheritance(vendor, heir, { ...old, disks: new Map() })).resolves.toMatchObject({ resources: [] });
 });

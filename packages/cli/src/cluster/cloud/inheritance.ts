@@ -45,7 +45,8 @@ export interface Inheritance {
 
 /** It changes nothing. */
 export async function findInheritance(cloud: CloudProvider, heir: Heir, old: Predecessor): Promise<Inheritance> {
-  return chooseInheritance(await findBelongings(cloud, heir.name), heir, old);
+  const expectsDisks = old.disks.size > 0 && parseCloudSettings(old.configuration)?.provider === cloud.name;
+  return chooseInheritance(await findBelongings(cloud, heir.name, { expectsDisks }), heir, old);
 }
 
 export function chooseInheritance(found: Belongings, heir: Heir, old: Predecessor): Inheritance {

@@ -24,11 +24,11 @@ export const clusterIdOf = ({ labels }: { readonly labels: Labels }): string => 
 export async function findBelongings(
   cloud: CloudProvider,
   name: string,
-  created?: CreatedResources,
+  { created, expectsDisks }: { readonly created?: CreatedResources | undefined; readonly expectsDisks?: boolean } = {},
 ): Promise<Belongings & FoundResources> {
   const selector = clusterLabels(name);
   const machines = await provider(cloud.compute.list(selector));
-  return { machines, ...(await findResources(cloud, selector, created)), disks: await listDisks(cloud, selector) };
+  return { machines, ...(await findResources(cloud, selector, created)), disks: await listDisks(cloud, selector, expectsDisks) };
 }
 
 /** The machines that may use the resources of this id: those of their creator, and those of a cluster that has created none of its own. */

@@ -55,7 +55,8 @@ export class FakeVolumes {
   /** The answer to a call on one volume, or to a create. Null for another route. */
   answer(route: string, id: number, body: Body): readonly [number, unknown?] | null {
     if (!/^\w+ \/volumes\b/.test(route)) return null;
-    if (!route.startsWith("GET") && this.#happens("throttling")) throw new Refused(429, "rate_limit_exceeded", "too many requests");
+    if (!route.startsWith("GET") && this.#happens("throttling"))
+      throw new Refused(429, "rate_limit_exceeded", "too many requests");
     if (route === "POST /volumes") return [201, this.#create(body)];
     const volume = this.all.get(id);
     if (volume === undefined) throw new Refused(404, "not_found", `volume with ID '${id}' not found`);
@@ -111,7 +112,8 @@ export class FakeVolumes {
     const location = String(body["location"]);
     refuseSize(size, 10);
     if (!(location in options.room)) throw new Refused(422, "invalid_input", "invalid input in field 'location'");
-    if ([...this.all.values()].some((other) => other.name === name)) throw new Refused(409, "uniqueness_error", "name is already used");
+    if ([...this.all.values()].some((other) => other.name === name))
+      throw new Refused(409, "uniqueness_error", "name is already used");
     const volume: FakeVolume = {
       id: newId(),
       name,
@@ -132,7 +134,8 @@ export class FakeVolumes {
   #attach(volume: FakeVolume, body: Body): object {
     const server = this.#account.server(Number(body["server"]));
     if (volume.server !== null) throw new Refused(422, "volume_already_attached", "volume is already attached to a server");
-    if (volume.location !== server.location) throw new Refused(422, "invalid_input", "server and volume are in different locations");
+    if (volume.location !== server.location)
+      throw new Refused(422, "invalid_input", "server and volume are in different locations");
     this.#refuseIfLocked(server);
     if ([...this.all.values()].filter((other) => other.server === server.id).length >= attachmentsMax)
       throw new Refused(403, "limit_exceeded_error", "the server has reached its limit of volumes");

@@ -18,7 +18,6 @@ import type { CatalogShown, JobShown, RestorePlan } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
-import type { FenceShown } from "../../fencing/fence/shapes.ts";
 
 export type RecoverySource =
   | { readonly kind: "copy"; readonly node: string }
@@ -63,7 +62,8 @@ export function isLostWith(node: string, { node: holder, deleting, lost, driver 
   return holder === node && !deleting && (lost !== undefined || !(isShared(driver) || isOnCloudDisk(driver)));
 }
 
-export const isAnswering = ({ contact, state }: Pick<FenceShown, "contact" | "state">): boolean =>
+/** By what `fence show` says of the node. */
+export const isAnswering = ({ contact, state }: { readonly contact: string; readonly state: string }): boolean =>
   contact === "reachable" && state !== "proven";
 
 /**

@@ -200,6 +200,7 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
               cold: `${instance === null ? "Nothing can use it" : `${formatUsers({ instance, users })} does not run`} until all is copied.`,
               precopy: `${formatUsers({ instance, users })} runs while most is copied, and then stops for the rest.`,
               mirror: `${instance} runs on, and pauses for the switch.`,
+              disk: "Nothing is copied. All instances that use the cloud disk stop while the vendor moves it.",
               live: `${instance} migrates live, with its memory, and pauses for the switch.`,
             }[mode]
           }

@@ -161,8 +161,8 @@ const restoredVolume = (node: string) => [
 it.each(["a1", "a7"])("an adopted disk goes to a node of its zone, although its volume's row names %s", async (node) => {
   const c = await CloudSite.open();
   c.add("b1", "zone-b");
-  const made = { ref: "vol-1", zone: "zone-b", kind: "gp3", sizeGiB: 10, uuid: "" };
-  c.apply([...restoredVolume(node), CloudDiskAdopted.of("disk-0001", { ...made, owner: "db" })]);
+  const found = { ref: "vol-1", zone: "zone-b", kind: "gp3", sizeGiB: 10, uuid: "" };
+  c.apply([...restoredVolume(node), CloudDiskAdopted.of("disk-0001", { ...found, owner: "db" })]);
   await withDatabase({}, {}, c);
   expect([c.where("db"), c.disks.map((disk) => disk.id), c.volume().node]).toEqual([["b1 running"], ["disk-0001"], "b1"]);
 });
