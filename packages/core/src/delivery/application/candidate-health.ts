@@ -14,6 +14,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { addedAgents } from "../../maintenance/node-scaling/state.ts";
 import { explainSupply } from "../../scheduling/demand/explain.ts";
 import { awaitsMachine } from "../../workloads/auction/reasons.ts";
+import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 
 export const crashesMax = 2;
 /** An instance that is refused this many times fails the release. Each try is on another node, if there are enough. */
@@ -99,7 +100,8 @@ export function preparationDeadline(world: World, side: Side, row: DeploymentRow
     .filter((each) => isActive(each.row) && !isReady(world, each))
     .map((each) => ({
       at: Math.max(row.since, each.row.placed.at) + startMs,
-      reason: () => `${nameOf(each)} was not healthy within ${startMs / 1_000} s: ${latenessText(each)}`,
+      reason: () =>
+        `${nameOf(each)} was not healthy within ${startMs / 1_000} s: ${explainAwaitedDisk(world, each.row) ?? latenessText(each)}`,
     }));
   // An instance that is replaced in place gets no placement while its node cannot load the release.
   const unloaded = world.by(successors, "workload", side.workload).flatMap(({ id, row: { node, report } }) => {
@@ -165,7 +167,8 @@ export function findBlocker(world: World, side: Side, now: number): string | und
   const [unhealthy] = listHindered(world, side);
   const floor = [...(plan?.holds.values() ?? [])].find(({ by }) => by === "min-available");
   if (waiting !== undefined) return `it waits for a node: ${waiting}${floor === undefined ? "" : `; ${floor.why}`}`;
-  if (unhealthy !== undefined) return `${nameOf(unhealthy)}: ${statusText(unhealthy)}`;
+  if (unhealthy !== undefined)
+    return `${nameOf(unhealthy)}: ${explainAwaitedDisk(world, unhealthy.row) ?? statusText(unhealthy)}`;
   const loading = world.by(successors, "workload", workload).find(({ row }) => !hasInputs(row));
   return loading && `${loading.id} runs on while ${loading.row.node} loads the release`;
 }

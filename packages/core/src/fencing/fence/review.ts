@@ -22,6 +22,7 @@ import { awaitsFailover } from "../../storage/failover/automatic.ts";
 import { cloudDisks } from "../../storage/cloud-disk/state.ts";
 import { placementsOnDisk } from "../../storage/cloud-disk/users.ts";
 import { isTakenDown } from "../../maintenance/operation/state.ts";
+import { incarnationOnMachine } from "../../storage/cloud-disk/holders.ts";
 
 /** The next event of this node's fence, or null. */
 export function review(world: World, guards: Guards, node: string, now: number): FenceEvent | null {
@@ -95,12 +96,11 @@ export function needsProof(world: World, node: string): boolean {
 
 /** Whether the host may have a cloud disk mounted that none of its instances uses. Only a proof lets another node have that disk. */
 const holdsUnusedDisk = (world: World, node: string, incarnation: number): boolean =>
-  world
-    .by(cloudDisks, "view", node)
-    .some(
-      (disk) =>
-        disk.row.attachment?.incarnation === incarnation && placementsOnDisk(world, disk).every(({ row }) => row.node !== node),
-    );
+  world.by(cloudDisks, "view", node).some((disk) => {
+    const { attachment } = disk.row;
+    const isOnHost = attachment !== null && incarnationOnMachine(world, attachment) === incarnation;
+    return isOnHost && placementsOnDisk(world, disk).every(({ row }) => row.node !== node);
+  });
 
 function findClosure(world: World, node: string, row: FenceRow): typeof Closure.Type | null {
   const { state, cause, incarnation } = row;

@@ -1,7 +1,7 @@
 /**
  * Why one instance fails. The rules are tried in this order:
  *
- * 1. Causes that the failure itself names: a lost node, a missing secret, an awaited service, one of its limits, a full disk.
+ * 1. Causes that the failure itself names: a lost node, a missing secret, an awaited service or disk, one of its limits, a full disk.
  * 2. The general rule (suspects.ts). Its evidence is the instance's course (runs.ts): a definition or a secret with which it has had no
  *    steady run. A needed service that fails is evidence too, and so is a full disk or volume.
  * 3. Otherwise the cause is unknown.
@@ -25,6 +25,7 @@ import { newestPathsIn, newestPathsOf, referencesIn, secretPathsOf } from "../..
 import type { Template } from "../../workloads/spec/spec.ts";
 import { templateAt, workloads } from "../../workloads/workload/state.ts";
 import {
+  askOperator,
   because,
   fault,
   firstOf,
@@ -59,6 +60,7 @@ import { findCause } from "./suspects.ts";
 import { fullVolume } from "./volume-rules.ts";
 import { awaitsRoomText } from "../../storage/volume/fullness.ts";
 import { isPlainFolder } from "../../workloads/spec/drivers.ts";
+import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 
 interface Failure {
   readonly workload: Workload;
@@ -178,6 +180,11 @@ const missingSecret: Rule<Failure> = (failure, inquiry) => {
 
 const awaitedService: Rule<Failure> = ({ message, template, placement }, inquiry) =>
   message.startsWith("it waits for a healthy instance") ? listUnmetNeeds(template, [placement.row.node], inquiry)[0] : undefined;
+
+const awaitedDisk: Rule<Failure> = ({ placement: { id, row } }, inquiry) => {
+  const wait = explainAwaitedDisk(inquiry.world, row);
+  return wait === undefined ? undefined : fault(link(`placement/${id}`, wait), isTenant(inquiry) ? askOperator : "aether health");
+};
 
 const limits = [
   { key: "memory", message: "out of memory", valueOf: ({ resources }: Template) => bytesText(resources.memoryBytes) },
@@ -319,6 +326,7 @@ const takenPort: Rule<Failure> = (failure, inquiry) => {
 const instanceRules: readonly Rule<Failure>[] = [
   missingSecret,
   awaitedService,
+  awaitedDisk,
   reachedLimit,
   noSpace,
   takenPort,

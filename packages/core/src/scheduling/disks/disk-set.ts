@@ -3,7 +3,6 @@
  * Such a *set* is closed: it has each instance that writes or reads a volume of its disks, or is in a group with one that does, and each
  * disk that these instances have on the same node.
  */
-import { isProven } from "../../fencing/fence/state.ts";
 import { byText } from "../../kernel/sort-steps.ts";
 import type { World } from "../../kernel/world.ts";
 import { groupOfVolume } from "../../storage/claim/application-volumes.ts";
@@ -25,7 +24,7 @@ import { isShared, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { isOpen, volumeJobs } from "../../storage/job/state.ts";
-import { isUsableOnNode } from "../../storage/cloud-disk/holders.ts";
+import { isUsableOnNode, isProvenOff } from "../../storage/cloud-disk/holders.ts";
 
 export interface DiskUser {
   readonly workload: Workload;
@@ -140,7 +139,7 @@ function findTieOfCopy(world: World, disks: readonly CloudDisk[]): DiskSet["tie"
 /** Whether no running host can have the disk mounted. */
 function isLetGo(world: World, { attachment }: CloudDiskRow): boolean {
   if (attachment === null || attachment.phase === "attaching" || attachment.phase === "detaching") return true;
-  return isProven(world, attachment.node, attachment.incarnation);
+  return isProvenOff(world, attachment);
 }
 
 const lacksOfRoom = new Set(["cpu", "memory", "disk", "full", "port"]);

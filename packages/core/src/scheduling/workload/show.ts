@@ -65,6 +65,7 @@ import { keepsRootDisk, showRootDisks } from "../../workloads/placement/own-file
 import { hasUnkeptRootDisk } from "../../workloads/placement/unkept-root-disk.ts";
 import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
 import { explainSupply } from "../demand/explain.ts";
+import { explainAwaitedDisk } from "../../storage/cloud-disk/show.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -302,7 +303,7 @@ function derivePlacementState(world: World, row: PlacementRow): PlacementState {
  */
 function chooseMessage(world: World, placement: Placement, state: PlacementState): string {
   const { row } = placement;
-  const reported = row.report?.state.message ?? "";
+  const reported = explainAwaitedDisk(world, row) ?? row.report?.state.message ?? "";
   return nodeText(world, row, state) || stopText(row) || reported || successorText(world, placement);
 }
 

@@ -26,8 +26,9 @@ export function explainDiskDelay(world: World, volume: string, task: JobTask): s
   if (disk?.state !== "kept" || !(needsData(task) || replacesData(task))) return null;
   const isUsable = isUsableOnNode(world, disk);
   if (isUsable && isMounted(disk) && disk.target === undefined) return null;
-  // No node of its zone can take the disk. A restore in another zone is the way on.
-  const isGivenUp = !needsData(task) && !isUsable && disk.delay !== undefined;
+  // A restore at another node is the way on from a disk that its node cannot mount, or that no node of its zone can take.
+  const namesOtherNode = "node" in task && (task.node ?? disk.node) !== disk.node;
+  const isGivenUp = !needsData(task) && (isUsable ? namesOtherNode && disk.target === undefined : disk.delay !== undefined);
   return isGivenUp ? null : `${volume} waits for its cloud disk; see: aether volume show ${volume}`;
 }
 

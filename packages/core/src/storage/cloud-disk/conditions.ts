@@ -55,17 +55,14 @@ export const cloudDiskUnused: Condition<CloudDiskRow> = {
   severity: "warning",
   // A migration keeps its source's copy for a day.
   forMs: 25 * 3_600_000,
-  check({ state, owner, node }, id, world): Finding | null {
-    if (state !== "kept" || listSizesOnDisk(world, id).length > 0) return null;
-    return {
-      summary: `the cloud disk ${id} of ${owner} has no volume, but holds files, so it is kept and billed`,
-      next:
-        node === null
-          ? { when: "to see where it comes from", command: commandToShow(world, id) }
-          : {
-              when: `look into ${locationOfDisk(id)}/aether-volumes; the disk is deleted once that is empty`,
-              command: `aether node ssh ${node}`,
-            },
-    };
+  check(row, id, world): Finding | null {
+    if (row.state !== "kept" || listSizesOnDisk(world, id).length > 0) return null;
+    const summary = `the cloud disk ${id} of ${row.owner} has no volume, but may hold files, so it is kept and billed`;
+    if (!isMounted(row)) {
+      const when = `no node has it mounted; if you need nothing on it, delete ${row.made?.ref} at the vendor. See`;
+      return { summary, next: { when, command: commandToShow(world, id) } };
+    }
+    const when = `look into ${locationOfDisk(id)}/aether-volumes; the disk is deleted once that is empty`;
+    return { summary, next: { when, command: `aether node ssh ${row.node}` } };
   },
 };

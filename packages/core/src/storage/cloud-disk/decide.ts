@@ -8,6 +8,7 @@ import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { RecordCloudDisk, RecordCloudDiskFault, ReportCloudDisk, ReviewCloudDisk, type CallOutcome } from "./commands.ts";
 import * as events from "./events.ts";
+import { incarnationOnMachine } from "./holders.ts";
 import { generationOf, reviewCloudDisk } from "./review.ts";
 import { cloudDisks, madeOf, type Attachment, type CloudDisk } from "./state.ts";
 
@@ -65,7 +66,7 @@ const recordFault = RecordCloudDiskFault.decidedBy((world, { id, fault }) => {
 const report = ReportCloudDisk.decidedBy((world, { id, stamp, state }, { actor }) => {
   const attachment = world.get(cloudDisks, id)?.row.attachment;
   if (attachment?.node !== actor.name || !isSameJson(state.round, attachment.round)) return nothing;
-  if (world.get(agents, actor.name)?.row.incarnation !== attachment.incarnation) return nothing;
+  if (world.get(agents, actor.name)?.row.incarnation !== incarnationOnMachine(world, attachment)) return nothing;
   if (!isNewer(stamp, attachment.report?.stamp)) return reject("stale", `the cloud disk ${id} has a newer receipt`);
   return isSameJson(attachment.report?.state ?? null, state)
     ? nothing

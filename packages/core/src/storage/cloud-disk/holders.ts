@@ -7,6 +7,7 @@ import type { World } from "../../kernel/world.ts";
 import { cloudDisks, type CloudDiskRow, type Attachment } from "./state.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { isResponding } from "../failover/volume-failover.ts";
+import { isProven } from "../../fencing/fence/state.ts";
 
 /** No size of any vendor takes fewer. It counts until the leader has recorded the node's size. */
 const disksOfAnySize = 3;
@@ -23,6 +24,15 @@ export function findHost(world: World, node: string | null): Pick<Attachment, "n
   const isThere = machine?.state === "enrolled" && machine.id !== null && incarnation !== undefined;
   return isThere ? { node, incarnation, machine: machine.id } : undefined;
 }
+
+/** The agent that answers for the attachment. A mount outlives its agent, so one that joins again on the same machine inherits it. */
+export function incarnationOnMachine(world: World, { node, machine, incarnation }: Attachment): number {
+  const isOnMachine = world.get(cloudInstances, node)?.row.id === machine && isProvided(world, node);
+  return isOnMachine ? (world.get(agents, node)?.row.incarnation ?? incarnation) : incarnation;
+}
+
+export const isProvenOff = (world: World, attachment: Attachment): boolean =>
+  isProven(world, attachment.node, incarnationOnMachine(world, attachment));
 
 /** Also before the disk's receipt, since the vendor may have made it beside its node already. */
 export const zoneOfDisk = (world: World, { made, node }: CloudDiskRow): string =>

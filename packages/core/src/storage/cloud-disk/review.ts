@@ -3,20 +3,21 @@
  * call to the vendor an intent is waiting for.
  *
  * Invariants:
- * - A disk is detached only from a node that has unmounted it, was never told of it, or is proven off. A forced detach loses unflushed writes.
+ * - A disk is detached only from a node that has unmounted it, was never told of it, has left with nothing running, or is proven off.
+ *   A forced detach loses unflushed writes.
  * - An attachment begins only after the last one's detach has its receipt.
  * - A disk is deleted only if it never held data, or its node has seen that it holds no file.
  */
+import { agents } from "../../cluster/agent/state.ts";
 import { cloudInstances, isDeleted } from "../../cluster/cloud-instance/state.ts";
 import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
-import { isProven } from "../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import * as events from "./events.ts";
 import { sizeForUsage, sizeForVolumes } from "./size.ts";
 import { answerOf, cloudDisks, reattachAt, type Attachment, type CloudDisk, type CloudDiskRow } from "./state.ts";
 import { listSizesOnDisk } from "./users.ts";
-import { findHost, whyOutOfReach } from "./holders.ts";
+import { findHost, incarnationOnMachine, isProvenOff, whyOutOfReach } from "./holders.ts";
 
 export function reviewCloudDisk(world: World, id: string, now: number): readonly DomainEvent[] {
   const disk = world.get(cloudDisks, id);
@@ -47,7 +48,7 @@ function reviewAttachment(world: World, { id, row }: CloudDisk, now: number): Do
 
   const answer = answerOf(attachment)?.state;
   const detach = events.CloudDiskDetachOrdered.of(id, {});
-  if (isMachineGone(world, attachment)) return detach;
+  if (isMachineGone(world, attachment) || isVacated(world, attachment)) return detach;
   if (attachment.phase === "releasing") return answer === "released" || isProvenOff(world, attachment) ? detach : null;
 
   const isWanted = row.state === "kept" && row.node === attachment.node;
@@ -57,7 +58,11 @@ function reviewAttachment(world: World, { id, row }: CloudDisk, now: number): Do
   return answer === "formatted" && !row.isFormatted ? events.CloudDiskFormatted.of(id, { generation }) : null;
 }
 
-const isProvenOff = (world: World, { node, incarnation }: Attachment): boolean => isProven(world, node, incarnation);
+/** An agent that has left and said that nothing runs gives no receipt any more, and is never fenced. */
+function isVacated(world: World, attachment: Attachment): boolean {
+  const agent = world.get(agents, attachment.node)?.row;
+  return agent?.vacated === true && agent.incarnation === incarnationOnMachine(world, attachment);
+}
 
 /** A node gets another machine only when its last one is deleted. */
 function isMachineGone(world: World, { node, machine }: Attachment): boolean {

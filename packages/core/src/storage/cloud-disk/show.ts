@@ -5,11 +5,14 @@ import type { Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { volumeFullName } from "../../workloads/placement/volume-users.ts";
-import { usersOfVolume } from "../failover/volume-failover.ts";
+import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
 import type { Volume } from "../volume/state.ts";
 import { zoneOfDisk, isUsableOnNode } from "./holders.ts";
-import { findDisk } from "./users.ts";
+import { disksOfPlacement, findDisk } from "./users.ts";
 import { answerOf, isMounted, type CloudDiskRow } from "./state.ts";
+import { isActive, type PlacementRow } from "../../workloads/placement/state.ts";
+import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { lacksDisk } from "../../workloads/spec/storage.ts";
 
 export const DiskShown = Schema.Struct({
   id: Schema.String,
@@ -26,10 +29,11 @@ type DiskShown = typeof DiskShown.Type;
 
 /** Null if an instance may be placed on the disk's node. It need not be mounted yet, because the agent waits for that. */
 export function explainDiskWait(world: World, { id, row }: Pick<Volume, "id" | "row">): string | null {
+  if (!isOnCloudDisk(row.driver) || lacksDisk(row)) return null;
   const disk = findDisk(world, row)?.row;
-  if (disk === undefined) return null;
   const subject = `the cloud disk of ${volumeFullName(world, id)}`;
-  if (disk.state === "lost") return `${subject} is gone; see: aether volume show ${id}`;
+  // A restore of the cluster may bring back a volume whose disk has no row.
+  if (disk === undefined || disk.state === "lost") return `${subject} is gone; see: aether volume show ${id}`;
   if (disk.target !== undefined) return `${subject} is moving to ${disk.target}`;
   const node = disk.node ?? "";
   const isUsable = isUsableOnNode(world, disk);
@@ -38,6 +42,19 @@ export function explainDiskWait(world: World, { id, row }: Pick<Volume, "id" | "
   if (disk.delay !== undefined) return `${subject} waits for a node in the zone ${zoneOfDisk(world, disk)}: ${disk.delay}`;
   if (disk.attachment === null) return `${subject} is about to get another node`;
   return `${subject} moves to another node once ${row.node} is proven off; see: aether fence show ${row.node}`;
+}
+
+/** Why the disk of a placed instance does not come, or undefined. Its node knows only that the disk is not there. */
+export function explainAwaitedDisk(world: World, placement: PlacementRow): string | undefined {
+  if (!isActive(placement)) return undefined;
+  for (const { id, row } of disksOfPlacement(world, placement)) {
+    if (row.attachment?.phase === "attached") continue;
+    if (row.fault !== null) return `it waits for the cloud disk ${id}, for which a call to the vendor fails: ${row.fault}`;
+    const holder = row.attachment?.phase === "releasing" ? row.attachment.node : undefined;
+    if (holder !== undefined && !isResponding(world, holder))
+      return `it waits for the cloud disk ${id}, which ${holder} has until it is proven off; see: aether fence show ${holder}`;
+  }
+  return undefined;
 }
 
 /** Null unless no node takes the volume's disk, and its instances have stopped for that. Its data is safe meanwhile. */

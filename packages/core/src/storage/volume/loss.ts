@@ -10,11 +10,9 @@ import { findCandidate } from "../../workloads/placement/eligibility.ts";
 export function describeLoss(world: World, row: VolumeRow): string | undefined {
   if (!isOnCloudDisk(row.driver)) return row.lost && `the machine of ${row.node} was deleted`;
   const disk = diskAtLocation(row.location);
-  if (disk === undefined || !row.used) return undefined;
-  // A scope does not see the disks.
-  const wholeWorld = world.confinement?.whole ?? world;
+  if (disk === undefined) return undefined;
   // A cluster that was made from a backup has no row of a disk that it could not adopt.
-  const state = wholeWorld.get(cloudDisks, disk)?.row.state ?? "lost";
+  const state = world.get(cloudDisks, disk)?.row.state ?? "lost";
   return state === "lost" ? `its cloud disk ${disk} is gone` : undefined;
 }
 
@@ -26,5 +24,7 @@ export const isLostWithoutCopy = (world: World, row: VolumeRow): boolean => row.
 /** Whether a node is to delete its data, however long that takes. A cloud disk goes to another node for that. */
 export function canBeErased(world: World, row: VolumeRow): boolean {
   if (isLostWithoutCopy(world, row)) return false;
+  // A disk that is not formatted has no data, and the vendor may never make it.
+  if (world.get(cloudDisks, diskAtLocation(row.location) ?? "")?.row.isFormatted === false) return false;
   return findCandidate(world, row.node) !== undefined || (isOnCloudDisk(row.driver) && row.used);
 }
