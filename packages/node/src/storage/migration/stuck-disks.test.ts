@@ -2,6 +2,9 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { tokenIdOf } from "@aether/core/internal/cluster/agent-protocol/token";
 import { AgentJoined } from "@aether/core/internal/cluster/agent/events";
+import { InstanceGone } from "@aether/core/internal/cluster/cloud-instance/events";
+import { abandonedByRecovery } from "@aether/core/internal/cluster/cloud-instance/state";
+import { fenceLostMember } from "@aether/core/internal/cluster/cluster/recover-in-place";
 import { cloudDiskUnused } from "@aether/core/internal/storage/cloud-disk/conditions";
 import { CloudDiskLost } from "@aether/core/internal/storage/cloud-disk/events";
 import { locationOfDisk } from "@aether/core/internal/storage/cloud-disk/order";
@@ -77,6 +80,20 @@ it("a disk leaves a machine whose agent has left, although the machine lives on"
   c.add("near", "zone-a");
   await c.work();
   expect(c.where("db")).toEqual(["near running"]);
+});
+
+it.each(["deleted", "retired"] as const)("a disk leaves a machine that a recovery has %s", async (end) => {
+  const c = await withDatabase();
+  c.box("a1").silent = true;
+  c.apply([
+    InstanceGone.of("a1", { attempt: 1, how: abandonedByRecovery, fruitless: 0 }),
+    ...fenceLostMember(c.world, { node: "a1", end }),
+  ]);
+  await c.work();
+  while (c.reviewFence("a1"));
+  c.add("near", "zone-a");
+  await c.work();
+  expect([c.where("db"), c.diskOf().row.attachment?.node]).toEqual([["near running"], "near"]);
 });
 
 /** As when a member's agent is revoked and joins again. The token is what ties this site's agents to their machines. */
