@@ -38,7 +38,7 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
       title: "Nodes",
       group: "Fleet",
       needs: apiPaths.nodes.list,
-      nouns: ["node", "agent", "fence", "fencing", "power", "entrance", "instance"],
+      nouns: ["node", "agent", "fence", "fencing", "power", "entrance", "instance", "added-agent"],
     },
   ],
   ["machines", { title: "Machines", group: "Fleet", needs: apiPaths.machines.list, nouns: ["machine"] }],

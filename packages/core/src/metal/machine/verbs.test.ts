@@ -112,7 +112,7 @@ describe("reinstall", () => {
       count: (table) => (tableName(table) === "volume" ? 1 : bench.world.count(table)),
       by: (table, index, key) =>
         tableName(table) === "volume" && index === "kept" && key === "worker-1"
-          ? ([{ id: "db.data" }] as never)
+          ? ([{ id: "db.data", row: { driver: "folder" } }] as never)
           : bench.world.by(table, index, key),
     };
     expect(advance(MachineTx.toRead(withVolume, box.name, bench.now))?.for).toBe(

@@ -54,7 +54,7 @@ export const cloudDiskUnused: Condition<CloudDiskRow> = {
   about: "a cloud disk has no volume but still holds files, so it is kept and billed",
   severity: "warning",
   // A migration keeps its source's copy for a day.
-  forMs: 25 * 3_600_000,
+  forMs: 24 * 3_600_000,
   check(row, id, world): Finding | null {
     if (row.state !== "kept" || listSizesOnDisk(world, id).length > 0) return null;
     const summary = `the cloud disk ${id} of ${row.owner} has no volume, but may hold files, so it is kept and billed`;
