@@ -68,7 +68,7 @@ const shared: BuildOptions = {
   platform: "node",
   format: "esm",
   entryNames: "[name]",
-  target: "node22",
+  target: "node26",
   external,
   // Readable: a stack trace names functions, and parsing it costs a command less than 2 ms.
   minifySyntax: true,

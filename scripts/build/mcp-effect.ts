@@ -13,9 +13,11 @@ export const mcpEffect: Plugin = {
   name: namespace,
   setup(build) {
     const copyOf = (path: string) => ({ namespace, path, sideEffects: false });
-    build.onResolve({ filter: /^effect\// }, ({ importer, path }) =>
-      importer.endsWith("/sources/mcp/server.ts") ? copyOf(`${path.slice("effect/".length)}.js`) : undefined,
-    );
+    build.onResolve({ filter: /^effect\// }, ({ importer, path, namespace: from }) => {
+      // Some of Effect's own files import others by the package's name.
+      const isOfCopy = from === namespace || importer.endsWith("/sources/mcp/server.ts");
+      return isOfCopy ? copyOf(`${path.slice("effect/".length)}.js`) : undefined;
+    });
     build.onResolve({ namespace, filter: /^\./ }, ({ importer, path }) => copyOf(join(dirname(importer), path)));
     build.onLoad({ namespace, filter: /./ }, ({ path }) => ({ contents: readFileSync(join(effectFolder, path)) }));
   },

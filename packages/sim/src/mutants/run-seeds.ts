@@ -15,4 +15,4 @@ for (const seed of seeds) {
   await send({ kind: "simulated", seed, violation });
   if (violation !== null) break;
 }
-process.disconnect();
+process.disconnect?.();

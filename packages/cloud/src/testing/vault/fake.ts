@@ -39,9 +39,9 @@ export class FakeVault implements VaultWorld {
   static async start(tls?: { readonly cert: string; readonly key: string }): Promise<FakeVault> {
     const fake = new FakeVault();
     const listener: RequestListener = (request, response) =>
-      void fake.#reply(request).then(([status, body]) =>
-        response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body)),
-      );
+      void fake
+        .#reply(request)
+        .then(([status, body]) => response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body)));
     const server = (fake.#server = tls === undefined ? createServer(listener) : createHttpsServer(tls, listener));
     await once(server.listen(0, "127.0.0.1"), "listening");
     fake.url = `${tls === undefined ? "http" : "https"}://127.0.0.1:${(server.address() as AddressInfo).port}`;

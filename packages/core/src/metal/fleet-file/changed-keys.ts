@@ -13,16 +13,14 @@ export function changedTableKeys(earlier: unknown, later: unknown): readonly Cha
   const was = flattenTable(earlier);
   const will = flattenTable(later);
   const all = [...new Set([...will.keys(), ...was.keys()])];
-  return (
-    all
-      .map((key) => ({ key, before: was.get(key) ?? null, after: will.get(key) ?? null }))
-      .filter(({ before, after }) => before !== after)
-      // An empty table or list that gains an entry is told by that entry.
-      .filter(
-        ({ key, before, after }) =>
-          !["{}", "[]"].includes(before ?? after ?? "") || !all.some((each) => each.startsWith(`${key}.`)),
-      )
-  );
+  return all
+    .map((key) => ({ key, before: was.get(key) ?? null, after: will.get(key) ?? null }))
+    .filter(({ before, after }) => before !== after)
+    // An empty table or list that gains an entry is told by that entry.
+    .filter(
+      ({ key, before, after }) =>
+        !["{}", "[]"].includes(before ?? after ?? "") || !all.some((each) => each.startsWith(`${key}.`)),
+    );
 }
 
 /** Turns each list of tables into a table by the entries' names or numbers, so that a change is told by its key, and not as a whole list. */

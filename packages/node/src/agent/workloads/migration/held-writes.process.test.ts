@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Duplex, PassThrough } from "node:stream";
+import { duplexPair } from "node:stream";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Monitor } from "../runtime/vm/monitor.ts";
@@ -41,7 +41,7 @@ it.skipIf(!has(qemu) || !has("qemu-nbd"))(
     const freezeTarget = async () => {
       target.kill("SIGSTOP");
       await guest.ask("human-monitor-command", { "command-line": 'qemu-io root "aio_write 0 64k"' });
-      return Duplex.from({ readable: new PassThrough(), writable: new PassThrough() });
+      return duplexPair()[0];
     };
     const echo = new PassThrough();
     const ignore = () => undefined;

@@ -6,6 +6,7 @@ import { hash, randomInt } from "node:crypto";
 import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
 import { Duplex, PassThrough } from "node:stream";
+import type { ReadableWritablePair } from "node:stream/web";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
 import type { WebSocket } from "ws";
 import { keyDigest } from "../../link/keys.ts";
@@ -145,9 +146,13 @@ export function acceptThroughMembers(ws: WebSocket, signal: AbortSignal): Duplex
   return toDuplex(end, ws, signal);
 }
 
+/** Node takes a pair of its own streams, as its manual says. Its types know only pairs of web streams. */
+const joinStreams = (readable: PassThrough, writable: PassThrough): Duplex =>
+  Duplex.from({ readable, writable } as unknown as ReadableWritablePair);
+
 function toDuplex(end: StreamEnd, ws: WebSocket, signal: AbortSignal): Duplex {
   const writable = new PassThrough();
-  const connection = Duplex.from({ readable: end.receive(channels.stdin), writable }).on("error", () => undefined);
+  const connection = joinStreams(end.receive(channels.stdin), writable).on("error", () => undefined);
   end.transmit(channels.stdin, writable).catch(() => ws.terminate());
   void end.closed.then(() => connection.destroy());
   connection.once("error", () => ws.terminate());
