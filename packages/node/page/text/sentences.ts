@@ -49,7 +49,7 @@ const subjects: readonly (readonly [RegExp, string, string])[] = [
   [/^Instance(?!Condition)/, "The machine of", "instance"],
   [/^Service(?!Policy|Address)/, "Service", "app-service"],
   [/^Deployment/, "Deployment", "deployment"],
-  [/^(Machine|(?=Install(?!Profile)|Wipe))/, "Machine", "machine"],
+  [/^(Machine(?!Size)|(?=Install(?!Profile)|Wipe))/, "Machine", "machine"],
   [/^Alert(?!Rule)/, "Alert", "alert"],
 ];
 

@@ -22,6 +22,7 @@ runs_entry_point() {
 
 case $(line 8) in ready* | standby*) ;; *) fail 75 "the server is not running, or it is starting or stopping" ;; esac
 # A copy of a data folder has this file too, which leads to the original's server.
+# shellcheck disable=SC3013 # dash, bash and BusyBox have -ef
 [ ! -e "$(line 2)/PG_VERSION" ] || [ "$(line 2)" -ef "$data" ] || fail 75 "the server runs on another folder"
 address=$(line 6)
 # The entry point of the official image fills a new database by a server without a port, and then stops that.
