@@ -15,8 +15,8 @@ const dutiesOf = (bench: RulesBench): ReadonlyMap<string, NodeRow> =>
   new Map([...bench.world.all(members)].map(({ id, row }) => [id, row]));
 
 describe("whatever is asked", () => {
-  it("no rule throws, every refusal says what to do, and every event is one that its own Schema takes", () => {
-    fc.assert(
+  it("no rule throws, every refusal says what to do, and every event is one that its own Schema takes", async () => {
+    await fc.assert(
       fc.property(fc.boolean(), story, (ready, commands) => {
         const bench = ready ? readyCluster(3) : new RulesBench();
         for (const command of commands) {
@@ -31,8 +31,8 @@ describe("whatever is asked", () => {
     );
   });
 
-  it("no node makes a step that is not in the table, and no member number is given twice", () => {
-    fc.assert(
+  it("no node makes a step that is not in the table, and no member number is given twice", async () => {
+    await fc.assert(
       fc.property(story, (commands) => {
         const bench = readyCluster(3);
         const owners = new Map<number, string>();
@@ -56,8 +56,8 @@ describe("whatever is asked", () => {
     );
   });
 
-  it("the events alone, replayed, make the same world", () => {
-    fc.assert(
+  it("the events alone, replayed, make the same world", async () => {
+    await fc.assert(
       fc.property(story, (commands) => {
         const bench = readyCluster(3);
         for (const command of commands) bench.try(command, actorOf(command));
@@ -72,9 +72,9 @@ describe("whatever is asked", () => {
     );
   });
 
-  it("what does not parse is refused, and never thrown", () => {
+  it("what does not parse is refused, and never thrown", async () => {
     const types = registry.nouns.flatMap((noun) => noun.commands);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...types),
         fc.anything({ withBigInt: true, withDate: true, withMap: true }),

@@ -4,7 +4,7 @@
  */
 import { seconds } from "effect/Duration";
 import { runPromise, type Effect } from "effect/Effect";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels, labelKeys } from "../contract/labels.ts";
@@ -180,7 +180,7 @@ export function faultMatrix(name: string, subject: FaultSubject): void {
       const faults = [...networkFaults, ...killFaults].map(([, fault]) => fault);
       const schedule = fc.array(fc.option(fc.constantFrom(...faults), { freq: 2 }), { maxLength: 80 });
       await fc.assert(
-        fc.asyncProperty(schedule, schedule, fc.nat(), async (one, other, seed) => {
+        fc.property(schedule, schedule, fc.nat(), async (one, other, seed) => {
           const world = subject.makeWorld(seed);
           const plans = [scheduled(one), scheduled(other)];
           await Promise.all(

@@ -280,8 +280,8 @@ describe("a secret", () => {
     .string({ minLength: 12, maxLength: 40, unit: "grapheme" })
     .filter((text) => text.trim().length > 10 && !text.includes("${"));
 
-  it("never shows in errors, in what may be stored, or in the configuration when it is printed", () => {
-    fc.assert(
+  it("never shows in errors, in what may be stored, or in the configuration when it is printed", async () => {
+    await fc.assert(
       fc.property(
         secret,
         fc.subarray(keys),

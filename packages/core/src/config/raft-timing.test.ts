@@ -25,8 +25,8 @@ describe("from one raft timing to another", () => {
     expect(timingSteps(far, raftDefaults)).toEqual([patient, raftDefaults]);
   });
 
-  it("takes a few steps, each allowed by itself and fitting the one before, between any two", () => {
-    fc.assert(
+  it("takes a few steps, each allowed by itself and fitting the one before, between any two", async () => {
+    await fc.assert(
       fc.property(timing, timing, (from, to) => {
         const steps = timingSteps(from, to);
         expect(steps.at(-1)).toEqual(to);

@@ -15,8 +15,8 @@ function turned(value: unknown): unknown {
 }
 
 describe("canonical JSON", () => {
-  it("is the same text for the same value, and that value", () => {
-    fc.assert(
+  it("is the same text for the same value, and that value", async () => {
+    await fc.assert(
       fc.property(admittedJson, (value) => {
         const text = canonicalJson(value);
         expect(canonicalJson(turned(value))).toBe(text);
@@ -26,7 +26,7 @@ describe("canonical JSON", () => {
     );
   });
 
-  it("is the same text exactly for values that isSameJson takes for the same", () => {
+  it("is the same text exactly for values that isSameJson takes for the same", async () => {
     const { value: small } = fc.letrec((tie) => ({
       value: fc.oneof(
         { maxDepth: 2 },
@@ -35,16 +35,16 @@ describe("canonical JSON", () => {
         fc.dictionary(fc.constantFrom("0", "constructor"), tie("value"), { maxKeys: 2 }),
       ),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(small, small, (a, b) => isSameJson(a, b) === (canonicalJson(a ?? null) === canonicalJson(b ?? null))),
       { numRuns: 5_000 },
     );
-    fc.assert(fc.property(admittedJson, (value) => isSameJson(value, turned(value))));
+    await fc.assert(fc.property(admittedJson, (value) => isSameJson(value, turned(value))));
   });
 
-  it("is told from every other text of the same value", () => {
+  it("is told from every other text of the same value", async () => {
     const withNumberedKeys = fc.dictionary(fc.constantFrom("", "9", "10", "-", "a", "b"), admittedJson);
-    fc.assert(
+    await fc.assert(
       fc.property(withNumberedKeys, (value) => {
         const texts = [canonicalJson(value), `${JSON.stringify(turned(value), null, 2)}\n`, `${JSON.stringify(value)}\n`];
         for (const text of texts) expect(isCanonicalJson(text, JSON.parse(text)), text).toBe(text === texts[0]);

@@ -31,8 +31,8 @@ describe("names", () => {
 });
 
 describe("JSON from outside", () => {
-  it("is measured about as large as it is written", () => {
-    fc.assert(
+  it("is measured about as large as it is written", async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const written = JSON.stringify(value);
         const bytes = new TextEncoder().encode(written).length;
@@ -55,10 +55,10 @@ describe("JSON from outside", () => {
     expect(jsonFault("ä".repeat(500), 900)).not.toBeNull();
   });
 
-  it("is taken up to exactly its bytes, however wide its characters are", () => {
+  it("is taken up to exactly its bytes, however wide its characters are", async () => {
     expect(jsonBytes({ "€": ["ä€", "😀", 1, null], b: true })).toBe(50);
     const wide = fc.string({ unit: fc.constantFrom("a", "ä", "€", "😀") });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(admittedJson, wide, fc.dictionary(wide, wide)), (value) => {
         const bytes = jsonBytes(value);
         expect(jsonFault(value, bytes)).toBeNull();
@@ -67,8 +67,8 @@ describe("JSON from outside", () => {
     );
   });
 
-  it("is equal to itself in any order of keys, and to nothing else", () => {
-    fc.assert(
+  it("is equal to itself in any order of keys, and to nothing else", async () => {
+    await fc.assert(
       fc.property(admittedJson, admittedJson, (a, b) => {
         expect(jsonEqual(a, structuredClone(a))).toBe(true);
         const sorted = (value: unknown): string =>
@@ -93,9 +93,9 @@ describe("did you mean", () => {
     expect(["x", "nothing", "sz", ""].map((word) => nearest(word, known))).toEqual([undefined, undefined, undefined, undefined]);
   });
 
-  it("measures a distance: none to oneself, the same both ways, and no longer than the longer word", () => {
+  it("measures a distance: none to oneself, the same both ways, and no longer than the longer word", async () => {
     const word = fc.string({ maxLength: 8, unit: fc.constantFrom("a", "b", "c") });
-    fc.assert(
+    await fc.assert(
       fc.property(word, word, (a, b) => {
         const far = editDistance(a, b);
         expect(far === 0).toBe(a === b);

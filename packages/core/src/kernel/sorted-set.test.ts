@@ -4,8 +4,8 @@ import { SortedSet } from "./sorted-set.ts";
 
 const run = fc.record({ adds: fc.boolean(), from: fc.nat(1_500), count: fc.nat(900), step: fc.constantFrom(1, -1, 3) });
 
-it("a sorted set equals a sorted list while its chunks split and empty", () => {
-  fc.assert(
+it("a sorted set equals a sorted list while its chunks split and empty", async () => {
+  await fc.assert(
     fc.property(fc.array(run), (runs) => {
       const set = new SortedSet<number>((a, b) => a - b);
       const model = new Set<number>();

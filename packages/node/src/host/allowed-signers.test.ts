@@ -6,7 +6,7 @@ import { hasKeygen } from "@aether/core/internal/identity/signature/testing/keyg
 import { makeKey } from "@aether/core/internal/identity/signature/testing/keys";
 import { checkSignature } from "@aether/core/internal/identity/signature/trust";
 import type { Signer } from "@aether/core/internal/identity/signature/signer-policy";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { formatSigner, parseAllowedSigners } from "./allowed-signers.ts";
 
@@ -87,7 +87,7 @@ it.each([
   expect(fault).toEqual({ line: 2, message: expect.stringContaining(cause) });
 });
 
-it("never throws, and reads again what it prints of any list that it takes", () => {
+it("never throws, and reads again what it prints of any list that it takes", async () => {
   const words = ["ada", " ", "\t", '"', "\\", ",", "#", "\n", 'namespaces="', 'valid-after="', "20270101", "1200", "Z", "*", key];
   const piece = fc.array(
     fc.oneof(
@@ -100,7 +100,7 @@ it("never throws, and reads again what it prints of any list that it takes", () 
     .tuple(piece, piece, piece)
     .map(([a, b, c]) => `a${a.join("")} namespaces="*${b.join("")}" ${key} ${c.join("")}`);
   let taken = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(line, (text) => {
       const signers = parseAllowedSigners(text);
       if ("line" in signers) return;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { applyConfigChange, decodeConfigChange, encodeConfigChange } from "./config-change.ts";
 import { emptyMembership, membershipDefect } from "./confchange.ts";
@@ -24,8 +24,8 @@ const anyChange: fc.Arbitrary<ConfigChange> = fc.record({
 });
 
 describe("the bytes of a membership change", () => {
-  it("come back as what went in", () => {
-    fc.assert(
+  it("come back as what went in", async () => {
+    await fc.assert(
       fc.property(anyChange, (change) => {
         expect(decodeConfigChange(encodeConfigChange(change))).toEqual(change);
       }),
@@ -100,14 +100,14 @@ describe("a membership change", () => {
     for (const [m, change] of refused) expect(applyConfigChange(m, change), JSON.stringify(change)).toHaveProperty("reason");
   });
 
-  it("never leads to a membership that is unsound, however changes follow each other", () => {
+  it("never leads to a membership that is unsound, however changes follow each other", async () => {
     const small = fc.record({ op: fc.constantFrom("addVoter", "addLearner", "remove"), id: fc.integer({ min: 1, max: 6 }) });
     const step = fc.record({
       changes: fc.array(small as fc.Arbitrary<Change>, { maxLength: 4 }),
       transition: fc.constantFrom("auto", "joint", "explicit"),
       leave: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), (steps) => {
         let m = three;
         for (const s of steps) {

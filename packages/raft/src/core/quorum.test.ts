@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { jointIndex, jointVote, majorityIndex, majorityVote, type VoteResult } from "./quorum.ts";
 
@@ -27,8 +27,8 @@ const indexes = fc.array(fc.oneof(fc.integer({ min: 0, max: 9 }), fc.maxSafeNat(
 const ballots = fc.array(fc.constantFrom(true, false, undefined), { maxLength: 7 });
 
 describe("a quorum", () => {
-  it("has reached what the definition says, in both majorities", () => {
-    fc.assert(
+  it("has reached what the definition says, in both majorities", async () => {
+    await fc.assert(
       fc.property(indexes, indexes, (incoming, outgoing) => {
         expect(majorityIndex([...incoming])).toBe(slowIndex(incoming));
         expect(jointIndex([...incoming], [...outgoing])).toBe(Math.min(slowIndex(incoming), slowIndex(outgoing)));
@@ -37,8 +37,8 @@ describe("a quorum", () => {
     );
   });
 
-  it("has won or lost exactly when no open ballot can change it", () => {
-    fc.assert(
+  it("has won or lost exactly when no open ballot can change it", async () => {
+    await fc.assert(
       fc.property(ballots, ballots, (incoming, outgoing) => {
         const one = slowVote(incoming);
         const other = slowVote(outgoing);

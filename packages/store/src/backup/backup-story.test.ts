@@ -74,7 +74,7 @@ async function tell(b: BackedUp, commands: readonly Command[]): Promise<void> {
 describe("the story of a cluster in backups", { timeout: 120_000 }, () => {
   it("is sound at every step, to git and to us, and says at each what was wanted then", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(chapter, { minLength: 3, maxLength: 6 }), async (chapters) => {
+      fc.property(fc.array(chapter, { minLength: 3, maxLength: 6 }), async (chapters) => {
         const b = await start();
         const told = new Map<string, Map<string, string>>();
         for (const { commands, next, force } of chapters) {
@@ -110,7 +110,7 @@ describe("the story of a cluster in backups", { timeout: 120_000 }, () => {
 
   it("is the same whoever writes it: another member, that goes through everything, makes the same commits", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(chapter, { minLength: 2, maxLength: 4 }), async (chapters) => {
+      fc.property(fc.array(chapter, { minLength: 2, maxLength: 4 }), async (chapters) => {
         const b = await start();
         const other = await OneMember.start({ registry });
         ends.push(() => other.end());
@@ -138,7 +138,7 @@ describe("the story of a cluster in backups", { timeout: 120_000 }, () => {
 
   it("restored into another cluster and backed up there is the same tree of what is wanted", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { maxLength: 12 }), fc.array(change, { maxLength: 12 }), async (before, after) => {
+      fc.property(fc.array(change, { maxLength: 12 }), fc.array(change, { maxLength: 12 }), async (before, after) => {
         const bench = readyCluster(3);
         const other = readyCluster(3);
         for (const command of before) bench.try(command);

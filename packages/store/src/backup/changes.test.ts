@@ -36,10 +36,10 @@ describe("a backup's message", () => {
     expect(of([]).subject()).toBe("nothing wanted has changed");
   });
 
-  it("is the same in whatever order changes come, is not long, and says again what was said", () => {
+  it("is the same in whatever order changes come, is not long, and says again what was said", async () => {
     const change = fc.tuple(noun, fc.oneof(fc.string({ unit: "binary", maxLength: 200 }), fc.nat(300).map(String)), kind);
     const some = fc.uniqueArray(change, { maxLength: 300, selector: ([one, id]) => `${one}/${id}` });
-    fc.assert(
+    await fc.assert(
       fc.property(some, fc.nat(1_000), fc.string({ unit: "binary", maxLength: 300 }), (list, things, cause) => {
         const message = formatMessage(of(list), position, things, cause);
         expect(formatMessage(of(list.toReversed()), position, things, cause)).toBe(message);

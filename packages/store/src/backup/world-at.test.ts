@@ -199,7 +199,7 @@ describe("a log position", () => {
     );
     let made = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 45 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 10, maxLength: 45 }), async (steps) => {
         const b = await BackedUp.start();
         try {
           const { store } = b.member;
@@ -278,21 +278,17 @@ describe("the index at a time", () => {
   it("is never that of an entry of consensus, which has no time, wherever they lie", async () => {
     const change = fc.record({ consensus: fc.boolean(), later: fc.integer({ min: 0, max: 3 }) });
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(change, { minLength: 1, maxLength: 60 }),
-        fc.integer({ min: 1, max: 40 }),
-        async (changes, time) => {
-          let now = 5;
-          const entries = changes.map(({ consensus, later }, i) => {
-            now += later;
-            return { index: i + 1, at: consensus ? 0 : now };
-          });
-          const read = (from: number, limit: number) => Promise.resolve({ entries: entries.slice(from - 1, from - 1 + limit) });
-          const store = { applied: entries.length, stats: () => ({ first: 1 }), entries: read } as unknown as EventStore;
-          const wanted = entries.findLast((entry) => entry.at !== 0 && entry.at <= time)?.index ?? null;
-          expect(await indexAt(store, time)).toBe(wanted);
-        },
-      ),
+      fc.property(fc.array(change, { minLength: 1, maxLength: 60 }), fc.integer({ min: 1, max: 40 }), async (changes, time) => {
+        let now = 5;
+        const entries = changes.map(({ consensus, later }, i) => {
+          now += later;
+          return { index: i + 1, at: consensus ? 0 : now };
+        });
+        const read = (from: number, limit: number) => Promise.resolve({ entries: entries.slice(from - 1, from - 1 + limit) });
+        const store = { applied: entries.length, stats: () => ({ first: 1 }), entries: read } as unknown as EventStore;
+        const wanted = entries.findLast((entry) => entry.at !== 0 && entry.at <= time)?.index ?? null;
+        expect(await indexAt(store, time)).toBe(wanted);
+      }),
     );
   });
 });

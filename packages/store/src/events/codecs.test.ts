@@ -87,8 +87,8 @@ describe("an entry's bytes", () => {
     expect(() => decodeEntry(packValue({ at: "soon" }))).toThrow("no entry payload");
   });
 
-  it("survive any JSON value unchanged", () => {
-    fc.assert(
+  it("survive any JSON value unchanged", async () => {
+    await fc.assert(
       fc.property(json, (value) => {
         const events = [{ type: "X", v: 1, id: "x", value }];
         expect(decodeEntry(encodeEntry(payload({ events }))).events).toEqual(events);
@@ -107,8 +107,8 @@ describe("an entry's bytes", () => {
 });
 
 describe("dropping undefined", () => {
-  it("gives back the very same object when there is nothing to drop", () => {
-    fc.assert(
+  it("gives back the very same object when there is nothing to drop", async () => {
+    await fc.assert(
       fc.property(json, (value) => {
         expect(withoutUndefined(value)).toBe(value);
       }),
@@ -117,9 +117,9 @@ describe("dropping undefined", () => {
 });
 
 describe("a sealed value", () => {
-  it("is refused after any flipped bit, and under another key", () => {
+  it("is refused after any flipped bit, and under another key", async () => {
     const key = Buffer.from("rbox\0a");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(), fc.nat(7), (bytes, at, bit) => {
         const sealed = seal(key, bytes);
         expect(Buffer.from(unseal(key, sealed))).toEqual(Buffer.from(bytes));
@@ -134,9 +134,9 @@ describe("a sealed value", () => {
 });
 
 describe("keys", () => {
-  it("give back what they were made of", () => {
+  it("give back what they were made of", async () => {
     const id = fc.string({ unit: "grapheme" }).filter((text) => !text.includes("\0") && text === Buffer.from(text).toString());
-    fc.assert(
+    await fc.assert(
       fc.property(id, (text) => {
         expect(parseRowKey(rowKey("box", text))).toEqual(["box", text]);
       }),
@@ -147,9 +147,9 @@ describe("keys", () => {
     }
   });
 
-  it("sort as their numbers do", () => {
+  it("sort as their numbers do", async () => {
     const some = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
-    fc.assert(
+    await fc.assert(
       fc.property(some, some, (a, b) => {
         expect(Buffer.compare(numberKey("c", a), numberKey("c", b))).toBe(Math.sign(a - b));
       }),

@@ -35,7 +35,7 @@ const payload = (more: Partial<EntryPayload>): EntryPayload => ({
 });
 
 describe("an entry that is applied", () => {
-  it("reads as the general decoder reads it, whatever JSON is in it", () => {
+  it("reads as the general decoder reads it, whatever JSON is in it", async () => {
     const text = fc.oneof(
       fc.string({ unit: "grapheme" }),
       fc.string({ unit: "binary" }),
@@ -44,7 +44,7 @@ describe("an entry that is applied", () => {
     // an answer of null is no answer
     const given = admittedJson.filter((value) => value !== null);
     const request = fc.record({ client: text, id: text, fingerprint: text, version: fc.nat(2 ** 31), answer: given });
-    fc.assert(
+    await fc.assert(
       fc.property(admittedJson, fc.option(request), text, fc.maxSafeNat(), (note, asked, name, at) => {
         // halves of surrogate pairs are not the same text in UTF-8; requests with them are not admitted
         if (asked !== null && ![asked.client, asked.id, asked.fingerprint].every((t) => t.isWellFormed())) return;
@@ -55,9 +55,9 @@ describe("an entry that is applied", () => {
     );
   });
 
-  it("and so does a row, also one that only the general decoder knows", () => {
+  it("and so does a row, also one that only the general decoder knows", async () => {
     const plain = fc.tuple(fc.nat(), fc.maxSafeNat(), fc.maxSafeNat(), admittedJson);
-    fc.assert(
+    await fc.assert(
       fc.property(plain, (row) => {
         expect(readPacked(packValue(row))).toEqual(unpackValue(packValue(row)));
       }),

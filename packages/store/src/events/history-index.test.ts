@@ -11,10 +11,10 @@ function inPacks(history: HistoryIndex, thing: string): number[] {
 }
 
 describe("the history of a flush", () => {
-  it("gives each thing its entries, once each and in order, also beyond 2^32 and of names that begin alike", () => {
+  it("gives each thing its entries, once each and in order, also beyond 2^32 and of names that begin alike", async () => {
     const names = ["box/a", "box/ab", "box/", "box/ä", "node/a"];
     const told = fc.array(fc.tuple(fc.constantFrom(...names), fc.nat(2 ** 31)), { minLength: 1, maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(told, fc.constantFrom(1, 2 ** 40), (events, start) => {
         const history = new HistoryIndex();
         let index = start;

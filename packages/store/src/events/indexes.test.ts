@@ -63,8 +63,8 @@ describe("indexes and due times equal a full scan", () => {
   it.each([
     ["plain", () => makePlainWorld(registry)],
     ["scratch", () => new ScratchWorld(registry, true)],
-  ])("in a %s world", (_, make) => {
-    fc.assert(
+  ])("in a %s world", async (_, make) => {
+    await fc.assert(
       fc.property(changes, (events) => {
         const world = make();
         for (const [i, event] of events.entries()) {
@@ -75,8 +75,8 @@ describe("indexes and due times equal a full scan", () => {
     );
   });
 
-  it("in a planned world, also when the world underneath moves on", () => {
-    fc.assert(
+  it("in a planned world, also when the world underneath moves on", async () => {
+    await fc.assert(
       fc.property(changes, changes, changes, (before, plan, later) => {
         const world = makePlainWorld(registry);
         world.apply(before);
@@ -93,10 +93,10 @@ describe("indexes and due times equal a full scan", () => {
     );
   });
 
-  it("in the applied rows and the leader's overlay, while entries are proposed, applied and lost", () => {
+  it("in the applied rows and the leader's overlay, while entries are proposed, applied and lost", async () => {
     const entry = fc.array(change, { maxLength: 3 });
     const step = fc.oneof(entry, fc.constantFrom(...(["apply", "apply", "apply", "apply", "depose"] as const)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 50, size: "max" }), (steps) => {
         const rows = new Rows(registry.nouns, null);
         const overlay = new Overlay(rows, registry.nouns);

@@ -43,7 +43,7 @@ async function withMember<T>(f: (m: OneMember) => Promise<T>): Promise<T> {
 describe("for any sequence of commands", () => {
   it("deciding ahead of commit gives the answers and the world of deciding one at a time", async () => {
     await fc.assert(
-      fc.asyncProperty(asked, fc.array(fc.nat(6), { minLength: 1, maxLength: 8 }), async (script, bursts) => {
+      fc.property(asked, fc.array(fc.nat(6), { minLength: 1, maxLength: 8 }), async (script, bursts) => {
         const oneByOne = await withMember(async (m) => {
           const answers: unknown[] = [];
           for (const [c, r] of script) {
@@ -74,7 +74,7 @@ describe("for any sequence of commands", () => {
 
   it("a member that restarts, crashes and snapshots at any point equals one that only replays the log", async () => {
     await fc.assert(
-      fc.asyncProperty(moves, async (script) => {
+      fc.property(moves, async (script) => {
         const { log, live } = await withMember(async (m) => {
           const fresh: string[] = [];
           for (const step of script) {
@@ -109,7 +109,7 @@ describe("for any sequence of commands", () => {
   it("each request takes effect once, however often it is retried and whoever leads", async () => {
     const step = fc.record({ box: id, request: fc.nat(8), lose: fc.constantFrom("no", "no", "kept", "lost"), again: fc.nat(2) });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 25 }), (script) =>
+      fc.property(fc.array(step, { maxLength: 25 }), (script) =>
         withMember(async (m) => {
           for (const box of ["a", "b", "c", "d"]) await m.ask({ type: "FillBox", id: box, content: 0 });
           const expected = new Map<string, number>();

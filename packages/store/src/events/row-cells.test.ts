@@ -16,10 +16,10 @@ function holds(cells: RowCells, cell: number, bytes: number, mark: number): bool
 }
 
 describe("cells for rows", () => {
-  it("never share a byte, whatever is taken and given back, and leave nothing behind", () => {
+  it("never share a byte, whatever is taken and given back, and leave nothing behind", async () => {
     const size = fc.oneof({ weight: 5, arbitrary: fc.integer({ min: 1, max: 400 }) }, fc.integer({ min: 401, max: 70_000 }));
     const step = fc.tuple(fc.boolean(), size, fc.nat());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const cells = new RowCells();
         const held: { cell: number; bytes: number; mark: number }[] = [];

@@ -121,8 +121,8 @@ const step = fc.oneof(
 );
 
 describe("rows", () => {
-  it("are what was made of them, through flushes that changes fall into, restarts and restores", () => {
-    fc.assert(
+  it("are what was made of them, through flushes that changes fall into, restarts and restores", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
         const scene = new Scene();
         for (const { kind, changes } of steps) {
@@ -233,7 +233,7 @@ describe("a listing", () => {
     const word = (minLength: number) => fc.string({ unit: fc.constantFrom("a", "b", "/"), minLength, maxLength: minLength + 2 });
     const changes = fc.array(fc.tuple(word(1), fc.option(fc.string(), { freq: 3 })), { minLength: 10, maxLength: 40 });
     const rounds = fc.array(fc.tuple(changes, fc.record({ prefix: word(0), after: word(0) }), changes), { minLength: 3 });
-    const holds = fc.asyncProperty(rounds, async (all) => {
+    const holds = fc.property(rounds, async (all) => {
       const scene = new Scene();
       for (const [before, range, during] of all) {
         for (const [name, value] of before) scene.change("box", name, value);

@@ -69,8 +69,8 @@ describe("the memory of answers", () => {
   const limits: SessionLimits = { perClient: 3, clients: 4, window: 12 };
   const script = fc.array(fc.tuple(fc.constantFrom("a", "b", "c", "d", "e", "f"), fc.nat(9)), { maxLength: 80 });
 
-  it("read back from any suffix that covers the window equals the one that lived through everything", () => {
-    fc.assert(
+  it("read back from any suffix that covers the window equals the one that lived through everything", async () => {
+    await fc.assert(
       fc.property(script, fc.nat(40), fc.array(fc.nat(6), { maxLength: 7 }), (asked, extra, flushes) => {
         const lived = new Sessions(limits);
         const written: AnswerPack[] = [];
@@ -111,8 +111,8 @@ describe("the memory of answers", () => {
     expect(read.digest()).toBe(lived.digest());
   });
 
-  it("never holds more than its limits allow", () => {
-    fc.assert(
+  it("never holds more than its limits allow", async () => {
+    await fc.assert(
       fc.property(script, (asked) => {
         const s = new Sessions(limits);
         for (const [index, [client, id]] of asked.entries()) {
@@ -173,8 +173,8 @@ describe("the memory of answers, behind flushes and deaths", () => {
     ["more answers than a pack holds", { perClient: 400, clients: 4, window: 1_100 }, 20],
   ] as const)(
     "is the same whether a flush was whole or died, with packs made ahead and packs dropped: %s",
-    (_, limits, numRuns) => {
-      fc.assert(
+    async (_, limits, numRuns) => {
+      await fc.assert(
         fc.property(fc.array(step, { minLength: 5, maxLength: 25 }), (script) => {
           const log: NewAnswer[] = [];
           const lived = new Sessions(limits);

@@ -108,7 +108,7 @@ describe("for any run of applying, flushing, restoring, trimming and dying", () 
 
   it("the folder opens with all that was durable, and with the state of one entry", { timeout: 120_000 }, async () => {
     await fc.assert(
-      fc.asyncProperty(lives, async (script) => {
+      fc.property(lives, async (script) => {
         let run = await DiskRun.open(new CrashFolder());
         let trimmed = 0;
         let restored = 0;

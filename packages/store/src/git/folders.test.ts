@@ -57,7 +57,7 @@ describe("folders of a commit", () => {
     const path = fc.array(name, { minLength: 1, maxLength: 3 }).map((names) => `${names.map((each) => `${each}_`).join("/")}f`);
     const changes = fc.array(fc.tuple(path, fc.option(fc.constantFrom("one", "two", "three"), { freq: 3 })), { maxLength: 8 });
     await fc.assert(
-      fc.asyncProperty(fc.array(changes, { minLength: 1, maxLength: 3 }), async (rounds) => {
+      fc.property(fc.array(changes, { minLength: 1, maxLength: 3 }), async (rounds) => {
         const repository = await empty();
         const expected = new Map<string, string>();
         let held = new Folders(repository, null);
@@ -163,14 +163,14 @@ describe("a tree's bytes", () => {
   );
   const good = name.filter((each) => each.isWellFormed() && !/[\0/]/.test(each));
 
-  it("are those that git would make, in whatever order entries come and go", () => {
+  it("are those that git would make, in whatever order entries come and go", async () => {
     const change = fc.record({
       name: good,
       kind: fc.constantFrom("blob" as const, "tree" as const),
       gone: fc.boolean(),
       n: fc.nat(9),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
         const tree = new TreeBytes(null);
         const expected = new Map<string, TreeEntry>();

@@ -200,10 +200,10 @@ describe("a pack that was written", () => {
 });
 
 describe("a delta", () => {
-  it("makes the target of its base, whatever they are, and is short where they are alike", () => {
+  it("makes the target of its base, whatever they are, and is short where they are alike", async () => {
     const piece = fc.oneof(fc.uint8Array({ maxLength: 80 }), fc.constant(Buffer.from("the same line of text again and again\n")));
     const bytes = fc.array(piece, { maxLength: 30 }).map((parts) => Buffer.concat(parts));
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, fc.nat(), (base, other, cut) => {
         const target = Buffer.concat([base.subarray(0, cut % (base.length + 1)), other, base.subarray(cut % (base.length + 1))]);
         const delta = makeDelta(base, target);

@@ -140,7 +140,7 @@ describe("a cut inside a block", () => {
 describe("any history", () => {
   it("written in groups equals the same batches one by one, also after a restart at every step", async () => {
     await fc.assert(
-      fc.asyncProperty(acts, fc.integer({ min: 1, max: 5 }), async (history, groupSize) => {
+      fc.property(acts, fc.integer({ min: 1, max: 5 }), async (history, groupSize) => {
         const disk = await freshDisk();
         let log = await open(disk, { cacheBytes: 64 });
         const model = new Model();
@@ -180,7 +180,7 @@ describe("any history", () => {
 
   it("cut off after any durable write opens clean, with all that was acknowledged and nothing that never was", async () => {
     await fc.assert(
-      fc.asyncProperty(acts, async (history) => {
+      fc.property(acts, async (history) => {
         const disk = await freshDisk();
         const clock = handClock();
         const log = await open(disk, { clock, cacheBytes: 64, pace: { everyMs: 1, everyEntries: 2 } });

@@ -5,7 +5,7 @@ import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { usualNetwork } from "@aether/node/internal/delivery/compose/for-cluster";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { importProject } from "./load.ts";
@@ -24,11 +24,11 @@ function convert(folder: string, text: string, network = usualNetwork, destinati
   return importProject(call, {}, {}, undefined, destination, network).blueprint;
 }
 
-it("a generated project gives a valid blueprint, or a refusal that the manual explains", { timeout: 120_000 }, () => {
+it("a generated project gives a valid blueprint, or a refusal that the manual explains", { timeout: 120_000 }, async () => {
   const section = readFromRoot("docs/guides/delivery/compose-keys.md").split("## What is refused")[1]?.split("\n## ")[0] ?? "";
   const reasons = Array.from(section.matchAll(/^\| `(.+?)`/gm), ([, words = ""]) => words);
   const folder = projectWith(projectFiles);
-  const projects = fc.sample(generatedProjects, { seed: 1, numRuns: 200 });
+  const projects = await fc.sample(generatedProjects, { seed: 1, numRuns: 200 });
   const refusals = projects.flatMap((text) => {
     try {
       convert(folder, text);

@@ -5,7 +5,7 @@ import { wholeWeight } from "@aether/core/internal/delivery/routing/bounds";
 import { Router } from "@aether/node/internal/agent/delivery/ingress/builtin/router";
 import { buildGates } from "@aether/node/internal/agent/delivery/ingress/gates";
 import type { ProxyTable } from "@aether/node/internal/agent/delivery/ingress/ports";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { importProject } from "./load.ts";
@@ -24,7 +24,7 @@ it.skipIf(!hasTraefik)("no route serves a page that Traefik refuses, hides or re
   const refusals = new Set<Reply>();
   const servedByTraefik = new Set<string>();
   const servedByBoth = new Set<string>();
-  for (const [number, project] of fc.sample(traefikProjects, { seed, numRuns: projectCount }).entries()) {
+  for (const [number, project] of (await fc.sample(traefikProjects, { seed, numRuns: projectCount })).entries()) {
     const labels = writeLabels(project, ports);
     const { askAether, written } = deploy(project, labels);
     await withTraefik(project, labels, async (askTraefik) => {

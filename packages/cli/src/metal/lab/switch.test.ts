@@ -1,6 +1,6 @@
 import { duplexPair } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { EthernetSwitch, type Port } from "./switch.ts";
 
@@ -70,9 +70,9 @@ describe("the lab's switch", () => {
     expect(await two.take()).toBe("");
   });
 
-  it("finds the frames wherever the stream is cut, and skips those that are too short", () =>
-    fc.assert(
-      fc.asyncProperty(fc.integer({ min: 1, max: 99 }), fc.uint8Array({ maxLength: 17 }), async (size, runt) => {
+  it("finds the frames wherever the stream is cut, and skips those that are too short", async () =>
+    await fc.assert(
+      fc.property(fc.integer({ min: 1, max: 99 }), fc.uint8Array({ maxLength: 17 }), async (size, runt) => {
         const ethernet = new EthernetSwitch();
         const one = plugged(ethernet, null);
         const two = plugged(ethernet, null);

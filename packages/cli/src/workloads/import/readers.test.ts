@@ -28,7 +28,7 @@ function readOrRefuse(text: string, name: string): readonly ForeignMachine[] {
 
 it.each(["vmware.ovf", "virtualbox.ovf", "100.conf", "libvirt.xml"])(
   "%s with words replaced gives whole numbers or a refusal",
-  (name) => {
+  async (name) => {
     const words = readFixture(name).split(/\b/);
     const edit = fc.tuple(fc.nat(words.length - 1), fc.constantFrom("", "0", "-1", "1e99", "1.5", "__proto__", "${x}", ...words));
     const property = fc.property(fc.array(edit, { maxLength: 3 }), (edits) => {
@@ -40,7 +40,7 @@ it.each(["vmware.ovf", "virtualbox.ovf", "100.conf", "libvirt.xml"])(
       ]);
       expect(numbers.filter((number) => !Number.isSafeInteger(number) || number < 0)).toEqual([]);
     });
-    fc.assert(property, { seed: 29, numRuns: 300 });
+    await fc.assert(property, { seed: 29, numRuns: 300 });
   },
 );
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { featureLevel } from "../cluster/feature-level.ts";
 import { agentAddressOf, agentFeatureLevel } from "./endpoint.ts";
@@ -37,7 +37,7 @@ describe("frames", () => {
         expect(parse(JSON.stringify({ ...frame, [field]: value }))).toBe("malformed");
   });
 
-  it("of any content are read as they are, or refused", () => {
+  it("of any content are read as they are, or refused", async () => {
     const damage = fc.property(
       fc.constantFrom(...spoken),
       fc.nat(120),
@@ -50,7 +50,7 @@ describe("frames", () => {
         else expect(read).toEqual(JSON.parse(damaged));
       },
     );
-    fc.assert(damage, seeded);
+    await fc.assert(damage, seeded);
     expect(['{"t":"constructor"}', "null", "[]"].map(parseAgentFrame)).toEqual(["unknown", "malformed", "malformed"]);
   });
 
@@ -66,9 +66,9 @@ it("a token survives quotes, capitals and line breaks, and no cut", () => {
   for (let at = 0; at < text.length; at++) expect(parseToken(text.slice(0, at) + text.slice(at + 1))).toBeNull();
 });
 
-it("an agent's work has ended before the leader's wait has, however the two clocks drift", () => {
+it("an agent's work has ended before the leader's wait has, however the two clocks drift", async () => {
   const rate = fc.double({ min: 1 - drift, max: 1 + drift, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(rate, rate, (agent, leader) => (leaseMs + stopMs) / agent <= leaseWaitMs / leader),
     { ...seeded, examples: [[0.99, 1.01]] },
   );

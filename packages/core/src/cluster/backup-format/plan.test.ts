@@ -37,8 +37,8 @@ const change: fc.Arbitrary<Command> = fc.oneof(
 );
 
 describe("a restore", () => {
-  it("of a backup brings back what was wanted then, whatever was done since, and leaves nothing for another one to do", () => {
-    fc.assert(
+  it("of a backup brings back what was wanted then, whatever was done since, and leaves nothing for another one to do", async () => {
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 12 }), fc.array(change, { maxLength: 12 }), (before, after) => {
         const bench = readyCluster(3);
         for (const command of before) bench.try(command);

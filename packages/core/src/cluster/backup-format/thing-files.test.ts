@@ -14,12 +14,12 @@ const row = { value: { limit: 0.8 }, description: "how full" };
 const storedAs = (id: string): Stored => ({ id, version: 2, index: 7, at: 1_700_000_000_123, row });
 
 describe("a thing's file", () => {
-  it("lies where its id says, under a name that every file system takes, and no two things share one", () => {
+  it("lies where its id says, under a name that every file system takes, and no two things share one", async () => {
     const id = fc.oneof(
       fc.string({ unit: "binary", maxLength: 300 }),
       fc.constantFrom("a/b", "A/b", "..", ".", "CON", "a%2fb", "", " ", "\0"),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(id, id, (one, other) => {
         const path = pathOf("settings", one);
         expect(path).toMatch(
@@ -90,8 +90,8 @@ describe("a thing's file", () => {
     for (const [where, what] of refused) expect(() => parseObserved(registry, where, what), what).toThrow(BackupFault);
   });
 
-  it("and the one beside it hold the whole row, whatever was asked before", () => {
-    fc.assert(
+  it("and the one beside it hold the whole row, whatever was asked before", async () => {
+    await fc.assert(
       fc.property(story, (commands) => {
         const bench = readyCluster(3);
         for (const command of commands) bench.try(command, actorOf(command));

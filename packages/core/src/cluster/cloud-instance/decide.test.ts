@@ -139,8 +139,8 @@ describe("a cluster on this computer", () => {
 });
 
 describe("whatever is said of machines", () => {
-  it("every step is in the table, attempts only grow, and no attempt begins while the one before may live", () => {
-    fc.assert(
+  it("every step is in the table, attempts only grow, and no attempt begins while the one before may live", async () => {
+    await fc.assert(
       fc.property(story, (commands) => {
         const b = inCloud();
         for (const command of commands) {

@@ -283,12 +283,12 @@ describe("contact", () => {
 });
 
 describe("from any world", () => {
-  it("the membership converges to the rows, never over a lost quorum, and then nothing is left to do", () => {
+  it("the membership converges to the rows, never over a lost quorum, and then nothing is left to do", async () => {
     const step = fc.record({
       kind: fc.constantFrom("scale", "join", "rejoin", "crash", "start", "drain", "undrain", "shutdown", "force", "look"),
       n: fc.nat(8),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.array(step, { maxLength: 25 }), (size, steps) => {
         const m = new Model(size);
         for (const { kind, n } of steps) disturb(m, kind, n);

@@ -1,5 +1,5 @@
 /** The inequality of docs/internals/fencing/leases.md, against histories in real time. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { beatMs, drift, leaseMs, leaseWaitMs, lostMs, stopMs } from "../../cluster/agent-protocol/times.ts";
 import { leaseProofMs } from "./times.ts";
@@ -56,11 +56,10 @@ function isSafe({ agent, watchdog, beats, fenceMs, deposed, leader }: History, w
   return endedAt <= after(leader, since, wait(watchdog.timeoutMs));
 }
 
+const sampled = await fc.sample(histories, { seed: 1, numRuns: 10_000 });
+
 const overlapOf = (wait: Wait, countsFromAnswer = false) =>
-  fc.check(
-    fc.property(histories, (history) => isSafe(history, wait, countsFromAnswer)),
-    { seed: 1, numRuns: 10_000, endOnFailure: true },
-  ).counterexample;
+  sampled.find((history) => !isSafe(history, wait, countsFromAnswer)) ?? null;
 
 it("a node's singletons have ended before any leader takes its lease for a proof", () => {
   expect(overlapOf(leaseProofMs)).toBeNull();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { AgentJoined, AgentLost, AgentReturned } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
@@ -188,7 +188,7 @@ describe("a rotation of the cluster secret", () => {
       }
   });
 
-  it("advances only on the receipts of that phase, in any order of events", () => {
+  it("advances only on the receipts of that phase, in any order of events", async () => {
     const everybody = [...members, "agent:a1", "person:ops", "person:alice"];
     const acts = fc.oneof(
       { weight: 6, arbitrary: fc.subarray(everybody) },
@@ -227,7 +227,7 @@ describe("a rotation of the cluster secret", () => {
         reached.add(row().phase);
       }
     });
-    fc.assert(property, { numRuns: 100, seed: 16 });
+    await fc.assert(property, { numRuns: 100, seed: 16 });
     expect(reached).toContain("done");
   });
 

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { parsePublicKey } from "./public-key.ts";
 import { parseSignature } from "./sshsig.ts";
@@ -24,7 +24,7 @@ function signs(text: string, wanted = namespace, signed = message): boolean {
 }
 
 /** No change of a byte makes it throw, and none leaves a good signature. */
-function damage(compact: string, numRuns: number): void {
+async function damage(compact: string, numRuns: number): Promise<void> {
   const bytes = Buffer.from(compact, "base64");
   const change = fc.tuple(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), fc.constantFrom("flip", "cut", "insert"));
   const isRefused = ([at, bits, how]: readonly [number, number, string]): boolean => {
@@ -36,13 +36,13 @@ function damage(compact: string, numRuns: number): void {
     // That would fill the reserved field, which the protocol says to ignore.
     return !signs(changed.toString("base64")) || (how === "insert" && at === bytes.indexOf(namespace) + namespace.length + 3);
   };
-  fc.assert(fc.property(change, isRefused), { numRuns });
+  await fc.assert(fc.property(change, isRefused), { numRuns });
 }
 
 describe.skipIf(!hasKeygen)("with ssh-keygen", () => {
   it.each(["ed25519 -b 256", "ecdsa -b 256", "ecdsa -b 384", "ecdsa -b 521", "rsa -b 2048"])(
     "what a key of %s signs counts",
-    (kind) => {
+    async (kind) => {
       const name = kind.replaceAll(" ", "");
       keygen(`-q -t ${kind} -N  -f ${name}`);
       const key = readFileSync(join(folder, `${name}.pub`), "utf8")
@@ -54,7 +54,7 @@ describe.skipIf(!hasKeygen)("with ssh-keygen", () => {
         expect(parseSignature(text)).toMatchObject({ namespace, key: { text: key } });
         expect([signs(text), signs(text.replaceAll("\n", "\r\n"))]).toEqual([true, true]);
         expect([signs(text, "aether-system"), signs(text, namespace, `${message} `)]).toEqual([false, false]);
-        damage(text.replace(/-.*-|\s/g, ""), 40);
+        await damage(text.replace(/-.*-|\s/g, ""), 40);
       }
     },
   );
@@ -75,9 +75,9 @@ describe.skipIf(!hasKeygen)("with ssh-keygen", () => {
   });
 });
 
-it("takes no damaged signature, and never throws", () => {
+it("takes no damaged signature, and never throws", async () => {
   for (const isHardware of [false, true])
-    damage(
+    await damage(
       makeKey("ada", isHardware)
         .sign(namespace, message)
         .replace(/-.*-|\s/g, ""),
@@ -95,7 +95,7 @@ it("takes no damaged signature, and never throws", () => {
     fc.constant("nistp256"),
     ...[0, 32, 65, 256].map((minLength) => fc.uint8Array({ minLength, maxLength: minLength + 1 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...types), fc.array(field, { maxLength: 3 }), fc.string(), (type, fields, text) => {
       const key = wireStrings(type, ...fields.map((one) => Buffer.from(one)));
       const whole = Buffer.concat([Buffer.from("SSHSIG\0\0\0\x01"), wireStrings(key, namespace, "", "sha512", key)]);

@@ -39,10 +39,10 @@ it("only a size in Docker's spelling gets a note", () => {
   expect(["512M", "512MB", "512mi", "512MiB", 512].flatMap((text) => sizeNote(text) ?? [])).toEqual([]);
 });
 
-it("a time is the sum of its parts, and is read back as it is written", () => {
+it("a time is the sum of its parts, and is read back as it is written", async () => {
   const units = Object.entries({ ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 });
   const parts = fc.array(fc.tuple(fc.nat(99_999), fc.constantFrom(...units)), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, fc.constantFrom("", " "), (all, gap) => {
       const ms = all.reduce((sum, [count, [, unitMs]]) => sum + count * unitMs, 0);
       expect(parseDurationMs(all.map(([count, [unit]]) => `${count}${unit}`).join(gap))).toBe(ms);
@@ -52,9 +52,9 @@ it("a time is the sum of its parts, and is read back as it is written", () => {
   );
 });
 
-it("any text is refused or gives an amount, and what a remedy proposes is taken", () => {
+it("any text is refused or gives an amount, and what a remedy proposes is taken", async () => {
   const pieces = fc.constantFrom(..."0 1 15 999 . , - + e E m M s h d g i B Gi µ ٣ : $".split(" "), " ", "\n", "\0");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: pieces, maxLength: 5 }), (text) => {
       for (const parse of [parseDurationMs, parseBytes, parseCpuMillis])
         expect(parse(text)).toSatisfy((amount: number) => Number.isNaN(amount) || (amount >= 0 && amount < Infinity));

@@ -123,7 +123,7 @@ it("a member whose fence is cancelled in the act may be off, so the budget is he
   expect(bench.outcome(power, other)).toContain("PowerRequested");
 });
 
-it("no order of requests by two operators takes a quorum down, however late the rows learn of a silence", () => {
+it("no order of requests by two operators takes a quorum down, however late the rows learn of a silence", async () => {
   const step = fc.record({
     act: fc.constantFrom("restart", "upgrade", "replace", "power", "notice", "return"),
     n: fc.nat(6),
@@ -149,5 +149,5 @@ it("no order of requests by two operators takes a quorum down, however late the 
       expect(2 * (size - down.size)).toBeGreaterThan(size);
     }
   });
-  fc.assert(property, { seed: 26, numRuns: 300 });
+  await fc.assert(property, { seed: 26, numRuns: 300 });
 });

@@ -81,7 +81,7 @@ function watchInvariants({ world }: PatchBench, reached: Set<string>): (events: 
   };
 }
 
-it("keeps its invariants, and leaves nothing behind, whatever happens", { timeout: 60_000 }, () => {
+it("keeps its invariants, and leaves nothing behind, whatever happens", { timeout: 60_000 }, async () => {
   const reached = new Set<string>();
   const holds = fc.property(story, ({ acts: told, ...policy }) => {
     const bench = new PatchBench();
@@ -109,7 +109,7 @@ it("keeps its invariants, and leaves nothing behind, whatever happens", { timeou
       !bench.agent(node).revoked && bench.agent(node).reason.startsWith("operation") && !neededOperator.has(node);
     expect([nodes.filter(isLeftDrained), disruptionOf(bench.world)]).toEqual([[], undefined]);
   });
-  fc.assert(holds, { seed: 28, numRuns: Number(process.env["AETHER_PROPERTY_RUNS"] ?? 40) });
+  await fc.assert(holds, { seed: 28, numRuns: Number(process.env["AETHER_PROPERTY_RUNS"] ?? 40) });
   expect([...reached].toSorted()).toEqual(["cancelled", "completed", "failed", "needs-operator", "open", "rolled-back"]);
 });
 

@@ -327,8 +327,8 @@ function take(cloud: ModelledCloud, one: Step): void {
 }
 
 describe("whatever happens, in whatever order", () => {
-  it("no node has two machines, every effect has its intent, no member loses a machine that may run; in the end all is as wanted", () => {
-    fc.assert(
+  it("no node has two machines, every effect has its intent, no member loses a machine that may run; in the end all is as wanted", async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const cloud = new ModelledCloud(3);
         cloud.lagMs = 20_000;

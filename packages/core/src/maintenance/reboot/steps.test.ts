@@ -257,7 +257,7 @@ describe("a rolling reboot", () => {
     expect(fleet.request({ id: "0000eeee", pool: undefined, nodes: ["n1"] })).toMatchObject({ reason: "conflict" });
   });
 
-  it("ends, and reboots no node twice, whatever else happens", () => {
+  it("ends, and reboots no node twice, whatever else happens", async () => {
     const node = fc.constantFrom("a", "b", "n2");
     const act = fc.constantFrom("round", "round", "round", "lost", "reachable", "DrainAgent", "UndrainAgent", "CancelOperation");
     const stories = fc.property(fc.array(fc.tuple(act, node), { maxLength: 25 }), (story) => {
@@ -271,7 +271,7 @@ describe("a rolling reboot", () => {
       fleet.until();
       expect(Math.max(...fleet.boots.values())).toBeLessThanOrEqual(1);
     });
-    fc.assert(stories, { seed: 18, numRuns: 40 });
+    await fc.assert(stories, { seed: 18, numRuns: 40 });
   });
 });
 

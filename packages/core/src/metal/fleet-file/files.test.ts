@@ -5,7 +5,7 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { Ajv } from "ajv";
 import * as Schema from "effect/Schema";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parse } from "smol-toml";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { fileKeyOf, type Value } from "../objects/keys.ts";
@@ -102,7 +102,7 @@ describe("reading", () => {
     expect(readFleet(documents).faults).toMatchObject([{ file: "b.toml", message: "class x is also in a.toml" }]);
   });
 
-  it("takes the JSON that JSON.parse takes", () => {
+  it("takes the JSON that JSON.parse takes", async () => {
     const pieces = fc.constantFrom(
       "{",
       "}",
@@ -130,7 +130,7 @@ describe("reading", () => {
         return undefined;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.json({ maxDepth: 4 }), fc.string({ unit: pieces, maxLength: 6 })), (text) => {
         const ours = parseJsonText(text);
         expect("value" in ours ? ours.value : undefined).toEqual(theirs(text));
@@ -139,9 +139,9 @@ describe("reading", () => {
     );
   });
 
-  it("gives faults, or objects that the cluster's Schema takes, whatever stands in a key's place", () => {
+  it("gives faults, or objects that the cluster's Schema takes, whatever stands in a key's place", async () => {
     const lines = exportFleet(nasty, "json").split("\n");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(lines.length - 1), fc.json({ maxDepth: 2 }), (at, json) => {
         const text = lines
           .with(

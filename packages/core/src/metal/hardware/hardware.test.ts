@@ -1,6 +1,6 @@
 import { isIP, SocketAddress } from "node:net";
 import * as Schema from "effect/Schema";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { changeText, diffInventories, inventoryDigest } from "./changes.ts";
 import { meets, parseExpression, type Expression } from "./expression.ts";
@@ -123,8 +123,8 @@ describe("conditions", () => {
     },
   );
 
-  it("match globs as the same regular expression would", () => {
-    fc.assert(
+  it("match globs as the same regular expression would", async () => {
+    await fc.assert(
       fc.property(textOf("a", "b", "*", "?", "[a-b]"), textOf("a", "b", "c"), (pattern, text) => {
         const expected = new RegExp(`^${pattern.replaceAll(/\*+/g, ".*").replaceAll("?", ".")}$`).test(text);
         return matchesGlob(parseGlob(pattern) as Glob, text) === expected;
@@ -138,15 +138,15 @@ describe("conditions", () => {
   });
 });
 
-it("addresses are read and written as Node does", () => {
-  fc.assert(
+it("addresses are read and written as Node does", async () => {
+  await fc.assert(
     fc.property(textOf("0:", "0:0:", ":", "1", "f0:", "0", "255.", "1.", "256"), (text) => {
       fc.pre(!(text.includes(":") && text.includes(".")));
       expect(parseIp(text) !== null).toBe(isIP(text) !== 0);
     }),
     seeded,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom("0", "0000", "A0", "100"), { minLength: 8, maxLength: 8 }), (groups) => {
       const { address } = new SocketAddress({ address: groups.join(":"), family: "ipv6" });
       fc.pre(!address.includes("."));

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { DrainAgent, RevokeAgent, UndrainAgent } from "../../cluster/agent/commands.ts";
 import { advance } from "./advance.ts";
@@ -139,7 +139,7 @@ const stepsOf = (some: object) => fc.array(fc.constantFrom(...Object.keys(some))
 it(
   "no sequence of commands takes an illegal step, uses a plan twice, or leaves a machine without a reason to wait",
   { timeout: 600_000 },
-  () => {
+  async () => {
     const taken = new Set<string>();
     const types = new Set<string>();
     const property = fc.property(fc.constantFrom(...openings), stepsOf(acts), (opening, steps) => {
@@ -164,14 +164,14 @@ it(
         types.add(event.type);
       }
     });
-    fc.assert(property, { ...runs, examples: rareSteps.map((text): [string[], string[]] => [text.split(" "), []]) });
+    await fc.assert(property, { ...runs, examples: rareSteps.map((text): [string[], string[]] => [text.split(" "), []]) });
     expect([...taken].filter((edge) => !edges.includes(edge))).toEqual([]);
     expect(edges.filter((edge) => !taken.has(edge))).toEqual(["none > active", "retired > none"]);
     expect(machineEvents.length - types.size).toBeLessThan(4);
   },
 );
 
-it("from active nothing reaches a wipe without an operator's recorded consent to that disk", { timeout: 600_000 }, () => {
+it("from active nothing reaches a wipe without an operator's recorded consent to that disk", { timeout: 600_000 }, async () => {
   let wipes = 0;
   const property = fc.property(
     stepsOf(others),
@@ -202,7 +202,7 @@ it("from active nothing reaches a wipe without an operator's recorded consent to
       }
     },
   );
-  fc.assert(property, { ...runs, numRuns: runs.numRuns / 2 });
+  await fc.assert(property, { ...runs, numRuns: runs.numRuns / 2 });
   expect(wipes).toBeGreaterThan(20);
 });
 

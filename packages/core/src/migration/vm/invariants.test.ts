@@ -165,7 +165,7 @@ const numRuns = Number(process.env["AETHER_STORIES"] ?? 40);
 it.each([
   ["with a volume", { volumes: [localVolume] }],
   ["that is a singleton", { singleton: true }],
-])("a machine %s never runs twice, loses no write, and leaves nothing held", (_name, template) => {
+])("a machine %s never runs twice, loses no write, and leaves nothing held", async (_name, template) => {
   const ends = { MigrationCommitted: 0, MigrationAborted: 0 };
   const story = fc.property(fc.array(episode(faults), { minLength: 1, maxLength: 3 }), (episodes) => {
     const bench = new MigrationBench(template);
@@ -174,7 +174,7 @@ it.each([
     expectNothingLeft(bench);
     for (const type of ["MigrationCommitted", "MigrationAborted"] as const) ends[type] += seen(bench, type);
   });
-  fc.assert(story, { seed: 29, numRuns });
+  await fc.assert(story, { seed: 29, numRuns });
   expect(Math.min(...Object.values(ends))).toBeGreaterThan(numRuns / 5);
 });
 
@@ -190,7 +190,7 @@ const endings: Readonly<Record<string, (bench: MigrationBench) => void>> = {
   "all is over": (bench) => bench.settle(),
 };
 
-it.each(Object.keys(endings))("a singleton never runs twice after a recovery that loses any entries, when %s", (ending) => {
+it.each(Object.keys(endings))("a singleton never runs twice after a recovery that loses any entries, when %s", async (ending) => {
   const after = fc.array(fc.tuple(fc.constantFrom(...Object.keys(steps)), fc.constantFrom(...nodeNames)), { maxLength: 12 });
   const story = fc.property(fc.nat(12), fc.constantFrom(...nodeNames), after, (lost, late, chosen) => {
     const bench = new MigrationBench({ singleton: true });
@@ -204,5 +204,5 @@ it.each(Object.keys(endings))("a singleton never runs twice after a recovery tha
     expectNothingLeft(bench);
     expect(bench.guests).toHaveLength(1);
   });
-  fc.assert(story, { seed: 29, numRuns: numRuns / 4 });
+  await fc.assert(story, { seed: 29, numRuns: numRuns / 4 });
 });

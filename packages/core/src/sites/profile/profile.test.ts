@@ -1,6 +1,6 @@
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { renderKeyTable } from "../../config/toml/reference.ts";
 import { makeKey, type TestKey } from "../../identity/signature/testing/keys.ts";
@@ -253,7 +253,7 @@ describe("the file", () => {
     );
   });
 
-  it("gives a profile that can be stored, or faults, however it is damaged", () => {
+  it("gives a profile that can be stored, or faults, however it is damaged", async () => {
     const damage = fc.tuple(
       fc.nat(example.length),
       fc.nat(12),
@@ -264,7 +264,7 @@ describe("the file", () => {
       if ("faults" in profile) expect(profile.faults.length).toBeGreaterThan(0);
       else siteProfile.events[0]!.parse({ ...adopted(""), adoption: { text: "", signatures: [], profile, by: "", at: 0 } });
     };
-    fc.assert(fc.property(damage, check), { seed: 32, numRuns: 400 });
+    await fc.assert(fc.property(damage, check), { seed: 32, numRuns: 400 });
   });
 
   it("has a reference with every key", () => {

@@ -126,8 +126,8 @@ function newBench(): ApplyBench {
 }
 
 describe("an export", () => {
-  it("changes nothing when it is applied, and makes the same of an empty cluster", { timeout: 120_000 }, () => {
-    fc.assert(
+  it("changes nothing when it is applied, and makes the same of an empty cluster", { timeout: 120_000 }, async () => {
+    await fc.assert(
       fc.property(files, (texts) => {
         const bench = newBench();
         const copy = newBench();

@@ -1,5 +1,5 @@
 /** The rules of git sources, on rows. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isAdmin } from "../../cluster/cluster/access.ts";
 import { SignersSet } from "../../identity/signature/events.ts";
@@ -289,7 +289,7 @@ it("a commit is pending until it is healthy, and what it leaves unhealthy counts
   expect([due().at(-1), alertsOf(bench)]).toEqual(["success", []]);
 });
 
-it("in any order of commits, changes and orders, a source touches nothing but its own, and comes to rest", () => {
+it("in any order of commits, changes and orders, a source touches nothing but its own, and comes to rest", async () => {
   const steps = fc.array(
     fc.tuple(fc.constantFrom("commit", "rewind", "change", "approve", "suspend", "resume", "set"), fc.nat(7)),
     { maxLength: 12 },
@@ -310,5 +310,5 @@ it("in any order of commits, changes and orders, a source touches nothing but it
       expect([bench.entries, bench.world.get(byName("workload"), "own")?.version]).toEqual([entries, 1]);
     }
   };
-  fc.assert(fc.property(steps, holds), { seed: 31, numRuns: 40 });
+  await fc.assert(fc.property(steps, holds), { seed: 31, numRuns: 40 });
 });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { History, type BaseBackup } from "./history.ts";
 import type { ReplayTarget } from "./kinds.ts";
@@ -245,8 +245,8 @@ describe("any history", () => {
     return story;
   }
 
-  it("gives, for each time of its spans, the rows of that time", () => {
-    fc.assert(
+  it("gives, for each time of its spans, the rows of that time", async () => {
+    await fc.assert(
       fc.property(steps, (script) => {
         const story = play(script);
         story.expectRestorable(story.listRestorable());
@@ -255,8 +255,8 @@ describe("any history", () => {
     );
   });
 
-  it("loses no time of the window, and not its end, to the retention", () => {
-    fc.assert(
+  it("loses no time of the window, and not its end, to the retention", async () => {
+    await fc.assert(
       fc.property(steps, share, (script, chance) => {
         const story = play(script);
         const windowFrom = 100 + Math.floor(chance * (story.now - 90));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { nodeNames, type NodeName } from "../../migration/vm/testing/migration-bench.ts";
 import { operations } from "../../maintenance/operation/state.ts";
@@ -297,7 +297,7 @@ const acts: Readonly<Record<string, Act>> = {
 it.each([
   ["shared", singleton],
   ["folder", {}],
-])("a %s disk is never open in two machines, and is free in the end", (driver, template) => {
+])("a %s disk is never open in two machines, and is free in the end", async (driver, template) => {
   const act = fc.tuple(fc.constantFrom(...Object.keys(acts)), fc.constantFrom(...nodeNames), fc.nat(5));
   const property = fc.property(fc.array(act, { minLength: 15, maxLength: 40 }), (story) => {
     const bench = attached(driver, template);
@@ -316,5 +316,5 @@ it.each([
     bench.settle();
     expect([bench.writers(), attachmentIn(bench)]).toEqual([[], null]);
   });
-  fc.assert(property, { seed: 29, numRuns: Number(process.env["AETHER_STORIES"] ?? 12) });
+  await fc.assert(property, { seed: 29, numRuns: Number(process.env["AETHER_STORIES"] ?? 12) });
 });

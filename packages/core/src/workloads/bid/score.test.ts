@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Bid } from "../auction/events.ts";
 import { bidOrder } from "../auction/rank.ts";
@@ -73,7 +73,7 @@ describe("a bid", () => {
     expect([bid(plain, {}, {}, { memoryBytes: 5 * GiB }), bid({ units: 1 }, {}, { units: 1_000 })]).toEqual(["memory", "full"]);
   });
 
-  it("stays in range, and never rises with what is reserved", () => {
+  it("stays in range, and never rises with what is reserved", async () => {
     const amounts = fc.record({
       cpuMillis: fc.nat(6_000),
       memoryBytes: fc.nat(6).map((n) => n * GiB),
@@ -84,10 +84,10 @@ describe("a bid", () => {
       const used = bid(asked, {}, reserved);
       return typeof used === "string" || (used >= 1 && used <= Number(empty) && Number(empty) <= 1_000);
     });
-    expect(fc.check(holds, { seed: 14 }).counterexample).toBeNull();
+    await fc.assert(holds, { seed: 14 });
   });
 
-  it("is refused or scored in range, whatever a field of the answer holds", () => {
+  it("is refused or scored in range, whatever a field of the answer holds", async () => {
     const holds = fc.property(
       fc.constantFrom(...Object.keys(idle)),
       fc.oneof(fc.jsonValue(), fc.record({ total: fc.integer(), outside: fc.integer() })),
@@ -97,7 +97,7 @@ describe("a bid", () => {
         return typeof score === "string" || (score >= 1 && score <= 1_000);
       },
     );
-    expect(fc.check(holds, { seed: 14, numRuns: 1_000 }).counterexample).toBeNull();
+    await fc.assert(holds, { seed: 14, numRuns: 1_000 });
   });
 });
 

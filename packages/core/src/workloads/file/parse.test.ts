@@ -179,7 +179,7 @@ describe("a workload file", () => {
     expect(errorsOf(sleeper + text)[0]).toMatch(/^2 /);
   });
 
-  it("is refused with remedies, or gives a spec that the leader takes", () => {
+  it("is refused with remedies, or gives a spec that the leader takes", async () => {
     const odd = ["-1", "nan", '""', "[]", "{}", "[{}]", "[[1]]", "2020-01-01", '"${"', '"/"', '".."', "{ a = {} }", "1e99"];
     const anyValue = fc.constantFrom(...odd, ...tables.flatMap(([, keys]) => Object.values(keys).map(({ example }) => example)));
     const [top, ...others] = tables.map(([header, keys]) => {
@@ -189,7 +189,7 @@ describe("a workload file", () => {
       return fc.array(fc.oneof(...lines), { maxLength: 3 }).map((chosen) => `${header}\n${chosen.join("")}`);
     });
     const files = fc.tuple(fc.constantFrom(sleeper, 'image = "a"'), top!, fc.array(fc.oneof(...others), { maxLength: 2 }));
-    const texts = fc.sample(files, { seed: 14, numRuns: 1_500 }).map((parts) => parts.flat().join(""));
+    const texts = (await fc.sample(files, { seed: 14, numRuns: 1_500 })).map((parts) => parts.flat().join(""));
     const taken = texts.filter((text) => "ok" in parse(text));
     expect(taken.length).toBeGreaterThan(150);
     expect(taken.flatMap((text) => specFaults(Schema.decodeSync(WorkloadSpec)(read(text))))).toEqual([]);

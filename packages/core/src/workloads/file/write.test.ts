@@ -34,13 +34,13 @@ const someOf = (keys: Keys): fc.Arbitrary<Table> => {
     .map((names) => Object.fromEntries([...required, ...names].map((name) => [name, all[name]])));
 };
 
-it("gives back every key of the reference, in any company", () => {
+it("gives back every key of the reference, in any company", async () => {
   const sections = Array.from(sectionsByName, ([name, { keys, entriesMax }]) => [
     name,
     entriesMax === undefined ? someOf(keys) : fc.array(someOf(keys), { maxLength: 2 }),
   ]);
   const tables = fc.record<Table>(Object.fromEntries(sections), { requiredKeys: [] });
-  fc.assert(
+  await fc.assert(
     fc.property(someOf(topKeys), tables, (top, more) => expectRoundTrip({ ...top, ...more })),
     { numRuns: 100 },
   );
@@ -50,7 +50,7 @@ it("keeps a container's stated SIGTERM apart from its image's signal", () => {
   for (const stop of [{}, { signal: "SIGTERM" }]) expectRoundTrip({ kind: "container", image: "./web.tar", stop });
 });
 
-it("keeps any text, with references, escapes and a shell's variables", () => {
+it("keeps any text, with references, escapes and a shell's variables", async () => {
   const piece = fc.constantFrom(
     "$",
     "${",
@@ -66,7 +66,7 @@ it("keeps any text, with references, escapes and a shell's variables", () => {
     "é",
   );
   const text = fc.array(piece, { maxLength: 6 }).map((pieces) => pieces.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, (word, variable, argument) => {
       const tree = { command: ["run", word], environment: { A: variable }, kernel_args: argument, image: "disk", ports: [{}] };
       fc.pre(readWorkloadTree(tree, around, "web").faults.every(({ message }) => !/\$|reference|secret/.test(message)));

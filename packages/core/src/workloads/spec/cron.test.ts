@@ -62,13 +62,12 @@ it.each([
   expect(`${message}; ${hint}`).toMatch(words);
 });
 
-it("any schedule is refused, or moves forward; and a plain one is stored unchanged", () => {
+it("any schedule is refused, or moves forward; and a plain one is stored unchanged", async () => {
   const usual = fc.constantFrom("*", "1", "5", "*/2", "1-5", "2/3", "7", "1,3");
   const odd = fc.constantFrom(..."0 31 60 ? L LW 31W 5L 5#5 SAT-SUN mon-fri DEC 7-1 5-2/2 */0 */7 *,1 1, - # L/2 007".split(" "));
   const field = fc.oneof({ arbitrary: usual, weight: 4 }, odd);
-  const texts = fc
-    .sample(fc.array(field, { minLength: 5, maxLength: 6 }), { seed: 25, numRuns: 400 })
-    .map((all) => all.join(" "));
+  const schedules = await fc.sample(fc.array(field, { minLength: 5, maxLength: 6 }), { seed: 25, numRuns: 400 });
+  const texts = schedules.map((all) => all.join(" "));
   const after = Date.parse("2027-03-27T12:00Z");
   const taken = texts.filter((text) => cronFault(normaliseSchedule(text).cron) === undefined);
   expect(taken.length).toBeGreaterThan(150);

@@ -236,7 +236,7 @@ describe("a restore", () => {
     const fate = fc.constantFrom<Fate>("arrives", "arrives", "lost", "answer lost", "no leader");
     const outcomes = new Set<string>();
     await fc.assert(
-      fc.asyncProperty(fc.array(fate, { maxLength: 60 }), fc.boolean(), async (fates, ends) => {
+      fc.property(fc.array(fate, { maxLength: 60 }), fc.boolean(), async (fates, ends) => {
         const { bench, files, things } = changedSince(4);
         const before = filesIn(bench.world);
         // a run of bad luck that outlasts all tries

@@ -92,8 +92,8 @@ const wrong =
     encodeFrames(route, [{ from: 1, to: 2, term: 1, m }]);
 
 describe("frames between members", () => {
-  it("give back exactly what was put in, in order, however they are cut", () => {
-    fc.assert(
+  it("give back exactly what was put in, in order, however they are cut", async () => {
+    await fc.assert(
       fc.property(fc.array(envelope, { maxLength: 12 }), fc.integer({ min: 32, max: 4000 }), (batch, target) => {
         const frames = encodeFrames(route, batch, target);
         expect(decodeAll(frames)).toEqual(batch);
@@ -138,7 +138,7 @@ describe("frames between members", () => {
     expect(decodeFrame(good, clusterMark("b".repeat(32)))).toEqual({ ok: false, why: "cluster" });
   });
 
-  it("never throw on junk, not even on junk under a correct CRC", () => {
+  it("never throw on junk, not even on junk under a correct CRC", async () => {
     const almost = fc
       .tuple(fc.array(envelope, { minLength: 1, maxLength: 3 }), fc.nat(), fc.nat({ max: 255 }))
       .map(([batch, at, value]) => {
@@ -146,7 +146,7 @@ describe("frames between members", () => {
         body[at % body.length] = value;
         return body;
       });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(almost, fc.uint8Array({ maxLength: 200 })), fc.nat({ max: 4 }), (body, messages) => {
         const decoded = decodeFrame(forged(body, messages), cluster);
         if (!decoded.ok) return;
@@ -155,7 +155,7 @@ describe("frames between members", () => {
       }),
       { numRuns: 2000 },
     );
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (junk) => !decodeFrame(Buffer.from(junk), cluster).ok));
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 100 }), (junk) => !decodeFrame(Buffer.from(junk), cluster).ok));
   });
 
   it("own their entries: nothing read later through the same socket buffer changes them", () => {

@@ -67,14 +67,14 @@ describe("greetings and snapshot words", () => {
     expect(parseWord(bytesOf(JSON.stringify({ t: "accept", stream: 1, resumeAt: 1.5 })))).toBeNull();
   });
 
-  it("are refused, not thrown over, when they are junk", () => {
-    fc.assert(
+  it("are refused, not thrown over, when they are junk", async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.json(), fc.string()), (text) => {
         expect(parseHello(bytesOf(text))).toBeNull();
         expect(parseWord(bytesOf(text))).toBeNull();
       }),
     );
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => decodeChunk(Buffer.from(bytes)) === null));
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => decodeChunk(Buffer.from(bytes)) === null));
   });
 });
 

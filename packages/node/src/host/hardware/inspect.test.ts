@@ -105,7 +105,7 @@ it("counts the memory modules of SMBIOS, or else what the kernel has", async () 
   box.put("sys/firmware/dmi/tables", { DMI: Buffer.from(table.join(""), "hex") });
   expect((await inspect(box)).memoryBytes).toBe(72 * 2 ** 30);
   await fc.assert(
-    fc.asyncProperty(fc.nat(150), fc.nat(255), fc.nat(160), async (at, value, length) => {
+    fc.property(fc.nat(150), fc.nat(255), fc.nat(160), async (at, value, length) => {
       box.put("sys/firmware/dmi/tables", {
         DMI: Buffer.from(table.join(""), "hex")
           .fill(value, at, at + 1)
@@ -171,7 +171,7 @@ describe.skipIf(!has("sfdisk", "mke2fs", "mkfs.vfat", "mkswap"))("what a disk ho
 
 it("no GPT header makes the reader throw, or ask for much", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.uint8Array({ minLength: 20, maxLength: 20 }), fc.nat(600), async (fields, count) => {
+    fc.property(fc.uint8Array({ minLength: 20, maxLength: 20 }), fc.nat(600), async (fields, count) => {
       const disk = Buffer.alloc(2_048, fields);
       const header = disk.subarray(512, 604).fill(0);
       header.write("EFI PART");

@@ -18,7 +18,7 @@ it.each(casesOf<{ tlvs: Tlv[]; expected: object }>("lldp"))("case $id", ({ tlvs,
   expect(parseLldp(frameOf(tlvs))).toMatchObject(expected);
 });
 
-it("whatever a switch sends fits an inventory", () => {
+it("whatever a switch sends fits an inventory", async () => {
   expect(parseLldp(frameOf([[8, `110220010db8${"00".repeat(11)}01`]])).managementAddress).toBe("2001:db8::1");
   const value = fc.tuple(
     fc.constantFrom("", "0080c201", "0080c203", "00120f04", "0502", "04"),
@@ -29,7 +29,7 @@ it("whatever a switch sends fits an inventory", () => {
     value.map(([start, rest]) => start + Buffer.from(rest).toString("hex")),
   );
   const fits = Schema.is(Lldp);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(tlv, { maxLength: 60, size: "max" }), fc.nat(1_500), (tlvs, length) =>
       fits(parseLldp(frameOf(tlvs).subarray(0, length))),
     ),

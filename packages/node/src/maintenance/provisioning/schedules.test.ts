@@ -92,7 +92,7 @@ describe.each(vendors)(
       { timeout: 240_000 },
       async () => {
         await fc.assert(
-          fc.asyncProperty(fc.array(step, { maxLength: 25 }), schedule, fc.nat(), async (steps, planned, seed) => {
+          fc.property(fc.array(step, { maxLength: 25 }), schedule, fc.nat(), async (steps, planned, seed) => {
             const vendor = vendorOf(seed);
             const world = await worldOf(vendor, zones);
             const run = new Schedule(world, planned);

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { jsonSchemas } from "@aether/core/internal/sources/file/json-schema";
 import { parseWorkloadFile } from "@aether/core/internal/workloads/file/parse";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parse, stringify } from "smol-toml";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { fieldName, formOf, withAnswers, withNewService } from "../../../page/text/file-form.ts";
@@ -129,13 +129,13 @@ describe("a form", () => {
     expect(edited("\n")).toBeUndefined();
   });
 
-  it("keeps every other variable when one is added", () => {
+  it("keeps every other variable when one is added", async () => {
     const keeps = (value: string): void => {
       const text = stringify({ command: "x", environment: { A: value } });
       const shown = fieldsOf(parse(text)).find(({ label }) => label === "Variables")?.value;
       expect(filled(text, { Variables: `${shown}\nB=2` })["environment"]).toEqual({ A: value, B: "2" });
     };
-    fc.assert(fc.property(fc.string({ unit: fc.constantFrom(...Array.from(' "\\\n\r#=a$\u2028')) }), keeps), { seed: 1 });
+    await fc.assert(fc.property(fc.string({ unit: fc.constantFrom(...Array.from(' "\\\n\r#=a$\u2028')) }), keeps), { seed: 1 });
   });
 
   it("makes a list of plain words, and leaves the rest to a shell", () => {
@@ -166,11 +166,11 @@ describe("completion", () => {
     expect(labels(before)).not.toContain(other);
   });
 
-  it("offers nothing inside a text, and takes any input", () => {
+  it("offers nothing inside a text, and takes any input", async () => {
     expect(labels('name = "a"\ncommand = "echo me')).toEqual([]);
     const schema = jsonSchemas["blueprint"]!();
     const pieces = fc.constantFrom(...Array.from("[]{}=\"'.,# \n"), "services", "__proto__", "constructor");
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.string({ unit: pieces, maxLength: 40 }),
         (text) => text.endsWith(complete(schema, text).typed) || !/\w$/.test(text),

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { filesMax, listScript, packFile, parseListing, unpackFile } from "../../../page/text/files.ts";
 
@@ -59,5 +59,5 @@ it("survives whatever an instance sends", async () => {
     for (const { changedAt } of parseListing(parts.join("")).files) new Date(changedAt ?? 0).toISOString();
     await unpackFile(new Blob(parts));
   };
-  await fc.assert(fc.asyncProperty(pieces, survives), { seed: 1, numRuns: 300 });
+  await fc.assert(fc.property(pieces, survives), { seed: 1, numRuns: 300 });
 });

@@ -4,7 +4,7 @@ import { allows, states, waitReasons } from "@aether/core/internal/delivery/depl
 import type { BriefEntry, NodeLine, Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { nodeHealths } from "@aether/core/internal/monitoring/overview/shapes";
 import { execFileSync } from "node:child_process";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { merged } from "../../../page/text/merge.ts";
 import { keepChosen, type Option } from "../../../page/text/options.ts";
@@ -87,13 +87,13 @@ it("the worst come first, and equals keep their order", () =>
   ));
 
 describe("addresses", () => {
-  it("carry any name and filter there and back", () => {
+  it("carry any name and filter there and back", async () => {
     const text = fc.string({ unit: "grapheme" });
     const roundTrip = fc.property(text, text, fc.option(fc.nat()), (id, q, at) => {
       const place = { view: "nodes", id, at, query: { q } };
       expect(parsePlace(formatHash(place))).toEqual(place);
     });
-    fc.assert(roundTrip, { seed: 19 });
+    await fc.assert(roundTrip, { seed: 19 });
   });
 
   it("that are damaged still lead somewhere", () => {

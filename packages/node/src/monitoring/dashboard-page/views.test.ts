@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { layOut } from "../../../page/text/applications.ts";
 import { describeSpec } from "../../../page/text/definition.ts";
@@ -18,9 +18,9 @@ describe("the drawing of an application", () => {
     ]);
   });
 
-  it("has one box for each name and a way for each use, also with circles", () => {
+  it("has one box for each name and a way for each use, also with circles", async () => {
     const name = fc.constantFrom(..."abcdefg".split(""));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(name, fc.uniqueArray(name)), (uses) => {
         const { rows, lines } = layOut(new Map(Object.entries(uses)));
         const boxes = rows.flat().filter(({ isGap }) => !isGap);
@@ -58,9 +58,9 @@ it("a definition has every field, also one of a later release, in its unit", () 
 });
 
 describe("output", () => {
-  it("gives the same lines however it is cut into frames, and none is endless", () => {
+  it("gives the same lines however it is cut into frames, and none is endless", async () => {
     const piece = fc.oneof(fc.string(), fc.constant("\n"), fc.constant("x".repeat(lineCharsMax - 1)));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece), (pieces) => {
         const lines: string[] = [];
         let rest: string = "";
@@ -76,11 +76,11 @@ describe("output", () => {
     );
   });
 
-  it("loses its colours, and is searched for any text as it is typed", () => {
+  it("loses its colours, and is searched for any text as it is typed", async () => {
     expect(plainText("\u001B[1;31mred\u001B[0m\r")).toBe("red");
     expect("GET /a.b (200)".split(phrasePattern("A.B ("))).toEqual(["GET /", "a.b (", "200)"]);
     expect(phrasePattern("a.b").test("a-b")).toBe(false);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), (text) => phrasePattern(text).test(`<${text}>`)),
       seeded,
     );

@@ -1,5 +1,5 @@
 /** A hub of three members on one world, with the real rules, intake and controllers, and a clock that the test moves. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
@@ -295,7 +295,7 @@ describe("a stranger", () => {
       bodies.filter((body) => body.statement !== statement),
     );
     await fc.assert(
-      fc.asyncProperty(changed, async (body) => (await hub.take(body)) !== "ok"),
+      fc.property(changed, async (body) => (await hub.take(body)) !== "ok"),
       { seed: 32, numRuns: 300 },
     );
     expect(hub.events).toEqual([]);

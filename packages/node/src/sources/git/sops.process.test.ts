@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { listSops, openSops } from "./sops.ts";
@@ -103,6 +103,6 @@ describe.skipIf(!hasSops)("a SOPS file", { timeout: 60_000 }, () => {
       if (opened instanceof InputFault) expect(opened.message).not.toContain("pä:ss");
       else expect(opened).toEqual(values);
     };
-    await fc.assert(fc.asyncProperty(damage, holds), { seed: 31, numRuns: 200 });
+    await fc.assert(fc.property(damage, holds), { seed: 31, numRuns: 200 });
   });
 });

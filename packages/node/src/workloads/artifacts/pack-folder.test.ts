@@ -5,7 +5,7 @@ import { rename } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { packedHeaders, type PackedHeader } from "@aether/core/internal/workloads/spec/packed-headers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { pack } from "tar-stream";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { unpack } from "../../agent/workloads/archive/unpack.ts";
@@ -48,7 +48,7 @@ it("any entry has the headers that tar-stream gives it", async () => {
   const sizes = fc.constantFrom(1, 8 ** 11 - 1, 8 ** 11, 2 ** 34 - 1);
   const types = fc.constantFrom(...(["file", "folder", "link"] as const));
   const libraryTypes = { file: "file", folder: "directory", link: "symlink" } as const;
-  const property = fc.asyncProperty(paths, types, sizes, fc.oneof(part, paths), async (path, type, size, link) => {
+  const property = fc.property(paths, types, sizes, fc.oneof(part, paths), async (path, type, size, link) => {
     const entry: PackedHeader = {
       path,
       type,

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Happening, kindsOfHappening, RandomCluster } from "./random-cluster.ts";
 
@@ -19,9 +19,9 @@ function live(size: number, seed: number, happenings: readonly Happening[]): Ran
 }
 
 describe("a small cluster to which anything happens", () => {
-  it("never has two leaders in a term, two entries at an index or a stale read, and works again when the faults end", () => {
+  it("never has two leaders in a term, two entries at an index or a stale read, and works again when the faults end", async () => {
     const sums = { applied: 0, reads: 0, snapshots: 0, changes: 0, elections: 0, crashes: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
         fc.integer(),
@@ -31,7 +31,7 @@ describe("a small cluster to which anything happens", () => {
           for (const key of Object.keys(sums) as (keyof typeof sums)[]) sums[key] += counts[key];
         },
       ),
-      { numRuns, interruptAfterTimeLimit: numRuns > 60 ? 600_000 : 8_000 },
+      { numRuns, plugins: [fc.interruptAfterTimeLimit(numRuns > 60 ? 600_000 : 8_000)] },
     );
     // A run in which little happens proves little.
     for (const count of Object.values(sums)) expect(count, JSON.stringify(sums)).toBeGreaterThan(20);

@@ -1,5 +1,5 @@
 /** Projects that the Compose specification allows, from few names and paths, so that these often meet. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export const projectFiles = {
   "html/index.html": "hello",

@@ -1,5 +1,5 @@
 /** Generated settings of Traefik and labels of services, most of them ordinary, and how a project writes them down. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { stringify as toToml } from "smol-toml";
 import { stringify as toYaml } from "yaml";
 

@@ -112,7 +112,7 @@ it("refuses what is no model", () => {
   expect(() => loadModel(new Uint8Array(2 ** 20 + 1))).toThrow("is larger than 1 MiB");
 });
 
-it("runs a damaged file or refuses it, and never fails otherwise", () => {
+it("runs a damaged file or refuses it, and never fails otherwise", async () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
   const tried = fc.property(fc.constantFrom(...cases), changes, ([, graph], edits) => {
     const bytes = onnxFile(graph);
@@ -123,5 +123,5 @@ it("runs a damaged file or refuses it, and never fails otherwise", () => {
       if (!(error instanceof BadModel)) throw error;
     }
   });
-  fc.assert(tried, { seed: 1, numRuns: 1_500 });
+  await fc.assert(tried, { seed: 1, numRuns: 1_500 });
 });

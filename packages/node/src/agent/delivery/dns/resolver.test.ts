@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { endpointOf, type EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { dig, digShort, hasDig } from "../../../delivery/dns/testing/servers.ts";
 import { Forwarder } from "./forwarder.ts";
@@ -152,7 +152,7 @@ it("answers queries that share a TCP segment, and gives a stranger nothing", asy
   expect(await idsFrom(await resolver("stranger"))).toEqual([]);
 });
 
-it("never throws on damaged queries, and its answers parse and fit", () => {
+it("never throws on damaged queries, and its answers parse and fit", async () => {
   const edits = fc.array(fc.tuple(fc.nat(35), fc.oneof(fc.nat(255), fc.constantFrom(0, 1, 12, 0xc0))), { maxLength: 4 });
   const property = fc.property(edits, fc.nat(60), (changes, length) => {
     const bytes = query("web.service.aether");
@@ -160,7 +160,7 @@ it("never throws on damaged queries, and its answers parse and fit", () => {
     const answer = respond(bytes.subarray(0, length), "udp", () => zone, null);
     return !Buffer.isBuffer(answer) || (answer.length <= 512 && parseMessage(answer) !== null);
   });
-  fc.assert(property, { seed: 16, numRuns: 5_000 });
+  await fc.assert(property, { seed: 16, numRuns: 5_000 });
 });
 
 it("a witness tells an open port from a closed one, and looks up no name", async () => {

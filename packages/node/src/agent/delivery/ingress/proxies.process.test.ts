@@ -7,7 +7,7 @@ import { connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 import { setTimeout as sleep } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import type { WebSocket } from "ws";
 import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
@@ -103,7 +103,7 @@ function routes(s: Stage): void {
       fc.constantFrom("1.0", "1.1"),
       fc.shuffledSubarray([...framing, ...others], { maxLength: 4 }),
     );
-    for (const [start, version, headers] of fc.sample(parts, { seed: 17, numRuns: 150 })) {
+    for (const [start, version, headers] of await fc.sample(parts, { seed: 17, numRuns: 150 })) {
       const client = connect(s.rig.settings.httpPort, "127.0.0.1").on("error", () => undefined);
       client.write([`${start} HTTP/${version}`, ...headers, "", "0", "", ""].join("\r\n"), "latin1");
       await Promise.race([once(client, "data").catch(() => undefined), sleep(10)]);

@@ -5,7 +5,7 @@ import { cpus, release, tmpdir, totalmem, uptime } from "node:os";
 import { dirname, join } from "node:path";
 import { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import * as Schema from "effect/Schema";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { parseBlocks, parseMounts } from "./disks.ts";
 import { cpuUse, parseLoad, parseMemory, parsePressure, parseStat } from "./proc.ts";
@@ -177,7 +177,7 @@ it("fits a huge machine into a heartbeat, and keeps its hottest sensor", { timeo
   for (const list of ["disks", "temperatures", "wear"] as const) expect(sample[list].length + sample.omitted[list]).toBe(1_000);
 });
 
-it("no damaged text makes a parser throw, or give a number that is none", () => {
+it("no damaged text makes a parser throw, or give a number that is none", async () => {
   const texts = fc.constantFrom(stat, load, memory, pressure, nvme, sata, mounts, "10 100 30 25\n", "0x02 0x0a", "null");
   const junk = fc.oneof(
     fc.string({ unit: "binary-ascii" }),
@@ -191,7 +191,7 @@ it("no damaged text makes a parser throw, or give a number that is none", () => 
     const values = leaves([parsers.map((parse) => parse(text)), parseEmmc(text, put), cpuUse(parseStat(stat), parseStat(text))]);
     return values.every((value) => typeof value !== "number" || (value >= 0 && value <= Number.MAX_SAFE_INTEGER));
   });
-  expect(fc.check(property, { numRuns: 2_000 }).counterexample).toBeNull();
+  await fc.assert(property, { numRuns: 2_000 });
 });
 
 it("agrees with this machine's own tools", { timeout: 30_000 }, async () => {

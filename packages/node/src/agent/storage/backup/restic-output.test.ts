@@ -27,11 +27,11 @@ it("orders backups by their moments, whatever zones their nodes had", () => {
   expect([stored.map(({ host }) => host), storedIn("null")]).toEqual([times.toReversed(), []]);
 });
 
-it("whatever a repository holds, what is listed fits a receipt", () => {
+it("whatever a repository holds, what is listed fits a receipt", async () => {
   const or = (usual: fc.Arbitrary<unknown>) => fc.oneof(usual, usual, fc.jsonValue());
   const tags = fc.array(or(fc.string().map((text) => `consistency=${text}`)));
   const entry = fc.record({ id: or(fc.constant(id)), time: or(fc.date()), hostname: or(fc.string()), tags: or(tags) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(or(entry)), (entries) =>
       storedIn(JSON.stringify(entries)).every((each) =>
         Schema.is(Backup)({ id: each.id, at: each.at, bytes: null, consistency: consistencyOf(each) }),

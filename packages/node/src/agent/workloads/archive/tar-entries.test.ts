@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { extract } from "tar-stream";
 import { afterAll, describe, expect, it } from "vitest";
 import { padding, tarEnd, tarHeader } from "../../../host/tar.ts";
@@ -119,7 +119,7 @@ describe("random archives", () => {
   const chunkSizes = fc.integer({ min: 100, max: 1_500 });
 
   it("are read as earlier releases read them", async () => {
-    const property = fc.asyncProperty(archives, chunkSizes, async (archive, chunkBytes) => {
+    const property = fc.property(archives, chunkSizes, async (archive, chunkBytes) => {
       expect(await list(archive, chunkBytes)).toEqual(await listByLibrary(archive));
     });
     await fc.assert(property, runs);
@@ -151,7 +151,7 @@ describe("random archives", () => {
       cut: cuts,
       chunkBytes: chunkSizes,
     });
-    const property = fc.asyncProperty(inputs, async ({ whole, changes, cut, chunkBytes }) => {
+    const property = fc.property(inputs, async ({ whole, changes, cut, chunkBytes }) => {
       const copy = Buffer.from(whole);
       for (const change of changes) damage(copy, change);
       const archive = copy.subarray(0, cut);

@@ -5,7 +5,7 @@ import { Agent, createServer as createHttpServer, request, type IncomingMessage 
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { buffer, text } from "node:stream/consumers";
 import type { HostPort } from "@aether/core/internal/kernel/address";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { freePort } from "../../../../testing/cluster-harness.ts";
 import type { Forward, Side } from "../table.ts";
@@ -18,7 +18,10 @@ async function listening(server: Server): Promise<HostPort & { readonly open: Se
   const open = new Set<Socket>();
   server.on("connection", (socket) => open.add(socket.on("close", () => open.delete(socket))));
   await once(server.listen(0, host), "listening");
-  onTestFinished(() => void [server.close(), ...[...open].map((socket) => socket.destroy())]);
+  onTestFinished(() => {
+    server.close();
+    for (const socket of open) socket.destroy();
+  });
   return { host, port: (server.address() as AddressInfo).port, open };
 }
 const named = (name: string, before: () => unknown = () => undefined) =>
@@ -162,8 +165,10 @@ describe("HTTP exchanges, however their bytes are divided", () => {
     [`PUT / HTTP/1.1\r\n${chunks}`, `HTTP/1.1 100 Continue\r\n\r\n${ok}${chunks}`],
     ["HEAD / HTTP/1.1\r\n\r\n", `${ok}content-length: 9\r\n\r\n`],
     [get + get, `HTTP/1.1 304 Not Modified\r\nContent-Length: 9\r\n\r\nHTTP/1.1 204 No Content\r\n\r\n`],
-  ])("end with the last byte of %j and %j", (asked, answer) => {
-    fc.assert(fc.property(sizes, (some) => ((seen) => seen.indexOf(true) === seen.length - 1)(idleAfter(asked, answer, some))));
+  ])("end with the last byte of %j and %j", async (asked, answer) => {
+    await fc.assert(
+      fc.property(sizes, (some) => ((seen) => seen.indexOf(true) === seen.length - 1)(idleAfter(asked, answer, some))),
+    );
   });
 
   it.each([
@@ -173,7 +178,7 @@ describe("HTTP exchanges, however their bytes are divided", () => {
     ["GET / HTTP/1.0\r\n\r\n", `${ok}Content-Length: 0\r\n\r\n`],
     ["PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", `${ok}Content-Length: 0\r\n\r\n`],
     ["*1\r\n$4\r\nPING\r\n", "+PONG\r\n"],
-  ])("never end for %j and %j", (asked, answer) => {
-    fc.assert(fc.property(sizes, (some) => !idleAfter(asked, answer, some).includes(true)));
+  ])("never end for %j and %j", async (asked, answer) => {
+    await fc.assert(fc.property(sizes, (some) => !idleAfter(asked, answer, some).includes(true)));
   });
 });

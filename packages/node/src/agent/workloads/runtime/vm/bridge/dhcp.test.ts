@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { Nic } from "@aether/core/internal/workloads/network/nic";
 import { answerDhcp, broadcast, messageTypes, parseDhcp, type DhcpMessage } from "./dhcp.ts";
@@ -34,10 +34,10 @@ describe("the node's DHCP server", () => {
     expect(answer?.bootp.toString("hex")).toMatch(/^02010600cafef00d.*0608c0000201c0000202/);
   });
 
-  it("takes any cut or changed frame", () => {
+  it("takes any cut or changed frame", async () => {
     const whole = frameOf("350101 3204 0a000005");
     const edits = fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(2 * whole.length), edits, (length, changes) => {
         const frame = Buffer.from(whole);
         for (const [at, byte] of changes) frame[at] = byte;
