@@ -61,7 +61,7 @@ const callers: readonly (readonly [string, string, () => Promise<unknown>])[] = 
     "GET /directory",
     () => {
       const key = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" });
-      const order = { accountKey: String(key), host: "shop.example.test", publish: () => Promise.resolve(), signal };
+      const order = { accountKey: key, host: "shop.example.test", publish: () => Promise.resolve(), signal };
       return obtainCertificate({ ...order, server: { directory: `${url()}/directory`, ca, email: null } });
     },
   ],

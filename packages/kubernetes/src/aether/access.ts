@@ -86,7 +86,7 @@ const parseCertificates = (text: string): readonly X509Certificate[] =>
 function parseKey(text: string, certificate: X509Certificate): string | undefined {
   try {
     const key = createPrivateKey({ key: blocksOf(text, "PRIVATE KEY")[0] ?? "", format: "der", type: "pkcs8" });
-    return certificate.checkPrivateKey(key) ? key.export({ type: "pkcs8", format: "pem" }).toString() : undefined;
+    return certificate.checkPrivateKey(key) ? key.export({ type: "pkcs8", format: "pem" }) : undefined;
   } catch {
     return undefined;
   }

@@ -21,11 +21,17 @@ function tableAfter(lines: readonly string[]): Path {
   for (const line of lines) {
     const [, brackets, dotted] = /^\s*(\[\[?)([\w".\s-]+)\]\]?\s*(?:#.*)?$/.exec(line) ?? [];
     if (dotted === undefined) continue;
-    table = partsOf(dotted).reduce<Path>((above, part, at, all) => {
-      const key = [...above, part].join("\n");
-      if (brackets === "[[" && at === all.length - 1) entries.set(key, (entries.get(key) ?? -1) + 1);
-      return entries.has(key) ? [...above, part, entries.get(key)!] : [...above, part];
-    }, []);
+    const parts = partsOf(dotted);
+    const path: Path[number][] = [];
+    for (const [at, part] of parts.entries()) {
+      path.push(part);
+      const key = path.join("
+");
+      if (brackets === "[[" && at === parts.length - 1) entries.set(key, (entries.get(key) ?? -1) + 1);
+      const entry = entries.get(key);
+      if (entry !== undefined) path.push(entry);
+    }
+    table = path;
   }
   return table;
 }

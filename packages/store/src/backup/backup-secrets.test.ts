@@ -46,7 +46,7 @@ it("no secret of a cluster is in its backups, in whatever form", { timeout: 60_0
   const folder = mkdtempSync(join(tmpdir(), "aether-secrets-"));
   ends.push(() => rmSync(folder, { recursive: true }));
   const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const pem = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+  const pem = privateKey.export({ type: "pkcs8", format: "pem" });
   const keyBody = pem.split("\n").slice(1, -2).join("");
   const planted = {
     cluster: made("cluster-secret"),

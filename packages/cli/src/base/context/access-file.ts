@@ -94,7 +94,7 @@ function isSignedBy(certificate: X509Certificate, ca: X509Certificate): boolean 
 /** PEM, or "" when it is no key. */
 function toPrivateKeyPem(der: Buffer): string {
   try {
-    return createPrivateKey({ key: der, format: "der", type: "pkcs8" }).export({ type: "pkcs8", format: "pem" }).toString();
+    return createPrivateKey({ key: der, format: "der", type: "pkcs8" }).export({ type: "pkcs8", format: "pem" });
   } catch {
     return "";
   }

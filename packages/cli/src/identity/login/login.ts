@@ -42,7 +42,7 @@ export const run: Run = async (call, shell) => {
   const { role, tenant, application } = (given.role ?? given.tenant ?? given.application) === undefined ? kept : given;
   const port = given.port ?? kept.port;
   const key = makeKey();
-  const publicKey = createPublicKey(key).export({ type: "spki", format: "pem" }).toString();
+  const publicKey = createPublicKey(key).export({ type: "spki", format: "pem" });
   const ask = askMembers([givenEndpoint(call) ?? endpoints].flat(), pins);
   const attempt = {
     ask,

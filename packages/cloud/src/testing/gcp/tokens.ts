@@ -35,7 +35,7 @@ export const rfc7515Key = {
 };
 
 export const rfc7515Pem = (): string =>
-  String(createPrivateKey({ key: rfc7515Key, format: "jwk" }).export({ type: "pkcs8", format: "pem" }));
+  createPrivateKey({ key: rfc7515Key, format: "jwk" }).export({ type: "pkcs8", format: "pem" });
 
 export const account = "aether@fleet-production.iam.gserviceaccount.com";
 export const project = "fleet-production";
@@ -188,4 +188,4 @@ function assertionFault(form: Readonly<Record<string, string>>, now: number): st
 
 /** Another key, for what must be refused. */
 export const strangePem = (): string =>
-  String(generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ type: "pkcs8", format: "pem" }));
+  generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ type: "pkcs8", format: "pem" });

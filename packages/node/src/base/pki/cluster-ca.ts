@@ -164,7 +164,7 @@ export function deriveCaKey(secret: string, clusterName: string): string {
   const x = point.toString("base64url", 1, 33);
   const y = point.toString("base64url", 33);
   const key = createPrivateKey({ format: "jwk", key: { kty: "EC", crv: "P-256", x, y, d: scalar.toString("base64url") } });
-  return key.export({ type: "pkcs8", format: "pem" }).toString();
+  return key.export({ type: "pkcs8", format: "pem" });
 }
 
 /** Where a local cluster keeps that key for its members. */

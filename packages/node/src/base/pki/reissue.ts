@@ -27,5 +27,5 @@ export async function reissue(ca: ClusterCa, old: X509Certificate, until?: numbe
     ...(issue === undefined ? {} : { issue }),
     ...(until === undefined ? {} : { until }),
   };
-  return ca.certify(request, old.publicKey.export({ type: "spki", format: "pem" }).toString());
+  return ca.certify(request, old.publicKey.export({ type: "spki", format: "pem" }));
 }

@@ -29,9 +29,7 @@ export async function makeOwnKey(commonName: string): Promise<OwnKey> {
     key: Buffer.from(await webcrypto.subtle.exportKey("pkcs8", keys.privateKey)),
     type: "pkcs8",
     format: "der",
-  })
-    .export({ type: "pkcs8", format: "pem" })
-    .toString();
-  const publicKey = createPublicKey(key).export({ type: "spki", format: "pem" }).toString();
+  }).export({ type: "pkcs8", format: "pem" });
+  const publicKey = createPublicKey(key).export({ type: "spki", format: "pem" });
   return { key, publicKey, certificate: `${certificate.toString("pem")}\n` };
 }

@@ -165,7 +165,7 @@ async function visit(): Promise<Visitor> {
         };
       },
       give: (body, proof) => post(agent, enrollmentPaths.joinBundle, body, { [proofHeader]: proof }, signal),
-      publicKey: key.export({ type: "spki", format: "pem" }).toString(),
+      publicKey: key.export({ type: "spki", format: "pem" }),
       leave: () => socket.destroy(),
       socket,
     };

@@ -63,7 +63,7 @@ async function certifyAsSuccessor({ configuration, tls }: StoppedMember, request
   const authority = await trust.authority("shows");
   const old = new X509Certificate(tls.certificate);
   const hosts = [...new Set([...hostsOf(old), successorName(request.oldClusterId)])];
-  const publicKey = old.publicKey.export({ type: "spki", format: "pem" }).toString();
+  const publicKey = old.publicKey.export({ type: "spki", format: "pem" });
   return authority.certify(
     { clusterId: request.clusterId, role: "member", name: request.node, hosts, days: lifetimeDays(old) },
     publicKey,

@@ -11,7 +11,7 @@ import { obtainCertificate } from "./acme.ts";
 
 const ca = await deriveCa("s".repeat(32), "acme");
 const issued = await ca.issueEdge(["shop.test"], 9);
-const accountKey = String(generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" }));
+const accountKey = generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "pkcs8", format: "pem" });
 
 /** Orders from a server that knows the account, and has authorized the host before. `posts`: the payloads by path. */
 async function order(chain: string, contact: readonly string[]) {

@@ -25,7 +25,7 @@ const audience = audienceOf(caPin((await authority).certificate));
 const system = await startCiSystem();
 afterAll(system.close);
 
-const newKey = (): string => createPublicKey(makeKey()).export({ type: "spki", format: "pem" }).toString();
+const newKey = (): string => createPublicKey(makeKey()).export({ type: "spki", format: "pem" });
 const claimsByRule = {
   shop: { repository_id: "74", ref: "refs/heads/main" },
   preview: { repository_id: "74", event_name: "pull_request" },

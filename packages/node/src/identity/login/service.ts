@@ -211,7 +211,7 @@ export class LoginService {
 
   async #issue(ca: ClusterCa, key: KeyObject, account: string, terms: LoginTerms): Promise<Issued> {
     const { cluster } = this.#parts;
-    const pem = key.export({ type: "spki", format: "pem" }).toString();
+    const pem = key.export({ type: "spki", format: "pem" });
     const certificate = await ca.certify({ clusterId: cluster.id, hosts: [], days: 1, ...terms }, pem);
     return { cluster: cluster.name, account, certificate, ca: ca.trusted ?? ca.certificate };
   }

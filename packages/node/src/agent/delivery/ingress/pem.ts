@@ -25,7 +25,7 @@ export function normalPem(text: string): ServerCertificate | { readonly fault: s
     const leaf = all.find((certificate) => certificate.checkPrivateKey(key));
     if (leaf === undefined) return { fault: "it holds no certificate for its private key" };
     const chain = [leaf, ...all.filter((other) => other !== leaf)].map((certificate) => certificate.toString()).join("");
-    const found = { leaf, chain, key: key.export({ type: "pkcs8", format: "pem" }).toString() };
+    const found = { leaf, chain, key: key.export({ type: "pkcs8", format: "pem" }) };
     return chain.length + found.key.length > charsMax
       ? { fault: `its chain and key have more than ${charsMax} characters` }
       : found;

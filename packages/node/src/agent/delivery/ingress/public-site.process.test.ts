@@ -357,7 +357,8 @@ function limits(s: Site, proxy: ProxyKind): void {
     expect([await sending(1, 65_000), await s.statusAndBody("http://x/1x65000")]).toEqual(["200 ok", "200 ok"]);
     const slow = connect(s.rig.settings.httpPort, "127.0.0.1");
     slow.write("GET / HTTP/1.1\r\n");
-    const [late, silent] = await Promise.all([text(slow), s.statusAndBody("http://x/silent"), once(await s.socket(), "close")]);
+    const closed = s.socket().then((socket) => once(socket, "close"));
+    const [late, silent] = await Promise.all([text(slow), s.statusAndBody("http://x/silent"), closed]);
     expect(late).toMatch(/^HTTP\/1.1 408 .* in time/s);
     expect(silent).toBe("504 the instance did not answer in time");
   });

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { duplexPair } from "node:stream";
+import { duplexPair, PassThrough } from "node:stream";
 import { MiB } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Monitor } from "../runtime/vm/monitor.ts";
