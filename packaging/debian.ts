@@ -58,7 +58,7 @@ function putControl(o: PackageOptions, tree: string): void {
     `Maintainer: ${maintainer}`,
     `Installed-Size: ${kibibytes}`,
     // What the node binary and the modules are linked with.
-    "Depends: adduser, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 7)",
+    "Depends: adduser, libatomic1, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 7)",
     "Recommends: ca-certificates, conntrack, git, iproute2, nftables, openssh-client, wireguard-tools",
     "Suggests: wireguard-go",
     "Section: admin",

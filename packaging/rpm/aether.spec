@@ -20,7 +20,7 @@ License: Apache-2.0
 # rpmbuild would offer the modules' libraries to other packages.
 AutoReqProv: no
 # What the node binary and the modules are linked with.
-Requires: libc.so.6(GLIBC_2.28)(64bit), libgcc_s.so.1()(64bit), libstdc++.so.6()(64bit)
+Requires: libatomic.so.1()(64bit), libc.so.6(GLIBC_2.28)(64bit), libgcc_s.so.1()(64bit), libstdc++.so.6()(64bit)
 Requires(pre): /usr/sbin/useradd
 Recommends: ca-certificates, conntrack-tools, git-core, iproute, nftables, openssh-clients, perl-interpreter, tar, wireguard-tools
 

@@ -30,7 +30,13 @@ export const tools: readonly Tool[] = [
   {
     // Installed, the emulator would register itself with this computer's kernel.
     for: "the bundle for arm64",
-    unpack: ["qemu-user-static", "libc6-arm64-cross", "libgcc-s1-arm64-cross", "libstdc++6-arm64-cross"],
+    unpack: [
+      "qemu-user-static",
+      "libatomic1-arm64-cross",
+      "libc6-arm64-cross",
+      "libgcc-s1-arm64-cross",
+      "libstdc++6-arm64-cross",
+    ],
     folder: "aether-arm64",
   },
   { for: "the packages of role bundles", bare: ["gpg", "gpg-agent"] },

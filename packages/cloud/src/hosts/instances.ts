@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { value as reveal } from "effect/Redacted";
 import type { Host, HostsSettings } from "@aether/core/internal/config/hosts-settings";
+import { installTimeoutMs } from "@aether/core/internal/config/package-script";
 import { plainLines, type Environment } from "@aether/system/internal/start-program";
 import { adoptionFault } from "../contract/adoption.ts";
 import { bookKeys, bookKeysIn, specDigest, withoutBook } from "../contract/derivation.ts";
@@ -21,8 +22,8 @@ import {
   asOwner,
   claimFile,
   claimScript,
-  neededProcessorScript,
   dropInsScript,
+  prepareHostScript,
   relabelScript,
   removeScript,
   startMemberAgent,
@@ -81,7 +82,7 @@ export class HostInstances {
   async ensure(spec: InstanceSpec): Promise<{ readonly instance: Instance; readonly created: boolean }> {
     const { logins } = this.options;
     const host = this.#hostFor(spec);
-    // The login and the bundle come first, so that a host is neither recorded nor claimed if either cannot be had.
+    // The login, Node's library and the bundle come first, so that a host is neither recorded nor claimed if one cannot be had.
     const bundle = host.login === null ? undefined : await this.#prepareBundle(host);
     const { record, created } = await this.reserve(spec);
     if (host.login !== null) {
@@ -101,7 +102,7 @@ export class HostInstances {
   /** Undefined for a host that has a bundle. */
   async #prepareBundle(host: Host) {
     const { logins, bundleOf } = this.options;
-    const machine = (await logins.run(host, "log in", neededProcessorScript)).trim();
+    const machine = (await logins.run(host, "log in", prepareHostScript, undefined, installTimeoutMs)).trim();
     return machine === "" ? undefined : bundleOf(host, machine.split("\n").at(-1) ?? "");
   }
 

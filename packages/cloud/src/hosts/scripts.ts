@@ -1,4 +1,5 @@
 /** The POSIX scripts that change a host. Each runs as root and can be repeated; docs/internals/cluster/hosts.md has their files. */
+import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { mallocDropIn } from "@aether/core/internal/kernel/malloc-variables";
 import { needrestartException } from "@aether/core/internal/kernel/needrestart";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
@@ -68,8 +69,8 @@ export const claimScript = (record: Installation): string =>
 /** Takes the lock, and fails unless the host is this instance's. */
 export const asOwner = (id: string): string => `${preamble}${lock}${isClaimedBy(id)} || fail "the installation is gone"\n`;
 
-/** Prints the processor for which the host needs a bundle, and nothing if it has one. */
-export const neededProcessorScript = `${preamble}has_bundle || uname -m`;
+/** Installs what Node needs. Then prints the processor for which the host needs a bundle, and nothing if it has one. */
+export const prepareHostScript = `${preamble}${nodeLibraryScript}has_bundle || uname -m`;
 
 export const unpackScript = (sha256: string | null): string =>
   fillScript(unpackSource, {

@@ -37,7 +37,7 @@ const mib = 1024;
 const gib = 1024 * mib;
 const sizeText = (kib: number): string => (kib >= gib ? `${(kib / gib).toFixed(1)} GiB` : `${Math.round(kib / mib)} MiB`);
 
-/** The binaries of Node 24 need glibc 2.28 (BUILDING.md of nodejs/node). */
+/** The binaries of Node 26 need glibc 2.28 (BUILDING.md of nodejs/node). */
 function distribution({ system, libc, missing }: HostFacts): PreflightCheck {
   const check = "distribution";
   const found = `${system || "unknown"}, ${libc || "no glibc"}`;

@@ -53,6 +53,12 @@ export const installFunction = (stateFolder = packageStateFolder): string =>
 export const installPackagesScript = (wanted: WantedPackages): string =>
   `${findPackagesScript(wanted)}\n${installFunction()}\ninstall_packages $packages`;
 
+/** Comes before the first run of a bundle's Node, whatever the cluster's file asks for. */
+export const nodeLibraryScript = embed(import.meta.url, "./packages/node-library.sh");
+
+/** For a script that installs packages: it waits up to ten minutes for apt's locks. */
+export const installTimeoutMs = 1_800_000;
+
 export interface PackageFailure {
   readonly name: string;
   readonly cause: string;

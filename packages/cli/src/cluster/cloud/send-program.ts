@@ -12,8 +12,9 @@ import type { Instance } from "@aether/cloud/internal/contract/provider";
 import { asAnswer, remedies } from "@aether/cloud/internal/hosts/failure";
 import type { Logins } from "@aether/cloud/internal/hosts/logins";
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
-import { lock, neededProcessorScript, preamble, unpackScript } from "@aether/cloud/internal/hosts/scripts";
+import { lock, preamble, prepareHostScript, unpackScript } from "@aether/cloud/internal/hosts/scripts";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { installTimeoutMs } from "@aether/core/internal/config/package-script";
 import { prepareBundle } from "../../base/bundle/host-bundle.ts";
 import { openCloudHosts } from "../../base/provider/cloud-hosts.ts";
 import { sideBySide } from "../../base/provider/concurrency.ts";
@@ -74,7 +75,7 @@ function installWhenBooted(b: Bootstrap, logins: Logins, host: Host, report: Rep
 }
 
 async function install({ folder, shell }: Bootstrap, logins: Logins, host: Host, report: Report): Promise<void> {
-  const processor = (await logins.run(host, "log in", neededProcessorScript)).trim();
+  const processor = (await logins.run(host, "log in", prepareHostScript, undefined, installTimeoutMs)).trim();
   if (processor === "") return;
   report("packing Aether");
   const bundle = await prepareBundle(host, folder, processor, { env: shell.env, report });

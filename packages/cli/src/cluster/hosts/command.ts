@@ -74,6 +74,7 @@ export function buildInstallLine(record: Installation, spec: InstanceSpec, bundl
   const start = dropInsScript + reveal(spec.userData);
   const script = [
     bundle === null ? "" : findBundle(bundle),
+    installNodeLibrary,
     removeComments(claimScript(record)),
     // A service that a package starts must not inherit the lock, which is descriptor 9.
     asksForPackages ? `echo installing packages; (${installPackagesScript(packages)}) 9<&- || true` : "",
@@ -83,6 +84,10 @@ export function buildInstallLine(record: Installation, spec: InstanceSpec, bundl
   ];
   return oneLine(removeLayout(shortenWrites(script.join("\n"))));
 }
+
+/** The line has no room for `nodeLibraryScript`. Whoever pastes it sees the package manager's error, and can paste it again. */
+const installNodeLibrary =
+  "ldconfig -p | grep -q libatomic || dnf -y install libatomic || { apt-get update; apt-get -y install libatomic1; } || exit";
 
 /** Also a comment that is the first line of a written file. */
 const removeComments = (script: string): string => script.replaceAll(/(?<=^|printf %s ')# .*\n/gm, "");

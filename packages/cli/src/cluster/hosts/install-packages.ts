@@ -2,14 +2,17 @@
 import type { Logins } from "@aether/cloud/internal/hosts/logins";
 import { preamble } from "@aether/cloud/internal/hosts/scripts";
 import type { Host } from "@aether/core/internal/config/hosts-settings";
-import { failureRemedy, formatFailures, installPackagesScript, parseFailures } from "@aether/core/internal/config/package-script";
+import {
+  failureRemedy,
+  formatFailures,
+  installPackagesScript,
+  installTimeoutMs,
+  parseFailures,
+} from "@aether/core/internal/config/package-script";
 import { noPackages, wantsPackages, type WantedPackages } from "@aether/core/internal/config/package-settings";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
-
-/** The script waits up to ten minutes for apt's locks. */
-const installMs = 1_800_000;
 
 /** Without the private network's packages a node could run nothing, so their failure stops the command. Any other is a warning. */
 export async function installPackages(
@@ -33,7 +36,7 @@ async function tryInstall(logins: Pick<Logins, "run">, host: Host, wanted: Wante
   if (!wantsPackages(wanted)) return null;
   try {
     const script = `${preamble}${installPackagesScript(wanted)} || true`;
-    const failures = parseFailures(await logins.run(host, "install packages", script, undefined, installMs));
+    const failures = parseFailures(await logins.run(host, "install packages", script, undefined, installTimeoutMs));
     return failures.length === 0 ? null : printable(formatFailures(failures));
   } catch (error) {
     return errorText(error);

@@ -16,7 +16,6 @@ it.skipIf(labObstacle() !== null)(
     const rented = new RentedServers(await HostsLab.open([{ name: "alpha", engine: "podman" }]));
     onTestFinished(() => rented.close(), 60_000);
     const { file } = rented.operator;
-    await rented.lab.on("alpha", "rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*");
     await rented.aether(`cluster init ${file} --host admin@192.0.2.11`);
     expect
       .soft(await rented.aether(`cluster bootstrap ${file}`))

@@ -40,6 +40,7 @@ const packages = [
     "dosfstools",
     "openssh-server",
     "sudo",
+    "libatomic1",
     "libstdc++6",
   ],
   // Debian's kernel has WireGuard.

@@ -12,6 +12,7 @@ const installerPackages = [
   "e2fsprogs",
   "fdisk",
   "kmod",
+  "libatomic1",
   "libstdc++6",
   "socat",
   "systemd-boot-efi",

@@ -12,6 +12,8 @@ echo "system=$(. /etc/os-release && echo "$PRETTY_NAME")"
 echo "libc=$(getconf GNU_LIBC_VERSION)"
 for tool in bash flock find gzip sha256sum tar timeout useradd; do command -v $tool >/dev/null || missing="$missing $tool"; done
 ldconfig -p | grep -qF libstdc++.so.6 || missing="$missing libstdc++"
+# With a package manager, the installation brings libatomic.
+{ ldconfig -p | grep -qF libatomic.so.1 || command -v apt-get || command -v dnf; } >/dev/null || missing="$missing libatomic.so.1"
 echo "missing=$missing"
 command -v nft >/dev/null && echo nftables=yes
 packages=

@@ -12,6 +12,7 @@ import { lastWords, startProgram, type Program } from "@aether/system/internal/s
 import { containerRoot, engineScript } from "./container-hosts.ts";
 import { debianRoot } from "./debian-root.ts";
 import { addressOf, networkScript, outsiderScript, type LabMachine } from "./lab-network.ts";
+import { aptSourceScript, nodeLibrarySource } from "./package-source.ts";
 
 const path = `${process.env["PATH"] ?? "/usr/bin:/bin"}:/usr/sbin:/sbin`;
 const tell = (script: string): string => spawnSync("sh", ["-c", script], { env: { PATH: path }, encoding: "utf8" }).stdout.trim();
@@ -163,12 +164,14 @@ cat machines/${name}/console >&2; exit 1`);
     await this.sh(`umask 022; pwd >/run/lab-folder; echo ${quoted(group)} >/run/lab-cgroup
 ssh-keygen -q -t ed25519 -N '' -f key
 mkdir machines
+ln -s ${quoted(await nodeLibrarySource())} node-library
 [ "$(stat -f -c %T .)" != overlayfs ] || mount -t tmpfs tmpfs machines
 ${machines.map(diskScript).join("\n")}
 ${networkScript(machines, delayMs)}`);
   }
 }
 
+/** A machine lacks Node's library, as a rented one does. Its package source has only that, until `offerPackages`. */
 function diskScript(machine: LabMachine, at: number): string {
   const { name, network, engine, diskGiB } = machine;
   const etc = `machines/${name}/disk/etc`;
@@ -177,6 +180,9 @@ function diskScript(machine: LabMachine, at: number): string {
   return `${diskGiB === undefined ? "" : ownDisk}
 mkdir -p ${etc}/ssh machines/${name}/work machines/${name}/root
 ${machine.hasLoopDevices ? `touch machines/${name}/loop-devices` : ""}
+mkdir -p machines/${name}/disk/var/local/packages
+cp node-library/Packages node-library/libatomic1.deb node-library/gcc-*-base.deb machines/${name}/disk/var/local/packages/
+(cd machines/${name}/disk; ${aptSourceScript("file:/var/local/packages")})
 cp hosts ${etc}/; cp key.pub ${etc}/ssh/authorized_keys; echo ${name} >${etc}/hostname
 ssh-keygen -q -t ed25519 -N '' -f ${etc}/ssh/ssh_host_ed25519_key
 echo "${known.map((one) => (network === "nat" ? `[${one}]:2222` : one)).join(",")} $(cat ${etc}/ssh/ssh_host_ed25519_key.pub)" >>known_hosts

@@ -2,6 +2,7 @@
  * The shell script and the systemd units that bring up aetherd on a new machine (docs/internals/cluster/enrollment.md).
  * The bundle is the archive with Node and aetherd. The join file tells a member's machine which node it is to become.
  */
+import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { agentServiceSettings } from "../../base/process/agent-unit.ts";
@@ -88,14 +89,17 @@ const fetchFromMembers = ({ members, path, sha256 }: MembersProgram): string =>
   fillScript(fetchFromMembersSource, { sha: sha256, path, members });
 
 /**
- * Makes `start.sh bundle` end by running the bundle's Node. The bundle stays if that fails, or each restart of the unit would download it
- * again. It is no part of {@link startScript}, because the installation of a host is recognised by the digest of that text.
+ * Makes `start.sh bundle` install what Node needs, and try the bundle's Node. The bundle stays if that fails, or each restart of the unit
+ * would download it again. It is no part of {@link startScript}, because a host's installation is recognised by that text's digest.
  */
-export const addNodeCheck = (script: string): string => script.replace("  bundle\n  exit\n", () => `  ${checkNodeSource}`);
+export const addNodeCheck = (script: string): string =>
+  script.replace("  bundle\n  exit\n", () => fillScript(checkNodeSource, { node_library: nodeLibraryScript }));
 
 /** Cuts from a text with {@link startScript}, also a quoted one, the lines that run only with a `bundle_url`. */
 export const removeDownload = (text: string): string =>
-  text.replaceAll(/^fetch\(\) \{\n.*?^\}\n/gms, "").replaceAll(/^ {2}\[ "\$\(cat "\$home\/.*?^(?=\}\n)/gms, "");
+  text.replaceAll(/^url=.*?^\}\n/gms, "").replaceAll(/^ {2}if \[ -z "\$url".*?^(?=\}\n)/gms, () => `${requireBundle}\n`);
+
+const requireBundle = `[ -x "$home/bin/node" ] && [ -f "$home/aetherd.js" ] || { echo "there is no bundle in $home" >&2; exit 1; }`;
 
 const runAnyRelease = embed(import.meta.url, "./start/run-any-release.sh");
 

@@ -13,7 +13,7 @@ chmod 1777 root/tmp root/var/tmp
 ln -s /run root/var/run
 
 wanted="podman crun netavark slirp4netns uidmap iptables iproute2 lvm2 e2fsprogs zfs-fuse nfs-kernel-server findutils rsync attr
-  dash coreutils grep util-linux bsdutils mount libstdc++6"
+  dash coreutils grep util-linux bsdutils mount libatomic1 libstdc++6"
 unused='perl|python|^ucf|^gnupg|^gpg|dirmngr|pinentry|^dpkg|debconf|^passwd|adduser|usrmerge|libpam-|gnutls|ldap|sasl|sqlite|libdb5|lvm2cmd|^tar$'
 packages=$(apt-get -s -o Dir::State::status=/dev/null -o Dir::Cache::pkgcache= --no-install-recommends install $wanted |
   awk '/^Inst/ { print $2 }' | grep -Ev "$unused")

@@ -33,7 +33,7 @@ cd disk
 ln -s ${startedUnits.map((unit) => `/lib/systemd/system/${unit}`).join(" ")} ${wants}/
 mkdir -p ${files.map(([path]) => dirname(path)).join(" ")}
 ${files.map(([path, text]) => `printf %s ${quoted(text)} >${path}`).join("\n")}
-${aptSourceScript(packageHostName)}`;
+${aptSourceScript(`http://${packageHostName}/`)}`;
 }
 
 function listFiles(machine: CloudMachine, env: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
