@@ -25,8 +25,7 @@ function tableAfter(lines: readonly string[]): Path {
     const path: Path[number][] = [];
     for (const [at, part] of parts.entries()) {
       path.push(part);
-      const key = path.join("
-");
+      const key = path.join("\n");
       if (brackets === "[[" && at === parts.length - 1) entries.set(key, (entries.get(key) ?? -1) + 1);
       const entry = entries.get(key);
       if (entry !== undefined) path.push(entry);
