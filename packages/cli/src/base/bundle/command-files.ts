@@ -1,6 +1,7 @@
 /** What turns a release archive into a whole installation: the command `aether`, and a way to start both commands by name. */
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
@@ -22,4 +23,5 @@ export function commandFiles({ daemon }: Pick<BundleParts, "daemon">): readonly 
   ];
 }
 
-const wrapper = (name: string): string => fillScript(startCommandSource, { aether_command: name });
+const wrapper = (name: string): string =>
+  fillScript(startCommandSource, { aether_command: name, node_library: nodeLibraryScript });

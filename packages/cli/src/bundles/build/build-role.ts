@@ -68,8 +68,8 @@ async function buildRole(role: SpecFile, options: BuildOptions, buildInner: (pat
   return inScratch(options.cache, async (scratch) => {
     const blobs = new StagedBlobs(scratch);
     const gathering = { ...options, report, scratch, lock, blobs, buildRole: buildInner };
-    const { components, sbom } = await gatherComponents(role, gathering);
-    const launcherFile = await blobs.add(launcherEntry, launcher, false);
+    const { components, sbom, launcher: packed } = await gatherComponents(role, gathering);
+    const launcherFile = await blobs.add(launcherEntry, packed, false);
     lock.record("the launcher (this installation of Aether)", launcherFile.digest);
     sbom.push(
       { type: "application", name: "aether", version: launcher.version, digest: launcherFile.digest },

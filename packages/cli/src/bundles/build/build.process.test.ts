@@ -124,6 +124,6 @@ it("a bare host checks a bundle with tar, ssh-keygen and sha256sum, and runs its
   const build = `"${process.execPath}" "${builtCommand}" bundle build --spec gnb.yaml --key ada`;
   const page = readFileSync(new URL("../../../../../docs/reference/role-bundle-format.md", import.meta.url), "utf8");
   const recipe = /```sh\n(tar -xf gnb-1.0.role[^`]*)```/.exec(page)?.[1];
-  const printed = sh(shop, `${build}; ${build} --locked --to again; cmp gnb-1.0.role again/*\n${recipe}`);
+  const printed = sh(shop, `sudo() { "$@"; }; ${build}; ${build} --locked --to again; cmp gnb-1.0.role again/*\n${recipe}`);
   expect(printed).toMatch(/Good "aether-bundle" signature for ada.*\nlauncher.tar.gz: OK\n.*\d+\.\d+\.\d+/);
 });

@@ -8,7 +8,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
 import { bundleCache, formatSaved, signerWith } from "../archive/save.ts";
 import { buildRoles } from "./build-role.ts";
-import { packLauncher } from "./launcher.ts";
+import { findLauncher } from "./launcher.ts";
 import type { LockMode } from "./lock.ts";
 import { readSpecFiles } from "./spec-file.ts";
 
@@ -28,12 +28,11 @@ export const run: Run = async (call, shell) => {
   const cache = bundleCache(shell.env);
   const progress = follow(shell);
   const bundles = await untilInterrupted(shell, async () => {
-    progress.inform("packing the launcher");
     return buildRoles(roles, {
       to: resolve(homePath(call.text("to") ?? ".")),
       cache,
       lockMode,
-      launcher: await packLauncher(cache),
+      launcher: findLauncher(),
       sign,
       env: shell.env,
       report: (text) => progress.inform(text),

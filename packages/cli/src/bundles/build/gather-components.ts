@@ -19,13 +19,12 @@ import type { GatherContext, Gatherer, PlacedFile, SbomEntry } from "../gather/g
 import { gatherers } from "../gather/gatherers.ts";
 import { mergeTemplates } from "../gather/templates.ts";
 import { download } from "./download.ts";
+import type { Launcher } from "./launcher.ts";
 import type { Lock } from "./lock.ts";
 import { locate, type SpecFile } from "./spec-file.ts";
 
-export interface Gathering extends Pick<
-  GatherContext,
-  "env" | "cache" | "scratch" | "launcher" | "buildRole" | "report" | "warn"
-> {
+export interface Gathering extends Pick<GatherContext, "env" | "cache" | "scratch" | "buildRole" | "report" | "warn"> {
+  readonly launcher: Launcher;
   readonly lock: Lock;
   readonly blobs: StagedBlobs;
 }
@@ -34,11 +33,17 @@ export async function gatherComponents(role: SpecFile, gathering: Gathering) {
   const sbom: SbomEntry[] = [];
   const placed: PlacedFile[] = [];
   const debs: string[] = [];
-  const shared: Omit<GatherContext, "addFile"> = {
+  const downloading = {
     ...gathering,
     ...pinning(gathering),
     target: role.target,
-    locate: (path) => locate(path, role.path),
+    locate: (path: string) => locate(path, role.path),
+  };
+  gathering.report("packing the launcher");
+  const launcher = { path: await gathering.launcher.pack(role.spec, downloading) };
+  const shared: Omit<GatherContext, "addFile"> = {
+    ...downloading,
+    launcher,
     buildRole: (path) => gathering.buildRole(locate(path, role.path)),
     placeFile: (file) => void placed.push(file),
     needDebs: (names) => void debs.push(...names),
@@ -56,7 +61,7 @@ export async function gatherComponents(role: SpecFile, gathering: Gathering) {
     const scratch = join(gathering.scratch, kind);
     await mkdir(scratch);
     const addFile: GatherContext["addFile"] = async (name, content) => {
-      const isLauncher = typeof content === "object" && "path" in content && content.path === gathering.launcher.path;
+      const isLauncher = typeof content === "object" && "path" in content && content.path === launcher.path;
       const file = await gathering.blobs.add(name, content, !isLauncher);
       if (files.has(name))
         throw usage(`the component ${kind} gets the file ${printable(name)} twice`, "remove one from the spec");
@@ -75,7 +80,7 @@ export async function gatherComponents(role: SpecFile, gathering: Gathering) {
       files: [...files.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1)),
     });
   }
-  return { components: componentKinds.flatMap((kind) => components.get(kind) ?? []), sbom };
+  return { components: componentKinds.flatMap((kind) => components.get(kind) ?? []), sbom, launcher };
 }
 
 function pinning({ lock, ...downloader }: Gathering): Pick<GatherContext, "pin" | "pinList" | "download"> {

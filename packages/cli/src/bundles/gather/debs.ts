@@ -1,14 +1,16 @@
 /** The component `debs`: a flat apt repository with the wanted packages and all that they depend on. */
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { basename } from "node:path";
 import type { AptSource } from "@aether/core/internal/bundles/spec/apt";
 import type { RoleSpec } from "@aether/core/internal/bundles/spec/sections";
 import { canonicalJson } from "@aether/core/internal/kernel/canonical-json";
+import type { ArchiveFile } from "@aether/node/internal/cluster/upgrade/tar-stream";
 import { ifMissing, readIfThere } from "@aether/system/internal/durable-file";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { requirePrograms, runProgram } from "../../base/tools/programs.ts";
 import { fieldOf, resolveDebs, type Archive } from "./apt.ts";
-import type { GatherContext } from "./gatherer.ts";
+import type { DownloadContext, GatherContext } from "./gatherer.ts";
 
 const downloadsAtOnce = 4;
 
@@ -37,6 +39,29 @@ export async function gatherDebs(spec: RoleSpec, needed: readonly string[], cont
   return { packages: [...new Set(wanted.map(({ name }) => name))] };
 }
 
+/** A host that is some updates behind needs the other three too, because they must all have one version. */
+const nodeLibraryPackage = /^(libatomic1|libstdc\+\+6|libgcc-s1|gcc-\d+-base)_/;
+
+/** Downloads the role's release of the package that Node needs. The launcher installs it before its Node first runs. */
+export async function downloadNodeLibrary(spec: RoleSpec, context: DownloadContext): Promise<readonly ArchiveFile[]> {
+  const question = hash("sha256", canonicalJson(spec.debian ?? spec.ubuntu)).slice(0, 12);
+  const lines = await context.pinList(`the debs of the launcher ${question}`, async () => {
+    requirePrograms({ "apt-get": "apt" });
+    const archives = await listReleaseArchives(spec, context);
+    const wanted = [{ name: "libatomic1" }, { name: "libstdc++6" }];
+    const all = await resolveDebs(wanted, archives, { cache: context.cache, architecture: context.target.architecture });
+    return all.filter((line) => nodeLibraryPackage.test(fileNameIn(line)));
+  });
+  const downloads = lines.map(async (line) => {
+    const [url = "", digest = ""] = line.split(" ");
+    const name = `aether/packages/${fileNameIn(line).split("_")[0]}.deb`;
+    return { name, from: await context.download({ url, digest }), executable: false };
+  });
+  return Promise.all(downloads);
+}
+
+const fileNameIn = (line: string): string => decodeURIComponent(basename(line.split(" ")[0] ?? ""));
+
 /** Resolves with its stanza of `Packages`. That comes from the package itself, so a build with a lock needs no list of the archive. */
 async function addDeb(line: string, context: GatherContext): Promise<string> {
   const [url = "", digest = ""] = line.split(" ");
@@ -51,7 +76,7 @@ async function addDeb(line: string, context: GatherContext): Promise<string> {
   return `${control}\nFilename: ${file.name}\nSize: ${file.bytes}\nSHA256: ${digest.slice("sha256:".length)}\n`;
 }
 
-async function listReleaseArchives({ debian, ubuntu }: RoleSpec, context: GatherContext): Promise<readonly Archive[]> {
+async function listReleaseArchives({ debian, ubuntu }: RoleSpec, context: DownloadContext): Promise<readonly Archive[]> {
   const { os, architecture } = context.target;
   const section = debian ?? ubuntu;
   const path =

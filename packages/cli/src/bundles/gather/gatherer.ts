@@ -40,6 +40,8 @@ export interface GatherContext {
   warn(text: string): void;
 }
 
+export type DownloadContext = Pick<GatherContext, "target" | "cache" | "locate" | "download" | "pinList">;
+
 /** The bytes, or a file of this computer that does not change until the build ends. */
 export type Content = Uint8Array | string | { readonly path: string };
 

@@ -42,7 +42,8 @@ export const unpackLauncher = (file: string, signers: string): string => `cd /ro
 tar -xf ${file} index.json signatures launcher.tar.gz
 ssh-keygen -Y verify -f ${signers} -I release -n aether-bundle -s signatures/1.sig <index.json
 sed -n '/^ "launcher": {/,/}/s/.*"sha256:\\(.*\\)".*/\\1  launcher.tar.gz/p' index.json | sha256sum -c
-tar -xzf launcher.tar.gz`;
+tar -xzf launcher.tar.gz
+aether/bin/aetherd --version`;
 
 /**
  * Runs the launcher again and again, and kills it with all its children whenever it begins a step for the first time. Resolves with the

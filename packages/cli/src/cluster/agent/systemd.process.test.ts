@@ -1,6 +1,7 @@
 /** An agent under a real systemd. The member is on the same machine. The tests build on each other. */
 import { join } from "node:path";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { moduleFiles } from "@aether/node/internal/cluster/upgrade/modules";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -25,6 +26,7 @@ describe.skipIf(obstacle !== null)(
 
     beforeAll(async () => {
       lab = await HostsLab.open([{ name: "alpha" }]);
+      await lab.on("alpha", nodeLibraryScript);
       const modules = [...new Set(moduleFiles(checkout, { platform: "linux", arch: process.arch }).map(({ name }) => name))];
       const parts = ["-C", checkout, ...modules, "-C", join(checkout, "packages/cli"), "dist", "package.json"];
       await lab.sh(`tar -ch ${parts.map(quoted).join(" ")} | sh machine.sh alpha run 'tar -xC /opt'

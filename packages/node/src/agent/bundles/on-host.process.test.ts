@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { formatSigner } from "../../host/allowed-signers.ts";
 import type { TestBundleOptions } from "../../host/role-bundle/testing/test-bundle.ts";
@@ -63,6 +64,7 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
 
   beforeAll(async () => {
     lab = await HostsLab.open([{ name: "h" }]);
+    await on(nodeLibraryScript);
     await copy(process.execPath, "/opt/node");
     await copy(join(import.meta.dirname, "../../../dist/aetherd.js"), "/opt/aetherd.mjs");
     await on(`echo ${quoted(formatSigner(testKey.signer))} >/root/signers; echo ${quoted(password)} >/root/password`);

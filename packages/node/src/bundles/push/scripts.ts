@@ -1,7 +1,6 @@
 /** What a push runs as root on the host. Each script can be repeated. They travel on standard input, so they may hold secrets. */
 import { preamble } from "@aether/cloud/internal/hosts/scripts";
 import type { BlobRef, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
-import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
@@ -24,7 +23,6 @@ export const receiveScript = inUpload + embed(import.meta.url, "./receive.sh");
 
 export const unpackScript = (launcher: BlobRef): string =>
   inUpload +
-  nodeLibraryScript +
   fillScript(unpackLauncherSource, {
     archive: blobEntry(launcher),
     digest: launcher.digest,

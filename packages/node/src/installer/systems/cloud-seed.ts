@@ -1,4 +1,5 @@
 /** The files of cloud-init's NoCloud data source (the seed), which set up the host and its agent at first boot. The YAML is written as JSON. */
+import { nodeLibraryScript } from "@aether/core/internal/config/package-script";
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
 import type { InstallPlan } from "@aether/core/internal/metal/install-protocol/objects";
@@ -65,6 +66,7 @@ function firstBoot({ agentFiles }: Identity): string {
     return `${folder}\ninstall -m ${isSecret ? 600 : 644} identity/${at} ${quoted(path === machineFilePath ? `${path}.new` : path)}`;
   });
   return fillScript(firstBootSource, {
+    node_library: nodeLibraryScript,
     seed: seedFolder,
     program_folder: programFolder,
     program_files: agentProgram,

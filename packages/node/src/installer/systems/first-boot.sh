@@ -2,6 +2,7 @@
 
 : "${seed?}" "${program_folder?}" "${program_files?}" "${machine_file?}"
 set -eu
+eval "${node_library?}"
 cd "$seed"
 for file in $program_files; do
   case $file in bin/*) mode=755 ;; *) mode=644 ;; esac

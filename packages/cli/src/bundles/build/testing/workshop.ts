@@ -47,7 +47,7 @@ export class Workshop {
       to: this.folder,
       cache: this.path("cache"),
       lockMode: "reuse",
-      launcher: { path: this.path("launcher"), version: "0.6.0", nodeVersion: "24.0.0", architecture: "amd64" },
+      launcher: { pack: async () => this.path("launcher"), version: "0.6.0", nodeVersion: "26.0.0", architecture: "amd64" },
       sign: () => Promise.resolve([]),
       env: {},
       report: () => undefined,
