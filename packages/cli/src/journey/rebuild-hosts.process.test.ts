@@ -10,7 +10,7 @@ import { offerPackages } from "@aether/cloud/internal/testing/hosts/package-sour
 import { builtCommand } from "../testing/built-command.ts";
 import { operatorIn } from "../testing/hosts-operator.ts";
 import { previousFixture } from "../testing/release-fixtures.ts";
-import { installRelease } from "../testing/releases.ts";
+import { installReleaseWithNode } from "../testing/releases.ts";
 import {
   createBackups,
   deployNotes,
@@ -25,7 +25,7 @@ const repository = "/mnt/backups";
 
 const writers = [
   { title: "this build", install: () => builtCommand },
-  { title: previousFixture.version, install: (folder: string) => installRelease(previousFixture, folder).command },
+  { title: previousFixture.version, install: (folder: string) => installReleaseWithNode(previousFixture, folder) },
 ];
 
 async function loseAndRebuild({ install }: (typeof writers)[number]): Promise<void> {

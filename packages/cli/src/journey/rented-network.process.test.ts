@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { previousFixture } from "../testing/release-fixtures.ts";
-import { installRelease } from "../testing/releases.ts";
+import { installReleaseWithNode } from "../testing/releases.ts";
 import { captureSecrets, networkTracesScript, visitorSecrets } from "./testing/rented/network.ts";
 import { keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
 import { NotesVisitor } from "./testing/rented/visitor.ts";
@@ -67,7 +67,7 @@ function turningOn(): void {
   step(
     `under ${previousFixture.version} a file without [network] gives no protection: the project's cookies and SQL cross the wire in clear`,
     async () => {
-      rented.operator.command = installRelease(previousFixture, join(rented.operator.folder, "previous")).command;
+      rented.operator.command = installReleaseWithNode(previousFixture, join(rented.operator.folder, "previous"));
       const hosts = servers.map(({ address }) => `--host admin@${address}`).join(" ");
       await rented.aether(`cluster init ${rented.operator.file} ${hosts}`);
       const written = readFileSync(rented.operator.file, "utf8");

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import type { BackupTaken } from "../base/context/api.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { previousFixture } from "../testing/release-fixtures.ts";
-import { installRelease } from "../testing/releases.ts";
+import { installReleaseWithNode } from "../testing/releases.ts";
 import { buildNotesProject } from "./testing/notes-project.ts";
 import { rentedObstacle, RentedServers, servers } from "./testing/rented/servers.ts";
 import { NotesVisitor } from "./testing/rented/visitor.ts";
@@ -119,7 +119,7 @@ async function formPreviousCluster(): Promise<void> {
   // The previous release installs no packages by itself.
   const installation = "apt-get update; apt-get install --yes --no-install-recommends git haproxy";
   await Promise.all([buildNotesProject(dirname(composeFile)), ...members.map(({ name }) => lab.on(name, installation))]);
-  operator.command = installRelease(previousFixture, join(operator.folder, "previous")).command;
+  operator.command = installReleaseWithNode(previousFixture, join(operator.folder, "previous"));
   await rented.aether(`cluster init ${operator.file} ${members.map(({ address }) => `--host admin@${address}`).join(" ")}`);
   await rented.aether(`cluster bootstrap --config ${operator.file}`);
   writeFileSync(composeFile, composeText);

@@ -9,9 +9,11 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
+import { exit } from "../base/terminal/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { previousFixture } from "../testing/release-fixtures.ts";
-import { installRelease } from "../testing/releases.ts";
+import { installReleaseWithNode } from "../testing/releases.ts";
+import { version } from "../version.ts";
 import { gitToken, serveRepositories } from "./testing/rented/git-server.ts";
 import { captureSecrets } from "./testing/rented/network.ts";
 import { RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
@@ -38,7 +40,7 @@ async function formPreviousCluster(rented: RentedServers): Promise<Upstream> {
   // The previous release installs no packages by itself.
   const installation = "apt-get update; apt-get install --yes --no-install-recommends git haproxy";
   await Promise.all(members.map(({ name }) => lab.on(name, installation)));
-  operator.command = installRelease(previousFixture, join(operator.folder, "previous")).command;
+  operator.command = installReleaseWithNode(previousFixture, join(operator.folder, "previous"));
   const hosts = members.map(({ address }) => `--host admin@${address}`).join(" ");
   await rented.aether(`cluster init ${operator.file} ${hosts}`);
   await rented.aether(`cluster bootstrap --config ${operator.file}`);
@@ -77,6 +79,29 @@ async function withBusyCores(count: number, work: () => Promise<unknown>): Promi
   }
 }
 
+/** The previous release's Node needs no libatomic, so the servers lack it. */
+async function refuseWithoutLibrary(rented: RentedServers): Promise<void> {
+  const { lab } = rented;
+  const listDaemons = () =>
+    Promise.all(members.map(({ name }) => lab.on(name, "systemctl show -p ExecMainStartTimestamp aetherd aetherd-agent")));
+  const before = await listDaemons();
+  expect(await rented.aether("cluster upgrade --dry-run")).toMatch(
+    /libatomic\.so\.1: it is installed first, if missing, on n\d, n\d, n\d/,
+  );
+
+  await lab.on("gamma", "mv /etc/apt/sources.list /etc/apt/away");
+  expect(await rented.aether("cluster upgrade --yes", exit.failed)).toMatch(/n3: .*sudo apt-get install libatomic1/);
+  await lab.on("gamma", "mv /etc/apt/away /etc/apt/sources.list");
+
+  // Without a login, the old member's own test of the bundle ends the upgrade.
+  await lab.on("gamma", "mv /etc/sudoers.d/lab /etc/away");
+  const refusal = await rented.aether("cluster upgrade --yes", exit.rejected);
+  expect(refusal).toMatch(/warning: .* on n3.*does not start on this machine.*hint: .*sudo apt-get install libatomic1/s);
+  await lab.on("gamma", "mv /etc/away /etc/sudoers.d/lab");
+  expect(await rented.aether("cluster status")).not.toContain(version);
+  expect(await listDaemons()).toEqual(before);
+}
+
 async function upgradeUnderVisitor(rented: RentedServers, visitor: NotesVisitor, busyCores: number): Promise<void> {
   const upstream = await formPreviousCluster(rented);
   visitor.begin(members.map(({ address }) => address));
@@ -86,6 +111,7 @@ async function upgradeUnderVisitor(rented: RentedServers, visitor: NotesVisitor,
 
   rented.operator.command = builtCommand;
   rented.operator.runMs = 900_000;
+  if (busyCores === 0) await refuseWithoutLibrary(rented);
   await withBusyCores(busyCores, () => rented.aether("cluster upgrade --yes"));
   expect(await rented.operator.json("cluster", "upgrade", "--yes", "--finalize")).toMatchObject({ featureLevel });
   expect(await rented.aether("cluster status")).not.toContain("not at version");

@@ -1,8 +1,9 @@
 /** Releases for tests of upgrades: earlier ones as they were built, and later ones made of today's daemon. */
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { zstdDecompressSync } from "node:zlib";
+import { labCache } from "@aether/cloud/internal/testing/hosts/debian-root";
 import { featureLevel } from "@aether/core/internal/cluster/cluster/feature-level";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
 import { agentProgramName } from "@aether/node/internal/base/process/agent-program";
@@ -28,6 +29,26 @@ export function installRelease(release: ReleaseFixture, folder: string): { reado
   // The command looks for the daemon beside itself; a fixture holds it once.
   cpSync(dirname(daemon), join(folder, "packages/cli/dist"), { recursive: true });
   return { command: join(folder, "packages/cli/dist/aether.js"), daemon };
+}
+
+/** The earlier releases came with this Node, which needs no libatomic. */
+const releasedNode = `node-linux-${process.arch}@24.21.0`;
+
+const fetchNodeScript = `[ ! -d "$1" ] || exit 0
+rm -rf "$1.new"; mkdir "$1.new"; cd "$1.new"
+npm pack --silent "$2"
+tar -xzf ./*.tgz --strip-components=1; rm ./*.tgz
+mv "$1.new" "$1"`;
+
+/** For a command that sends its Node to other machines. The first call downloads that Node. Returns the command. */
+export function installReleaseWithNode(release: ReleaseFixture, folder: string): string {
+  const nodeFolder = join(labCache, releasedNode);
+  mkdirSync(labCache, { recursive: true, mode: 0o700 });
+  execFileSync("flock", [`${nodeFolder}.lock`, "sh", "-euc", fetchNodeScript, "sh", nodeFolder, releasedNode]);
+  const line = JSON.stringify([join(nodeFolder, "bin/node"), installRelease(release, folder).command]);
+  const starter = join(folder, "aether.mjs");
+  writeFileSync(starter, `const line = ${line};\nprocess.execve(line[0], [...line, ...process.argv.slice(2)], process.env);\n`);
+  return starter;
 }
 
 /** In place of 120 MiB of Node. */

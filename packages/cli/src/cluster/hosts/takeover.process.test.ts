@@ -7,7 +7,7 @@ import { attachByLogin, newComputer } from "../../journey/testing/rented/lost-la
 import { RentedServers } from "../../journey/testing/rented/servers.ts";
 import { builtCommand } from "../../testing/built-command.ts";
 import { seventhFixture } from "../../testing/release-fixtures.ts";
-import { installRelease } from "../../testing/releases.ts";
+import { installReleaseWithNode } from "../../testing/releases.ts";
 
 const hosts = ["alpha", "beta", "gamma"];
 
@@ -20,7 +20,7 @@ it.skipIf(labObstacle() !== null)(
     const { operator, lab } = rented;
     const laptop = newComputer(rented, "home");
     const colleague = newComputer(rented, "colleague");
-    operator.command = installRelease(seventhFixture, join(operator.folder, "previous")).command;
+    operator.command = installReleaseWithNode(seventhFixture, join(operator.folder, "previous"));
     await laptop.aether("cluster init --host admin@192.0.2.11");
     await laptop.aether("cluster bootstrap cluster.toml");
     await laptop.aether("cluster scale --agents 1 --host admin@192.0.2.12");

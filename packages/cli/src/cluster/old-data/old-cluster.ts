@@ -1,8 +1,9 @@
-/** What `cluster start` and `cluster upgrade` must know of a running cluster from before 0.8.0. */
+/** What `cluster start` and `cluster upgrade` must know of a running cluster of an old release. */
 import { isBelowFloor } from "@aether/core/internal/old-data/floor";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import type { ClusterView, MemberView } from "../../base/members/members.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
+import { isBeforeNodeLibrary } from "./node-library.ts";
 
 /** Older members lack the routes that list them. */
 export const hasAgentsAndWorkloads = (clusterLevel: number): boolean => clusterLevel >= 3;
@@ -26,21 +27,22 @@ export function requireUpgradeRoutes(members: readonly MemberView[]): void {
   );
 }
 
-/** Fails if the upgrade of a cluster below the floor must wait. Otherwise resolves with what a person should know of it. */
-export async function checkUpgradeToFloor(api: Api, { members }: ClusterView, isBegun: boolean): Promise<readonly string[]> {
+/** What a person should know of the upgrade of a cluster below the floor. */
+export function warnOfUpgradeToFloor({ members }: ClusterView): readonly string[] {
   const pause =
     "the cluster takes no changes while a new member leads beside old ones; workloads keep running. After the last member there is no way back";
   if (members.every(({ machine }) => machine === undefined)) return [pause];
-  // A paused cluster ends no attempt, so an upgrade that has begun must not wait for one.
-  if (!isBegun) await requireNoOpenAttempt(api);
   return [
     pause,
     "an agent from an old bundle_url or image gets no work until it is upgraded: remove or replace that key afterwards",
   ];
 }
 
-/** The vendor's machine is recognised by its user data, which the present release writes differently. */
-async function requireNoOpenAttempt(api: Api): Promise<void> {
+/** The vendor's machine is recognised by its user data, which releases before 0.9.0 write differently. */
+export async function requireNoOldAttempt(api: Api, { members }: ClusterView, targetVersion: string): Promise<void> {
+  if (isBeforeNodeLibrary(targetVersion) || members.every(({ machine }) => machine === undefined)) return;
+  // A paused cluster ends no attempt, so an upgrade that has begun must not wait for one.
+  if (!members.every(({ version }) => typeof version === "string" && isBeforeNodeLibrary(version))) return;
   const { instances } = await clientOf(api).instances.list();
   const open = instances.find(({ state }) => state === "wanted" || state === "accepted" || state === "running");
   if (open === undefined) return;

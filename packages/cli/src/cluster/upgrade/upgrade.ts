@@ -5,7 +5,7 @@
  * 1. Check the flags, and wait briefly for all members. `--finalize` leaves here, and only raises the feature level.
  * 2. Choose the release (`chooseTarget`).
  * 3. Check that the members can be upgraded, and print the plan (`planUpgrade`). `--dry-run` ends here, so it fails where a real run would.
- * 4. Ask for confirmation, if something will restart.
+ * 4. Ask for confirmation, if something will restart. Install the library that the new Node needs on the machines of an old release.
  * 5. Upgrade the members, one at a time (`upgradeMembers`). The agents stage the release meanwhile. A failure ends the command,
  *    and restarts no agent.
  * 6. Wait until a cluster that was below the floor has raised its level, and upgrade the agents.
@@ -52,7 +52,15 @@ import { finalize } from "./finalize.ts";
 import { membersToUpgrade, misfits, releaseBefore } from "./plan.ts";
 import { roll } from "./roll.ts";
 import { awayIn, awaitMembers } from "./await-members.ts";
-import { checkUpgradeToFloor, isAboutToRaise, requireUpgradeRoutes } from "../old-data/old-cluster.ts";
+import {
+  explainMissingLibrary,
+  installLibrary,
+  listLackingNodes,
+  planLibrary,
+  renderLibraryPlan,
+  type LibraryPlan,
+} from "../old-data/node-library.ts";
+import { warnOfUpgradeToFloor, isAboutToRaise, requireNoOldAttempt, requireUpgradeRoutes } from "../old-data/old-cluster.ts";
 import { syncJournal } from "../journal/sync.ts";
 
 /** The surroundings of one run of the command. */
@@ -88,6 +96,7 @@ interface Plan {
   readonly agentSteps: AgentSteps;
   /** The names of the agents that will restart. */
   readonly agentNames: readonly string[];
+  readonly library: LibraryPlan;
 }
 
 /** Commits a command about the upgrade, or does nothing if this upgrade is not recorded. The command is built only if it is needed. */
@@ -113,7 +122,7 @@ export const run: Run = async (call, shell) => {
       return exit.done;
     }
     const lastUpgrade = await readUpgrade(connection.api, "linearizable");
-    await upgrade({ call, shell, connection, progress, report, view, lastUpgrade, withinMs });
+    await upgrade({ call, shell, connection, progress, report, view, lastUpgrade, withinMs }).catch(explainMissingLibrary);
     return exit.done;
   } finally {
     progress.end();
@@ -125,11 +134,12 @@ async function upgrade(upgrading: Upgrading): Promise<void> {
   const { call, shell, connection, progress, view } = upgrading;
   const plan = await planUpgrade(upgrading, await chooseTarget(upgrading));
   progress.end();
-  const steps = renderMemberSteps(upgrading, plan) + renderAgentSteps(plan.agentSteps);
+  const steps = renderMemberSteps(upgrading, plan) + renderAgentSteps(plan.agentSteps) + renderLibraryPlan(plan.library);
   if (call.output !== "json") shell.out(steps + renderChangedDefaults(plan.changedDefaults));
   if (call.switched("dry-run")) return printDryRun(upgrading, plan);
   if (restartsAnything(plan)) await confirmRestarts(upgrading, plan);
   await fetchForeignBundles(plan);
+  await installLibrary(view.name, shell, plan.library);
 
   // Ctrl-C ends the process at once and records nothing, so the upgrade stays running in the log.
   await untilInterrupted(shell, () => upgradeMembers(upgrading, plan));
@@ -195,6 +205,7 @@ async function planUpgrade(upgrading: Upgrading, target: Target): Promise<Plan> 
   // The way back is the remedy for a release that has made the cluster unhealthy, so it needs no healthy cluster.
   if (!back) requireHealthyCluster(view);
   const warnings = await checkRestarts(upgrading, members, back);
+  if (members.length > 0 && !back) await requireNoOldAttempt(connection.api, view, release.version);
   const agentUpgrade: AgentUpgrade = {
     shell,
     connection,
@@ -209,7 +220,13 @@ async function planUpgrade(upgrading: Upgrading, target: Target): Promise<Plan> 
   const agentNames = agentSteps.ordered.map(({ name }) => name);
   const changedDefaults =
     members.length === 0 ? [] : await readChangedDefaults(connection.api, agentUpgrade.featureLevel, release.levels.newest);
-  return { target, members, warnings, changedDefaults, agentUpgrade, agentSteps, agentNames };
+  const agents = agentSteps.ordered.map(({ name, agent }) => ({
+    name,
+    version: agent?.version ?? null,
+    address: agent?.address ?? null,
+  }));
+  const library = await planLibrary(view.name, shell, listLackingNodes([...members, ...agents], release.version));
+  return { target, members, warnings, changedDefaults, agentUpgrade, agentSteps, agentNames, library };
 }
 
 /** Every member must answer, even one that runs the release already. States that could not be compared are no obstacle. */
@@ -239,8 +256,7 @@ async function checkRestarts(upgrading: Upgrading, members: readonly MemberView[
   if (silentNames.length > 0) await refuseWithoutSpare({ connection, home: shell.home });
   if (view.quorum.voters < 3)
     warnings.push(`with ${counted(view.quorum.voters, "voter")} the cluster pauses during each restart`);
-  if (isBelowFloor(view.featureLevel) && !back)
-    warnings.push(...(await checkUpgradeToFloor(connection.api, view, members.length < view.members.length)));
+  if (isBelowFloor(view.featureLevel) && !back) warnings.push(...warnOfUpgradeToFloor(view));
   return warnings;
 }
 
@@ -384,7 +400,8 @@ function printOutcome(
   printResult(call, shell, result, `${headline}\n${renderUpgrade(status)}${renderLeftAgents(agentOutcome.left)}`.trimEnd());
 }
 
-function planAsJson({ call, view }: Upgrading, { target, members, warnings, changedDefaults, agentSteps, agentNames }: Plan) {
+function planAsJson({ call, view }: Upgrading, plan: Plan) {
+  const { target, members, warnings, changedDefaults, agentSteps, agentNames, library } = plan;
   return {
     cluster: view.name,
     to: target.release.id,
@@ -394,6 +411,7 @@ function planAsJson({ call, view }: Upgrading, { target, members, warnings, chan
     steps: members.map((member) => ({ node: member.name, from: runningId(member) })),
     warnings,
     changedDefaults,
+    library,
     agents: { nodes: agentNames, left: agentSteps.left, operation: null },
   };
 }

@@ -8,7 +8,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { exit } from "../../../base/terminal/failure.ts";
 import { builtCommand, compileDaemon } from "../../../testing/built-command.ts";
 import { releaseFixtures } from "../../../testing/release-fixtures.ts";
-import { installRelease } from "../../../testing/releases.ts";
+import { installReleaseWithNode } from "../../../testing/releases.ts";
 import { acts } from "./acts.ts";
 import { listPossiblePairs, listUnvisited, episodeSteps } from "./generator.ts";
 import { Progress } from "./progress.ts";
@@ -143,7 +143,7 @@ function findCommand(build: string | undefined, folder: string): string {
   const release = releaseFixtures.find(({ version, commit }) => build === version || build === commit);
   if (release === undefined) throw new Error(`${build} is neither a file nor a release of fixtures/releases`);
   rmSync(join(folder, "build"), { recursive: true, force: true });
-  return installRelease(release, join(folder, "build")).command;
+  return installReleaseWithNode(release, join(folder, "build"));
 }
 
 const selectSteps = (names: string): typeof allSteps =>

@@ -11,14 +11,14 @@ import { waitFor } from "../../../base/terminal/wait.ts";
 import type { Tutorial } from "../../../metal/lab/testing/tutorial.ts";
 import { builtCommand } from "../../../testing/built-command.ts";
 import { fifthFixture } from "../../../testing/release-fixtures.ts";
-import { installRelease } from "../../../testing/releases.ts";
+import { installReleaseWithNode } from "../../../testing/releases.ts";
 import { agentFeatureLevel } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 
 /** Behind the first MiB and an ESP of 256 MiB. */
 const rootPartition = (page: Tutorial): string => `${page.disk("box1", "ssd")}?offset=${257 * 2 ** 20}`;
 
 export async function installByPreviousRelease(page: Tutorial): Promise<void> {
-  const { command } = installRelease(fifthFixture, join(page.shell.folder, "previous"));
+  const command = installReleaseWithNode(fifthFixture, join(page.shell.folder, "previous"));
   // A lab that sees one core gives its machine one. With two emulated ones on a busy computer, a kernel has spun for ever early in its boot.
   const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0";
   await page.run(`taskset -c ${core} ${quoted(process.execPath)} ${quoted(command)} lab up`);
