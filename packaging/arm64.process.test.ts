@@ -77,10 +77,10 @@ describe.skipIf(!canRun)("the bundle for arm64 (needs qemu-user-static and Linux
     expect(await hashFile(at("packaged.tar"))).toBe(await hashFile(at("arm.tar")));
   });
 
-  // msgpackr-extract 3.0.4 has no build for arm64 with glibc, and msgpackr works without it.
   it("has compiled modules that work", () => {
     const script = `const store = new (require("classic-level").ClassicLevel)("store");
       require("node-pty");
+      require("msgpackr-extract");
       store.put("a", "b").then(async () => console.log(process.arch, await store.get("a")))`;
     const words = [...emulating, "bin/node", "--input-type=commonjs", "-e", script];
     expect(execFileSync("unshare", words, { cwd: at("aether"), env, encoding: "utf8" })).toBe("arm64 b\n");

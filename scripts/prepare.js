@@ -1,4 +1,4 @@
-/** `npm ci`, `npm pack` and whoever installs the repository by its git URL run this: the bundles are made. Plain JavaScript for old nodes. */
+/** `npm ci`, `npm pack` and whoever installs the repository by its git URL run this: the bundles are made. */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve, sep } from "node:path";

@@ -1,4 +1,4 @@
-/** The entry of `npm test`, `npm run check` and `npm run test:…`: installs the packages, then goes on with a node that runs TypeScript. */
+/** The entry of `npm test`, `npm run check` and `npm run test:…`: installs the packages first. */
 import { install, run } from "./install.js";
 
 const [mode = "quick", ...rest] = process.argv.slice(2);

@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 50
     container:
       # The tests' tools are packages of Debian 12, and the labs make namespaces and mounts.
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

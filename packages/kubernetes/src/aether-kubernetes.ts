@@ -18,14 +18,6 @@ ${Object.entries(commands)
 Each command has --help.
 `;
 
-/** As packages/cli/bin/launch.js. An older Node starts the operator, and then fails in each call of Aether. */
-const nodeLeast = { major: 22, minor: 19 };
-
-function isNodeTooOld(): boolean {
-  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-  return major < nodeLeast.major || (major === nodeLeast.major && minor < nodeLeast.minor);
-}
-
 async function run([name = "", ...words]: readonly string[]): Promise<number> {
   if (["--version", "--help", "-h"].includes(name)) {
     process.stdout.write(name === "--version" ? `${manifest.version}\n` : usage);
@@ -35,11 +27,6 @@ async function run([name = "", ...words]: readonly string[]): Promise<number> {
   if (command === undefined) {
     process.stderr.write(`error: ${name === "" ? "a command is missing" : `there is no command ${name}`}\n${usage}`);
     return 2;
-  }
-  if (isNodeTooOld()) {
-    const message = `aether-kubernetes needs Node ${nodeLeast.major}.${nodeLeast.minor} or later; this is ${process.versions.node}`;
-    process.stderr.write(`error: ${message}\nhint: a checkout has one after npm ci: start it with node_modules/.bin/node\n`);
-    return 1;
   }
   const stop = new AbortController();
   for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());

@@ -2,15 +2,6 @@
 import { becomeAgentProgram } from "./base/process/agent-program.ts";
 import { leaveInitScriptDomain } from "./host/selinux-domain.ts";
 
-/** The oldest Node.js that runs this. packages/cli/bin/launch.js, which bin/aetherd.js uses to find a newer one, has the same number. */
-const oldest = [22, 19] as const;
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-if (major < oldest[0] || (major === oldest[0] && minor < oldest[1])) {
-  // Somebody started the bundle itself instead of the command. The process that takes over ends this one.
-  await import(new URL("../bin/aetherd.js", import.meta.url).href);
-  await new Promise(() => {});
-}
-
 // An agent loads nothing of a member.
 const args = process.argv.slice(2);
 if (args[0] === "agent") {

@@ -82,17 +82,17 @@ export class Bindings {
     let from = first.length;
     for (const { 0: piece, index } of expected.matchAll(pieces)) {
       if (index < first.length) continue;
-      pattern += literally(expected.slice(from, index));
+      pattern += RegExp.escape(expected.slice(from, index));
       from = index + piece.length;
       const isName = new RegExp(`^(?:${commitPattern.source}|${timePattern.source})$`).test(piece) || this.indexes.has(piece);
       const known = isName ? this.find(piece) : null;
-      if (known !== null) pattern += literally(known);
+      if (known !== null) pattern += RegExp.escape(known);
       else if (isName) {
         names.push(piece);
         pattern += `(${shapeOf(piece)})`;
-      } else pattern += loose.test(piece) ? looseAs(piece) : literally(piece);
+      } else pattern += loose.test(piece) ? looseAs(piece) : RegExp.escape(piece);
     }
-    const match = new RegExp(`^${pattern}${literally(expected.slice(from))}\\s*$`).exec(printed);
+    const match = new RegExp(`^${pattern}${RegExp.escape(expected.slice(from))}\\s*$`).exec(printed);
     if (match === null) return false;
     for (const [at, name] of names.entries()) this.bound.set(name, match[at + 1] ?? "");
     return true;
@@ -144,8 +144,6 @@ function shapeOf(name: string): string {
   if (timePattern.test(name)) return timePattern.source;
   return /^\d+$/.test(name) ? "\\d+" : `[0-9a-f]{${name.length}}`;
 }
-
-const literally = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 
 /** A slow step says what it waits for, and then begins its line again. A page shows only the last line of each step. */
 function withoutWaits(lines: readonly string[]): readonly string[] {

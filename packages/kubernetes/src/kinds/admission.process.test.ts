@@ -1,10 +1,9 @@
 /** What Helm and a real API server refuse, with no operator and no Aether. */
-import { spawnSync } from "node:child_process";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
 import type { Resource } from "../kube/objects.ts";
-import { builtProgram, hasKubernetes, KubeCluster } from "../testing/kube-cluster.ts";
+import { hasKubernetes, KubeCluster } from "../testing/kube-cluster.ts";
 import { chart } from "../testing/stage.ts";
 import { definitionsYaml } from "./definitions.ts";
 import * as kinds from "./resources.ts";
@@ -131,11 +130,4 @@ describe.skipIf(!hasKubernetes)("admission", { timeout: 120_000 }, () => {
       expect([rendered.includes("--health-port"), rendered.includes("metrics")]).toEqual([true, false]);
     }
   });
-});
-
-it("the program refuses to start on a Node that is too old for it", () => {
-  const preload = 'data:text/javascript,Object.defineProperty(process.versions, "node", { value: "20.19.0" })';
-  const words = [`--import=${preload}`, builtProgram, "operator", "--help"];
-  const stderr = expect.stringMatching(/needs Node 22\.19 or later; this is 20\.19\.0\nhint: .*node_modules\/\.bin\/node/);
-  expect(spawnSync(process.execPath, words, { encoding: "utf8" })).toMatchObject({ status: 1, stderr });
 });

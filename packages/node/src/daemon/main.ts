@@ -1,6 +1,5 @@
 /** From the command line to a running daemon and its exit code. */
 import { ownProgram } from "../cluster/upgrade/program.ts";
-import { collectBuffersYoung } from "./collector.ts";
 import { parseConfiguration, findText } from "./configuration.ts";
 import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import { readFailpoints } from "./failpoints.ts";
@@ -67,7 +66,6 @@ export async function main(args: readonly string[], env: NodeJS.ProcessEnv): Pro
   if (failpoints !== null && "errors" in failpoints) return refuse(failpoints.errors);
   const program = await loadProgram();
   if ("errors" in program) return refuse(program.errors);
-  collectBuffersYoung();
   process.exit(await program.runDaemon(loaded, failpoints));
 }
 

@@ -21,7 +21,7 @@ export function chooseContext(current: string): string | null {
 
 /** Starts this program again in the same process, or returns if that is not needed or the policy does not allow it. */
 export function leaveInitScriptDomain(): void {
-  if (process.execve === undefined || "hasLifeline" in globalThis || !requestContext()) return;
+  if (process.execve === undefined || !requestContext()) return;
   // Node aborts when its own `execve` is denied, so a child tries first. The shell is a way into the domain wherever Node's file lies.
   if (runToEndSync("/bin/sh", ["-c", ":"], { timeout: 30_000 }).status !== 0) return writeFileSync(nextContextFile, "\n");
   process.execve("/bin/sh", ["sh", "-c", 'exec "$@"', "sh", ...ownCommandLine()], process.env);

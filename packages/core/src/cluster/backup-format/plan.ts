@@ -198,10 +198,13 @@ export function chosenBy(registry: Registry, patterns: readonly string[]): Chose
     const noun = cut < 0 ? pattern : pattern.slice(0, cut);
     if (noun !== "*" && registry.noun(noun)?.backup === undefined) throw new RangeError(`there is no ${noun} in backups`);
     const id = cut < 0 ? "*" : pattern.slice(cut + 1);
-    const expression = new RegExp(`^${id.split("*").map(literally).join("[^]*")}$`);
+    const expression = new RegExp(
+      `^${id
+        .split("*")
+        .map((part) => RegExp.escape(part))
+        .join("[^]*")}$`,
+    );
     return { noun, expression };
   });
   return (noun, id) => tests.some((test) => (test.noun === "*" || test.noun === noun) && test.expression.test(id));
 }
-
-const literally = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&");

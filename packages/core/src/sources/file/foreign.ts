@@ -76,7 +76,7 @@ export const noteForeign = (files: readonly ForeignFile[]): readonly string[] =>
 export function findMention(files: readonly ForeignFile[], { kind, name }: Named): string | undefined {
   // Workloads and blueprints are never JSON, so the package.json of an application says nothing about it.
   const mayBeJson = kind !== "workload" && kind !== "application";
-  const isWord = new RegExp(`(?<![\\w-])${name.replaceAll(/[^\w-]/g, "\\$&")}(?![\\w-])`);
+  const isWord = new RegExp(`(?<![\\w-])${RegExp.escape(name)}(?![\\w-])`);
   const candidates = files.filter(({ file }) => mayBeJson || !/\.json$/i.test(file));
   return candidates.find(({ file, text }) => isWord.test(file.replace(/^.*\//, "")) || isWord.test(text))?.file;
 }

@@ -12,13 +12,10 @@ export function agentProgramBeside(daemon: string): string | null {
   return existsSync(file) ? file : null;
 }
 
-/**
- * Replaces this process with the agent's bundle, or returns if it cannot. It returns under `hasLifeline` too: an older Node has then started
- * this process through bin/launch.js, and the pipe that ties the two together must stay open.
- */
+/** Replaces this process with the agent's bundle, or returns if it cannot. */
 export function becomeAgentProgram(daemon: string, args: readonly string[]): void {
   const program = agentProgramBeside(daemon);
-  if (program === null || "hasLifeline" in globalThis) return;
+  if (program === null) return;
   const others = process.execArgv.filter((option) => ![...daemonNodeOptions, ...agentNodeOptions].includes(option));
   const line = [process.execPath, ...agentNodeOptions, ...others, program, ...args];
   process.execve?.(process.execPath, line, withMallocVariables(process.env));

@@ -19,15 +19,17 @@ export function readMentions({ computer, project }: Conversion, service: Node): 
     .join("\n");
 }
 
-const escaped = (name: string): string => name.replaceAll(/[^\w-]/g, "\\$&");
-
 /** `db:5432` and `http://web`. In `postgres:1234@db` the number is a password. */
 export const mentionedPorts = (name: string, text: string): readonly number[] =>
-  [...text.matchAll(new RegExp(`(?<![\\w.-])${escaped(name)}:(\\d{2,5})(?![\\w@.-])|http://${escaped(name)}(?![\\w.:-])`, "g"))]
+  [
+    ...text.matchAll(
+      new RegExp(`(?<![\\w.-])${RegExp.escape(name)}:(\\d{2,5})(?![\\w@.-])|http://${RegExp.escape(name)}(?![\\w.:-])`, "g"),
+    ),
+  ]
     .map(([, port = 80]) => Number(port))
     .filter((port) => port <= 65_535);
 
 /** Whether the text has the name where a host stands. */
 export const mentionsHost = (name: string, text: string): boolean =>
   mentionedPorts(name, text).length > 0 ||
-  new RegExp(`(?://|@|(?:HOST|HOSTNAME|SERVER|ADDR|ADDRESS)S?=)${escaped(name)}(?![\\w.:@-])`, "i").test(text);
+  new RegExp(`(?://|@|(?:HOST|HOSTNAME|SERVER|ADDR|ADDRESS)S?=)${RegExp.escape(name)}(?![\\w.:@-])`, "i").test(text);
