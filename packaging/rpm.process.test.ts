@@ -50,6 +50,7 @@ describe.skipIf(!hasRpmbuild())("the RPM (skipped without rpmbuild)", { timeout 
   it("has whole digests, and names what it needs", () => {
     expect(rpm("--checksig")).toContain("digests OK");
     expect(rpm("-qp", "--requires")).toContain("libc.so.6(GLIBC_2.28)(64bit)");
+    expect(rpm("-qp", "--requires")).toContain("libatomic.so.1()(64bit)");
     expect(rpm("-qp", "--info")).toContain("\n\nThe package brings the Node.js that it runs on.");
     expect(rpm("-qp", "--licensefiles")).toContain("/usr/share/licenses/aether/LICENSE");
   });
