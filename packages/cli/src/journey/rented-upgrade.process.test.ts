@@ -13,7 +13,6 @@ import { exit } from "../base/terminal/failure.ts";
 import { builtCommand } from "../testing/built-command.ts";
 import { previousFixture } from "../testing/release-fixtures.ts";
 import { installReleaseWithNode } from "../testing/releases.ts";
-import { version } from "../version.ts";
 import { gitToken, serveRepositories } from "./testing/rented/git-server.ts";
 import { captureSecrets } from "./testing/rented/network.ts";
 import { RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
@@ -98,7 +97,7 @@ async function refuseWithoutLibrary(rented: RentedServers): Promise<void> {
   const refusal = await rented.aether("cluster upgrade --yes", exit.rejected);
   expect(refusal).toMatch(/warning: .* on n3.*does not start on this machine.*hint: .*sudo apt-get install libatomic1/s);
   await lab.on("gamma", "mv /etc/away /etc/sudoers.d/lab");
-  expect(await rented.aether("cluster status")).not.toContain(version);
+  expect(await rented.aether("cluster status")).toContain(`version ${previousFixture.version}\n`);
   expect(await listDaemons()).toEqual(before);
 }
 
