@@ -32,6 +32,8 @@ describe.skipIf(obstacle !== null)(
 
     beforeAll(async () => {
       site = new Site(await HostsLab.open([{ name: "alpha" }, { name: "beta" }, { name: "gamma" }, { name: "delta" }]));
+      // The site has no package source, so the library that Node needs must come from the bundle.
+      for (const name of ["alpha", "beta", "gamma", "delta"]) await site.lab.on(name, "rm /etc/apt/sources.list");
       alpha = labHost(site.lab, "alpha", "192.0.2.11");
       beta = labHost(site.lab, "beta", "192.0.2.12");
       gamma = labHost(site.lab, "gamma", "192.0.2.13");
