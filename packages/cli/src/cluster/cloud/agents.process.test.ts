@@ -26,7 +26,7 @@ it("a cluster in a cloud gets agents, gives one back, and leaves no machine behi
     code: 4,
     stderr: expect.stringContaining("deletes its cloud machine"),
   });
-  expect(await there.json("cloud", "orphans")).toEqual({ orphans: [], resources: [] });
+  expect(await there.json("cloud", "orphans")).toEqual({ orphans: [], resources: [], disks: [] });
 
   expect(await there.json("cluster", "scale", "--agents", "3")).toMatchObject({ agents: { count: 3, removed: ["a4"] } });
   expect(vendor.living()).toHaveLength(4);

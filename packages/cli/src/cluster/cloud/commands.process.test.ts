@@ -348,19 +348,19 @@ describe("cloud check", () => {
     expect((await there.run("cloud", "check", bad)).stdout).toContain("the sizes mix x64 and arm64");
   });
 
-  it.each<[string, (machines: typeof noMachines) => Vendor]>([
-    ["aws", aws],
-    ["gcp", gcp],
-    ["azure", azure],
-  ])("finds all well at %s too, and plans and looks for orphans there", async (_name, vendorOf) => {
+  it.each<[string, (machines: typeof noMachines) => Vendor, number]>([
+    ["aws", aws, 2],
+    ["gcp", gcp, 3],
+    ["azure", azure, 2],
+  ])("finds all well at %s too, and plans and looks for orphans there", async (_name, vendorOf, zones) => {
     const there = await CloudStage.open("prod", 3, () => vendorOf(noMachines));
     stage = there;
     const ended = await there.run("cloud", "check", there.operator.file, "-o", "json");
     expect((JSON.parse(ended.stdout) as { readonly checks: readonly Checked[] }).checks.filter(({ ok }) => !ok)).toEqual([]);
     const plan = await there.json<CloudPlan>("cluster", "bootstrap", "--config", there.operator.file, "--dry-run");
     expect(plan).toMatchObject({ unasked: null });
-    expect(new Set(plan.machines.map(({ machine }) => machine.zone)).size).toBe(2);
-    expect(await there.json("cloud", "orphans", there.operator.file)).toEqual({ orphans: [], resources: [] });
+    expect(new Set(plan.machines.map(({ machine }) => machine.zone)).size).toBe(zones);
+    expect(await there.json("cloud", "orphans", there.operator.file)).toEqual({ orphans: [], resources: [], disks: [] });
     const none = await there.run("cluster", "destroy", "--config", there.operator.file, "--yes", "--volumes");
     expect(none.code, none.stderr).toBe(exit.done);
   });
