@@ -79,7 +79,7 @@ export async function planDestruction(cluster: DoomedCluster, settings: CloudSet
   const price = await fetchDiskPrice(settings, disks.length === 0 ? null : cloudProvider(name, settings, shell));
   shell.err(formatFates(fates, price));
   const stays = { disks: fates.map((fate) => showFate(fate, price)), staying };
-  const staysText = formatKeptDisks(fates, price) + staying.map((sentence) => `\n${sentence}`).join("");
+  const staysText = formatKeptDisks(fates, price, settings.provider) + staying.map((sentence) => `\n${sentence}`).join("");
   const whose = fates.every(({ isDeleted }) => isDeleted) ? "all" : "the machines' own";
   const plan = describeDoom(doomed, doom);
   const count = counted(instances.length, "instance");

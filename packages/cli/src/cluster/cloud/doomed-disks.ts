@@ -1,4 +1,5 @@
 /** Which cloud disks `aether cluster destroy` deletes. They outlive the machines, so each stays unless the consent names all that is on it. */
+import type { CloudName } from "@aether/core/internal/config/cloud-settings";
 import type { VendorDisk } from "@aether/cloud/internal/contract/disks";
 import { diskAtLocation } from "@aether/core/internal/storage/cloud-disk/order";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
@@ -56,13 +57,16 @@ export function formatFates(fates: readonly DiskFate[], price: DiskPrice): strin
 }
 
 /** For the result. Empty if no disk stays. */
-export function formatKeptDisks(fates: readonly DiskFate[], price: DiskPrice): string {
+export function formatKeptDisks(fates: readonly DiskFate[], price: DiskPrice, provider: CloudName): string {
   const kept = fates.filter(({ isDeleted }) => !isDeleted).map(({ disk }) => disk);
   if (kept.length === 0) return "";
   const sizeGiB = kept.reduce((sum, disk) => sum + disk.sizeGiB, 0);
   const ids = printable(kept.map(diskIdOf).join(","));
   const hint = `to delete them: aether cloud orphans FILE --delete-disk ${ids}`;
-  return `\nits disks stay, at ${monthlyText(price, sizeGiB)}, and a rebuild adopts them; ${hint}`;
+  const disks = `\nits disks stay, at ${monthlyText(price, sizeGiB)}, and a rebuild adopts them; ${hint}`;
+  // Azure deletes a resource group with all that is in it.
+  const group = "\ntheir resource group stays too; if Aether made it, delete it after them: aether cloud orphans FILE --delete";
+  return provider === "azure" ? disks + group : disks;
 }
 
 export const showFate = ({ disk, volumes, isDeleted }: DiskFate, { monthlyPerGiB, currency }: DiskPrice) => ({

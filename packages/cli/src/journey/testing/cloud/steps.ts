@@ -173,8 +173,13 @@ async function destroy(cluster: JourneyCluster): Promise<void> {
   const printed = await cluster.aether(`cluster destroy ${cluster.port.cluster} --yes`);
   const disks = [...new Set(printed.match(/\bdisk-[\da-z]+/g))];
   assert.equal(disks.length, 1, `destroy does not name the one disk:\n${printed}`);
-  assert.equal((await cluster.port.listBilled()).length, disks.length);
+  const left = await cluster.port.listBilled();
+  const groups = printed.includes("their resource group stays")
+    ? left.filter((thing) => thing.startsWith("resourcegroups "))
+    : [];
+  assert.equal(left.length, disks.length + groups.length, `destroy has left ${left.join(", ")}`);
   await cluster.aether(`cloud orphans cluster.toml --delete-disk ${disks.join()} --yes`);
+  if (groups.length > 0) await cluster.aether("cloud orphans cluster.toml --delete --yes");
   assert.deepEqual(await cluster.port.listBilled(), []);
 }
 
