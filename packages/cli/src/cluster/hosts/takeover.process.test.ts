@@ -28,6 +28,9 @@ it.skipIf(labObstacle() !== null)(
     operator.command = builtCommand;
     await attachByLogin(colleague, "root@alpha");
     expect.soft(await colleague.aether("cluster host list")).toMatch(/11 +n1 +active/);
+    // Only the laptop's journal has the agent's login.
+    expect(await colleague.aether("cluster upgrade --dry-run")).toContain("libatomic.so.1, which cannot be installed on a1");
+    await lab.on("beta", "apt-get update && apt-get install --yes libatomic1");
     await colleague.aether("cluster upgrade --yes");
     await laptop.aether("cluster upgrade --yes --finalize");
     rmSync(laptop.home, { recursive: true });
