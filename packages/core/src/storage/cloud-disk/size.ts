@@ -6,6 +6,8 @@ const gib = 2 ** 30;
 const leastGiB = 10;
 /** For the file system's own blocks, and for what a capture or a restore holds beside the data. */
 const spareShare = 0.25;
+/** All volumes without a size on one disk share this room. */
+export const unsizedRoomBytes = (leastGiB / (1 + spareShare)) * gib;
 const fullShare = 0.8;
 const growthFactor = 1.5;
 /** A runaway writer must not run up a bill without end. Stated sizes go beyond this. */
@@ -14,7 +16,7 @@ export const grownGiBMax = 1_024;
 /** For volumes of these sizes in bytes. A volume without a size has 0. */
 export function sizeForVolumes(sizesBytes: readonly number[]): number {
   const statedGiB = sizesBytes.reduce((sum, bytes) => sum + bytes, 0) / gib;
-  const unsizedGiB = sizesBytes.includes(0) ? leastGiB / (1 + spareShare) : 0;
+  const unsizedGiB = sizesBytes.includes(0) ? unsizedRoomBytes / gib : 0;
   return Math.max(leastGiB, Math.ceil((statedGiB + unsizedGiB) * (1 + spareShare)));
 }
 

@@ -8,6 +8,7 @@ import type { Storage } from "../../workloads/spec/storage.ts";
 import { replacedBy, volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { volumes, type Volume } from "../volume/state.ts";
 import { diskAtLocation, locationOfDisk } from "./order.ts";
+import { unsizedRoomBytes } from "./size.ts";
 import { cloudDisks, type CloudDisk } from "./state.ts";
 import { catalogOf } from "../backup/state.ts";
 import { findReportedBytes } from "../../workloads/capacity/volume-limit.ts";
@@ -57,8 +58,18 @@ export function sizeDuringJob(world: World, { task, volume }: VolumeJobRow, id: 
 }
 
 /** The sizes in bytes of all that the disk holds or is about to get. A disk for which this is empty is deleted once it has no files. */
-export const listSizesOnDisk = (world: World, disk: string): readonly number[] =>
-  listContents(world, disk).map(({ sizeBytes }) => sizeBytes);
+export function listSizesOnDisk(world: World, disk: string): readonly number[] {
+  const node = world.get(cloudDisks, disk)?.row.node ?? "";
+  const contents = listContents(world, disk);
+  const unsized = contents.filter(({ id }) => world.get(volumes, id)?.row.sizeBytes === 0);
+  const neededBytes = unsized.reduce(
+    (sum, { id, sizeBytes }) => sum + (sizeBytes || (findReportedBytes(world, node, id) ?? 0)),
+    0,
+  );
+  // A disk never shrinks, so a restore or a migration that fits into the room of the volumes without a size must not add to it.
+  const fits = neededBytes <= unsizedRoomBytes;
+  return contents.map((volume) => (fits && unsized.includes(volume) ? 0 : volume.sizeBytes));
+}
 
 export function disksOfPlacement(world: World, row: PlacementRow): readonly CloudDisk[] {
   // No spec names a disk, so only these two fields can. This spares most plans the template.

@@ -186,6 +186,28 @@ it("the disk for a volume without a size holds its backup beside its present dat
   expect(c.diskOf().row.made?.sizeGiB).toBe(50);
 });
 
+it.each([
+  { neighbourGiB: 1, diskGiB: 10 },
+  { neighbourGiB: 7, diskGiB: 13 },
+])(
+  "a restore beside $neighbourGiB GiB of another volume without a size needs $diskGiB GiB",
+  async ({ neighbourGiB, diskGiB }) => {
+    const unsized = { ...data, sizeBytes: 0 };
+    const c = await withDatabase({ backup: policy }, { volumes: [unsized, { ...unsized, name: "dumps", path: "dumps" }] });
+    await report(c, await ask(c, { kind: "backup" }), { outcome: { backup: { ...made.backup, bytes: GiB } } });
+    for (const upkeep of ordered(c)) await report(c, upkeep.id, { outcome: {} });
+    const volumeUsage = [
+      { volume: id, usedBytes: GiB },
+      { volume: "db.0.dumps", usedBytes: neighbourGiB * GiB },
+    ];
+    c.reportAgent("a1", { level: 9, volumeUsage });
+    await ask(c, restore);
+    await c.work();
+    expect(ordered(c).map(({ row }) => row.task.kind)).toEqual(["restore"]);
+    expect(c.disks.map(({ row }) => row.made?.sizeGiB)).toEqual([diskGiB]);
+  },
+);
+
 it("the copy of an application gets a disk of its own", async () => {
   const c = await CloudSite.open();
   await c.deploy(service("db", ""));
