@@ -24,13 +24,15 @@ export function explainSupply(readersWorld: World, workload: Workload, now: numb
     ...waitingDisks.map(describeDisks),
     ...listWaitingInstances(world, workload, plan ?? planWorkload(world, workload, now)),
   ];
-  return pools.flatMap((pool) => {
-    const { machines, isAtMax } = packDemand(world, pool, demand, now);
+  const supplies = pools.map((pool) => ({ pool, ...packDemand(world, pool, demand, now) }));
+  if (demand.length > 0 && supplies.every(({ machines, isAtMax }) => machines.length === 0 && !isAtMax))
     return [
-      ...machines.flatMap((machine) => explainMachine(world, pool, machine) ?? []),
-      ...(isAtMax ? [{ reason: "pool-max", detail: describeMax(world, pool) }] : []),
+      { reason: "no-machine-fits", detail: "no pool with max has a size, zone and labels that fit, so no machine is ordered" },
     ];
-  });
+  return supplies.flatMap(({ pool, machines, isAtMax }) => [
+    ...machines.flatMap((machine) => explainMachine(world, pool, machine) ?? []),
+    ...(isAtMax ? [{ reason: "pool-max", detail: describeMax(world, pool) }] : []),
+  ]);
 }
 
 /** For a plan: whether a pool would add a machine for an instance that no node takes for these reasons. */

@@ -76,7 +76,10 @@ describe("adding agents", () => {
     await m.run("manual", where({ pool: "manual" }));
     await m.pass(minute);
     expect(m.agents).toEqual([]);
-    expect(m.why("huge")).toEqual([expect.stringContaining("memory: 1 node short")]);
+    expect(m.why("huge")).toEqual([
+      expect.stringContaining("memory: 1 node short"),
+      "no-machine-fits: no pool with max has a size, zone and labels that fit, so no machine is ordered",
+    ]);
   });
 
   it("orders the pool, zone and size that the work needs", async () => {
