@@ -62,6 +62,8 @@ export interface Listing extends Omit<Result, "words"> {
   readonly owner?: string;
   /** Lines that follow the table. */
   readonly below?: string;
+  /** What to say without rows, where "no backup is known" would be false. */
+  readonly withoutRows?: string | undefined;
   /** Whether `--refresh` could find more. */
   readonly mayBeStale?: boolean;
 }

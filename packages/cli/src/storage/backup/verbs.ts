@@ -25,7 +25,7 @@ async function createBackup<S extends Subject>(kind: SubjectKind<S>, subject: S)
 async function listBackups<S extends Subject>(kind: SubjectKind<S>, subject: S): Promise<void> {
   const listing = await kind.listBackups(subject);
   const advice = listing.mayBeStale === true ? "; --refresh reads the repository" : "";
-  printListing(subject, listing, "ID", `no backup of ${listing.owner ?? subject.name} is known${advice}`);
+  printListing(subject, listing, "ID", listing.withoutRows ?? `no backup of ${listing.owner ?? subject.name} is known${advice}`);
 }
 
 function showBackup<S extends Subject>(kind: SubjectKind<S>, subject: S): Promise<void> {

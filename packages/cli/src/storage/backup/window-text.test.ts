@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { formatWindow } from "./window-text.ts";
+import { formatWindow, formatWindowAlone } from "./window-text.ts";
 
 const hour = (hours: number): number => Date.UTC(2026, 10, 21) + hours * 3_600_000;
 
@@ -21,4 +21,11 @@ it("draws a gap of one second, and the time since the log has ended", () => {
 
 it("draws no gap after a log that is being copied", () => {
   expect(formatWindow([{ from: hour(0), until: hour(1) }], "", hour(1) + 1_200)).not.toContain("gap");
+});
+
+it("shows a database's window before its application has a backup", () => {
+  const lines = formatWindowAlone([{ from: hour(0), until: hour(1) }], "shop", hour(1))?.split("\n");
+  expect(lines?.[0]).toBe("only the database of shop has a backup; for all volumes: aether app backup create shop");
+  expect(lines?.at(-1)).toBe("to return to a second: aether app restore shop --at TIME");
+  expect(formatWindowAlone([], "shop", hour(1))).toBeUndefined();
 });

@@ -33,3 +33,10 @@ function drawGaps(gaps: RestorableWindow, start: number, end: number): string {
     gaps.some(({ from, until }) => from < start + (column + 1) * columnMs && until > start + column * columnMs);
   return Array.from({ length: columns }, (_, column) => (hasGap(column) ? "." : "#")).join("");
 }
+
+/** For an application without a backup, because a database gets its first one alone. Undefined if no second can be restored. */
+export function formatWindowAlone(window: RestorableWindow | undefined, name: string, now: number): string | undefined {
+  if (window === undefined || window.length === 0) return undefined;
+  const title = `only the database of ${name} has a backup; for all volumes: aether app backup create ${name}`;
+  return `${title}\n\n${formatWindow(window, `aether app restore ${name}`, now)}`;
+}
