@@ -61,7 +61,7 @@ export const run: Run = async (call, shell) => {
   if (call.texts("delete-disk").length > 0) return deleteNamedDisks(disksAt, call, shell);
   const disks = [...disksAt.keys()];
   if (disks.length > 0)
-    shell.err("note: disks hold data, so each goes only by its name: aether cloud orphans --delete-disk DISK\n");
+    shell.err("note: disks hold data, so each goes only by its name: aether cloud orphans FILE --delete-disk DISK\n");
   const found: Found[] = [];
   for (const settings of places) found.push(...(await orphansAt(settings, known, shell)));
   const resourcesAt = new Map<CloudSettings, readonly OrphanResource[]>();
