@@ -56,7 +56,7 @@ export function clientDeclarations(): string {
   });
   const own = readFileSync(new URL("../packages/cli/src/base/context/client-types.ts", import.meta.url), "utf8");
   return [
-    own.replace(/^import .*\n/m, "").replaceAll(/^export (?=type (?:Calls|Connect|IsAetherError|Pages) )/gm, ""),
+    own.replaceAll(/^import .*\n/gm, "").replaceAll(/^export (?=type (?:Calls|Connect|IsAetherError|Pages) )/gm, ""),
     "export declare const connect: Connect;",
     "export declare const isAetherError: IsAetherError;",
     "export declare const pages: Pages;",

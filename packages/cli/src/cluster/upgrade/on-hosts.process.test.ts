@@ -31,8 +31,7 @@ it.skipIf(obstacle !== null)(
     expect(ended.code, ended.stderr).toBe(exit.done);
     for (const name of ["alpha", "beta"]) await lab.on(name, "systemctl restart aetherd");
     await expect.poll(members, slowly).toEqual(["91.0.0 on-duty", "91.0.0 on-duty"]);
-    // The selected release could be one that does not know --join.
     const started = await lab.on("alpha", "xargs -0 </proc/$(systemctl show -P MainPID aetherd)/cmdline");
-    expect(started).toContain("--config /var/lib/aether/node.json");
+    expect(started).toMatch(/^\/var\/lib\/aether\/data\/releases\/91\.0\.0\S+\/bin\/node /);
   },
 );
