@@ -330,9 +330,11 @@ export class WorkloadAuction {
     const tallies = new Tallies(field.others);
     // Other fields serve one auction only, and the score of a `keptNode` holds for one instance only.
     const keptBids = field === this.#sharedField && keptNode === undefined ? this.#batch.keptBids(field, demand) : undefined;
+    const { diskRequest } = contender;
     for (const bidder of field.bidders) {
       const siblings = this.#spread.countAt(bidder);
-      const bar = this.#findBar(bidder, siblings, contender) ?? findDiskBar(this.#batch, bidder, contender.diskRequest, demand);
+      let bar = this.#findBar(bidder, siblings, contender);
+      if (diskRequest !== undefined) bar ??= findDiskBar(this.#batch, bidder, diskRequest, demand);
       if (bar !== null) {
         tallies.add(bar);
         continue;
@@ -371,7 +373,8 @@ export class WorkloadAuction {
     const isBoundToNode = contender.node !== undefined || contender.held?.row.node === bidder.name;
     const hostBar = isBoundToNode ? null : barOfChangingHost(bidder);
     if (hostBar !== null) return hostBar;
-    if (!isBoundToNode && isSpotBarred(this.#batch.world, bidder, this.#workload.id, this.#spec, contender.group))
+    const mayAvoidSpot = bidder.spotVendor !== undefined && !isBoundToNode;
+    if (mayAvoidSpot && isSpotBarred(this.#batch.world, bidder, this.#workload.id, this.#spec, contender.group))
       return { reason: "spot", detail: bidder.name };
     // An instance avoids, among others, the nodes that have just refused it, and the node that it was asked to leave.
     if (contender.avoid.includes(bidder.name)) return { reason: "avoided" };

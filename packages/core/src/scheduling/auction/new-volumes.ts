@@ -10,13 +10,7 @@ import type { Batch } from "./batch.ts";
 import { detailCharsMax, type Bidder } from "./bidders.ts";
 
 /** Why the node cannot have the volumes, or null. They are no part of `demand`, so a node that keeps them itself needs further room. */
-export function findDiskBar(
-  { world, disks }: Batch,
-  bidder: Bidder,
-  request: DiskRequest | undefined,
-  demand: Reservation,
-): Reason | null {
-  if (request === undefined) return null;
+export function findDiskBar({ world, disks }: Batch, bidder: Bidder, request: DiskRequest, demand: Reservation): Reason | null {
   const { name, offer, account, profile, lacks, pool } = bidder;
   if (!getsDiskOn(world, name, request)) {
     const supply = { offer, reserved: account.reserved, limits: profile.limits };

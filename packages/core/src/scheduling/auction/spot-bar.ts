@@ -8,7 +8,6 @@ import { isReader, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { asBorn } from "../../storage/claim/new-volume.ts";
 
 export function isSpotBarred(world: World, node: Candidate, workload: string, spec: WorkloadSpec, group?: Group): boolean {
-  if (node.spotVendor === undefined) return false;
   const users = group?.members ?? [{ id: workload, spec }];
   return users.some((user) => {
     const written = user.spec.template.volumes.filter((entry) => !isReader(entry));

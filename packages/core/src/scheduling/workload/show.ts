@@ -256,12 +256,13 @@ export function explainWait(world: World, workload: Workload, plan: Plan, now: n
   const { id, row } = workload;
   const { instances, vacancies, obstacles } = plan;
   const failedAuction = vacancies.length === 0 ? undefined : world.get(auctions, id)?.row;
+  const isDaemonWithoutNodes = row.spec.type === "daemon" && wantsInstances(row) && !instances.some(({ inSpec }) => inSpec);
+  if ((failedAuction?.reasons.length ?? 0) === 0 && obstacles.length === 0 && !isDaemonWithoutNodes) return null;
+
   const tallies = new Tallies(failedAuction?.reasons);
   // An obstacle is a reason that no node is counted for.
   for (const { until: _until, ...reason } of obstacles) tallies.add(reason, 0);
-  const isDaemonWithoutNodes = row.spec.type === "daemon" && wantsInstances(row) && !instances.some(({ inSpec }) => inSpec);
   if (isDaemonWithoutNodes) tallies.add({ reason: "nodes", detail: "no node on duty matches" }, 0);
-  if (tallies.list().length === 0) return null;
   for (const reason of explainSupply(world, workload, now, plan)) tallies.add(reason, 0);
   const reasons = tallies.list().map((tally) => ({ ...tally, text: tallyText(tally) }));
 
