@@ -16,6 +16,9 @@ const offsetMask = 0x00_ff_ff_ff_ff_ff_fe_00n;
 const features = { dirty: 1n, compressionType: 8n };
 const tableEntriesMax = 1 << 22;
 
+/** A frame of Zstandard has at least nine bytes (RFC 8878). */
+const clustersInSectorMax = 64;
+
 const unreadable = (why: string): InstallFault =>
   new InstallFault(`the qcow2 image ${why}`, "make a plain one with: qemu-img convert -c -O qcow2 OLD NEW");
 
@@ -70,12 +73,13 @@ async function compressed({ clusterBytes, isZstd }: Qcow2, read: ReadAt, entry: 
   const offset = Number(BigInt.asUintN(offsetBits, entry));
   const sectors = Number(BigInt.asUintN(62, entry) >> BigInt(offsetBits)) + 1;
   try {
-    // The last sector may go on with the next cluster. Both decoders stop at the end of the first stream.
+    // The last sector may go on with the next clusters. Deflate ends with its first stream. Zstandard decodes them too, the last in part.
     const packed = await read(offset, sectors * 512 - (offset % 512));
-    const options = { chunkSize: clusterBytes + 64, maxOutputLength: clusterBytes };
+    const chunkSize = clusterBytes + 64;
+    const zstd = { chunkSize, maxOutputLength: clusterBytes * clustersInSectorMax, finishFlush: constants.ZSTD_e_flush };
     const cluster = isZstd
-      ? zstdDecompressSync(packed, options)
-      : inflateRawSync(packed, { ...options, finishFlush: constants.Z_SYNC_FLUSH });
+      ? zstdDecompressSync(packed, zstd).subarray(0, clusterBytes)
+      : inflateRawSync(packed, { chunkSize, maxOutputLength: clusterBytes, finishFlush: constants.Z_SYNC_FLUSH });
     if (cluster.length === clusterBytes) return cluster;
   } catch {
     // The error below covers this case.
