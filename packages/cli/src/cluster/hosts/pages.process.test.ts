@@ -45,7 +45,9 @@ describe.skipIf(obstacle !== null)(
       rmSync(join(shell.folder, "cluster.toml"));
       // A destroy leaves the packages, so they are there before the systems are listed.
       await offerPackages(lab, names);
-      await Promise.all(names.map((name) => lab.on(name, installPackagesScript({ ...noPackages, standard: true }))));
+      await Promise.all(
+        names.map((name) => lab.on(name, installPackagesScript({ ...noPackages, standard: true, further: ["libatomic1"] }))),
+      );
       before = await systems();
     }, 600_000);
     afterAll(async () => {
