@@ -198,12 +198,8 @@ export function chosenBy(registry: Registry, patterns: readonly string[]): Chose
     const noun = cut < 0 ? pattern : pattern.slice(0, cut);
     if (noun !== "*" && registry.noun(noun)?.backup === undefined) throw new RangeError(`there is no ${noun} in backups`);
     const id = cut < 0 ? "*" : pattern.slice(cut + 1);
-    const expression = new RegExp(
-      `^${id
-        .split("*")
-        .map((part) => RegExp.escape(part))
-        .join("[^]*")}$`,
-    );
+    const literals = id.split("*").map((part) => RegExp.escape(part));
+    const expression = new RegExp(`^${literals.join("[^]*")}$`);
     return { noun, expression };
   });
   return (noun, id) => tests.some((test) => (test.noun === "*" || test.noun === noun) && test.expression.test(id));

@@ -64,7 +64,7 @@ export interface StreamSession {
 }
 
 type AnswerFrame = ServerFrame | HelloFrame;
-/** "auto", which msgpackr's types lack: an integer beyond 2^53 stays a bigint, and is refused instead of rounded. */
+/** With "auto", an integer beyond 2^53 stays a bigint, and is refused instead of rounded. */
 const codec = new Packr({ useRecords: false, int64AsType: "auto" });
 
 /** Greets the client and serves its frames as `caller` until the socket closes. */

@@ -20,14 +20,12 @@ export function readMentions({ computer, project }: Conversion, service: Node): 
 }
 
 /** `db:5432` and `http://web`. In `postgres:1234@db` the number is a password. */
-export const mentionedPorts = (name: string, text: string): readonly number[] =>
-  [
-    ...text.matchAll(
-      new RegExp(`(?<![\\w.-])${RegExp.escape(name)}:(\\d{2,5})(?![\\w@.-])|http://${RegExp.escape(name)}(?![\\w.:-])`, "g"),
-    ),
-  ]
-    .map(([, port = 80]) => Number(port))
-    .filter((port) => port <= 65_535);
+export function mentionedPorts(name: string, text: string): readonly number[] {
+  const host = RegExp.escape(name);
+  const address = new RegExp(`(?<![\\w.-])${host}:(\\d{2,5})(?![\\w@.-])|http://${host}(?![\\w.:-])`, "g");
+  const ports = Array.from(text.matchAll(address), ([, port = 80]) => Number(port));
+  return ports.filter((port) => port <= 65_535);
+}
 
 /** Whether the text has the name where a host stands. */
 export const mentionsHost = (name: string, text: string): boolean =>
