@@ -2,6 +2,9 @@
 import type { Backup } from "../job/shapes.ts";
 import type { SetShown } from "./sets/shapes.ts";
 
+/** The one id that people see: that of the application's backup for each of its parts, and else the repository's own. */
+export const shownBackupId = ({ id, set }: Pick<Backup, "id" | "set">): string => set?.id ?? id;
+
 /** `backups` are oldest first. */
 export const findNewest = <Listed extends Pick<Backup, "isLeftBehind" | "isIncomplete">>(
   backups: readonly Listed[],

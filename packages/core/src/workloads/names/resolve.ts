@@ -16,6 +16,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
+import { isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { findKeptByName, keptNameOf } from "./kept.ts";
 import { findByShortName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
@@ -54,6 +55,12 @@ export function fullNameOfPart(world: World, id: string): string | undefined {
   const holder = scopedNameOf(world, owner) ?? keptNameOf(world, stem);
   return holder && `${joinFullName(holder.application, holder.name)}${stem.slice(holder.id.length)}${ending}`;
 }
+
+/** What people read and type for a service, job, workload, instance or deployment: `shop/db.0`, and the id outside an application. */
+export const nameOfWorkload = (world: World, id: string): string => fullNameOfPart(world, id) ?? id;
+
+/** The one name of a volume in every text: `shop/uploads` or `shop/db.0.data`. A standalone volume may have a service's id. */
+export const nameOfVolume = (world: World, id: string): string => (isStandalone(id) ? id : nameOfWorkload(world, id));
 
 /** The field of an answer in JSON. */
 export function fullNameField(world: World, id: string): { readonly fullName?: string } {

@@ -85,6 +85,9 @@ interface FullyNamed {
   readonly fullName?: string | undefined;
 }
 
+/** The one name of a volume, or of a job on one, in an answer. */
+export const shownVolumeName = ({ id, fullName }: FullyNamed & { readonly id: string }): string => fullName ?? id;
+
 /** A thing's id, or its full name if people wrote another name than the id. */
 export const shownName = (id: string, fullName: string | undefined): string =>
   fullName === undefined || withoutApplication(fullName) === id ? id : fullName;
