@@ -3,7 +3,6 @@
  * every release evaluates is rewritten to that, and a text in that form stays as it is, so that no stored spec changes.
  */
 import { parseDurationMs } from "../../kernel/text/parse-duration.ts";
-import { isSpecialDay, isSpecialWeekday } from "./special-days.ts";
 
 export interface CronFault {
   readonly message: string;
@@ -29,6 +28,10 @@ interface Field {
 
 const months = "january february march april may june july august september october november december".split(" ");
 const weekdays = "sunday monday tuesday wednesday thursday friday saturday".split(" ");
+
+/** The days that Nomad's schedules name with L, W and #. Items are in capitals, with weekdays as numbers. */
+const isSpecialDay = (item: string): boolean => /^(?:LW?|(?:0?[1-9]|[12]\d|3[01])W)$/.test(item);
+const isSpecialWeekday = (item: string): boolean => /^[0-7](?:L|#[1-5])$/.test(item);
 
 const allFields: readonly Field[] = [
   { name: "second", min: 0, max: 59, size: 60, unit: "s" },

@@ -10,6 +10,7 @@
  *
  * To pin an object of a file is to replace its paths, artifact names and image tags by digests, so that it compares with the cluster's.
  */
+import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import { valueAt } from "@aether/core/internal/config/cluster-reader";
 import type { Table } from "@aether/core/internal/config/toml/file";
 import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
@@ -32,7 +33,6 @@ import { isComposeFile } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import { applyEdits, listEdits, parseText, withValue } from "./line-edits.ts";
 import type { Pinner } from "./pins.ts";
-import { formatDiff } from "./unified-diff.ts";
 
 /** The commit that the patch is for. */
 interface Parts {
@@ -114,8 +114,18 @@ async function makePatch(world: World, source: GitSource, ids: readonly string[]
     if (change.kind === "rewritten") notes.push(`${file} is written again as a whole, without its comments`);
     if (live !== undefined) notes.push(...noteArtifacts(declared, live, text, change.text));
   }
-  const diffs = Array.from(files, ([file, { before, after }]) => formatDiff(file, before, after));
+  const diffs = await Promise.all(Array.from(files, ([file, { before, after }]) => formatDiff(file, before, after)));
   return { patch: diffs.join(""), notes };
+}
+
+/** `after` is null for a deleted file. With a callback the library works in steps, so a long file does not hold up Raft. */
+function formatDiff(file: string, before: string, after: string | null): Promise<string> {
+  if (before === after) return Promise.resolve("");
+  const newName = after === null ? "/dev/null" : `b/${file}`;
+  return new Promise((callback) => {
+    const options = { context: 3, headerOptions: FILE_HEADERS_ONLY, callback };
+    createTwoFilesPatch(`a/${file}`, newName, before, after ?? "", undefined, undefined, options);
+  });
 }
 
 async function readCommitted(tree: CommitTree, file: string): Promise<string> {
