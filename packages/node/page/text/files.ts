@@ -1,6 +1,7 @@
 /** The formats behind the view of an instance's files: the listing of a folder, and as much of tar as a copy of one file needs. */
 import { embed } from "@aether/core/internal/kernel/programs/embed";
 import { fillScript } from "@aether/core/internal/kernel/programs/fill-script";
+import { endOfArchive, packedHeaders, paddingAfter } from "@aether/core/internal/workloads/spec/packed-headers";
 
 export interface FileLine {
   readonly name: string;
@@ -37,44 +38,17 @@ export function parseListing(output: string): Listing {
 export const joinPath = (folder: string, name: string): string => `${folder.replace(/\/$/, "")}/${name}`;
 
 const block = 512;
-const padded = (size: number): number => Math.ceil(size / block) * block;
 
-/** The archive of an upload (docs/internals/cluster/streams.md). `file` has less than 8 GiB. */
-export const packFile = (file: Blob, changedAt: number): Blob =>
-  new Blob([
-    header("item", file.size, changedAt),
+/** The archive of an upload: the file as "item", and then "complete", by which the receiver knows that nothing was cut off. */
+export function packFile(file: Blob, changedAt: number): Blob {
+  const fields = { type: "file", mode: 0o644, target: "", changedAtS: Math.max(0, Math.floor(changedAt / 1_000)) } as const;
+  return new Blob([
+    ...packedHeaders({ ...fields, path: "item", bytes: file.size }),
     file,
-    new Uint8Array(padded(file.size) - file.size),
-    header("complete", 0, changedAt),
-    new Uint8Array(2 * block),
+    paddingAfter(file.size),
+    ...packedHeaders({ ...fields, path: "complete", bytes: 0 }),
+    endOfArchive,
   ]);
-
-/** Of POSIX's ustar format. */
-function header(name: string, size: number, changedAt: number): Uint8Array<ArrayBuffer> {
-  const bytes = new Uint8Array(block);
-  const put = (at: number, text: string): void => bytes.set(new TextEncoder().encode(text), at);
-  const octal = (number: number, digits: number): string => number.toString(8).padStart(digits, "0");
-  put(0, name);
-  put(
-    100,
-    [
-      octal(0o644, 7),
-      octal(0, 7),
-      octal(0, 7),
-      octal(size, 11),
-      octal(Math.max(0, Math.floor(changedAt / 1_000)), 11),
-      `${" ".repeat(8)}0`,
-    ].join("\0"),
-  );
-  put(257, "ustar\u000000");
-  put(
-    148,
-    `${octal(
-      bytes.reduce((sum, byte) => sum + byte, 0),
-      6,
-    )}\0`,
-  );
-  return bytes;
 }
 
 /** The content of a download of one file. Null for the archive of a folder. */
@@ -87,7 +61,7 @@ export async function unpackFile(archive: Blob): Promise<Blob | null> {
     if (type === "0" || type === "\0") return archive.slice(at + block, at + block + size);
     // These hold a long name, or more about the entry that follows.
     if (!"LKxg".includes(type)) return null;
-    at += block + padded(size);
+    at += block + size + paddingAfter(size).length;
   }
   return null;
 }

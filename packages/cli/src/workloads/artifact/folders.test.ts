@@ -114,6 +114,15 @@ describe("unpacking", () => {
     expect([readFileSync(join(folder, long), "utf8"), statSync(join(folder, "bin/start")).mode & 0o777]).toEqual(["text", 0o755]);
   });
 
+  it("a tar that is cut between two files is refused, unless the cluster has it already", async () => {
+    const from = folderOf({ first: "1", second: "2" });
+    sh("tar c first second | head -c 1024 >cut.tar", from);
+    await expect(readArchive(join(from, "cut.tar"), async () => {})).rejects.toThrow("it ends too early");
+    const folder = folderOf();
+    await unpack(join(from, "cut.tar"), folder);
+    expect(sh("ls", folder)).toBe("first\n");
+  });
+
   it.each(["c", "cz"])("refuses an archive of tar %s that is cut short, or too large", async (mode) => {
     const file = join(folderOf(), "a");
     const whole = execFileSync("tar", [mode, "big"], { cwd: source });
@@ -121,7 +130,9 @@ describe("unpacking", () => {
     await expect(unpack(file, folderOf())).rejects.toThrow("is damaged");
     await expect(readArchive(file, async () => {})).rejects.toThrow("is damaged");
     writeFileSync(file, whole);
-    await expect(readArchive(file, async () => {}, { ...unpackLimits, bytes: 1_000 })).rejects.toThrow("unpacks to more than");
+    await expect(readArchive(file, async () => {}, { limits: { ...unpackLimits, bytes: 1_000 } })).rejects.toThrow(
+      "unpacks to more than",
+    );
   });
 
   it.each([

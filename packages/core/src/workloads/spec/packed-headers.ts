@@ -9,6 +9,8 @@ export interface PackedHeader {
   readonly bytes: number;
   /** Of a link, and otherwise empty. */
   readonly target: string;
+  /** A packed folder has no times. */
+  readonly changedAtS?: number;
 }
 
 type Bytes = Uint8Array<ArrayBuffer>;
@@ -26,17 +28,17 @@ export const endOfArchive: Bytes = new Uint8Array(2 * blockBytes);
 export const paddingAfter = (bytes: number): Bytes => endOfArchive.subarray(0, (blockBytes - (bytes % blockBytes)) % blockBytes);
 
 /** What precedes an entry's content. */
-export function packedHeaders({ path, type, mode, bytes, target }: PackedHeader): Bytes[] {
+export function packedHeaders({ path, type, mode, bytes, target, changedAtS = 0 }: PackedHeader): Bytes[] {
   let cut = -1;
   while (path.length - cut - 1 > nameBytesMax && path.includes("/", cut + 1)) cut = path.indexOf("/", cut + 1);
   const name = path.slice(cut + 1);
   const prefix = path.slice(0, Math.max(0, cut));
   const pathFits = !/\P{ASCII}/u.test(path) && name.length <= nameBytesMax && prefix.length <= prefixBytesMax;
   const targetFits = target === "" || encoder.encode(target).length <= nameBytesMax;
-  if (pathFits && targetFits) return [ustarHeader({ name, prefix, flag: typeFlags[type], mode, bytes, target })];
+  if (pathFits && targetFits) return [ustarHeader({ name, prefix, flag: typeFlags[type], mode, bytes, target, changedAtS })];
 
   const records = encoder.encode(paxRecord("path", path) + (target === "" ? "" : paxRecord("linkpath", target)));
-  const placeholder = { name: "PaxHeader", prefix: "", mode, target: target === "" ? "" : "PaxHeader" };
+  const placeholder = { name: "PaxHeader", prefix: "", mode, changedAtS, target: target === "" ? "" : "PaxHeader" };
   return [
     ustarHeader({ ...placeholder, flag: typeFlags.pax, bytes: records.length }),
     records,
@@ -58,14 +60,13 @@ function writeAscii(block: Bytes, offset: number, text: string): void {
   for (let at = 0; at < text.length; at++) block[offset + at] = text.codePointAt(at) ?? 0;
 }
 
-/** Owner, group, time and device are zero. The checksum counts its own eight bytes as spaces. */
+/** Owner, group and device are zero. The checksum counts its own eight bytes as spaces. */
 const blankHeader = new Uint8Array(blockBytes);
 for (const offset of [108, 116, 329, 337]) writeAscii(blankHeader, offset, octal(0, 6));
-writeAscii(blankHeader, 136, octal(0, 11));
 writeAscii(blankHeader, 148, " ".repeat(8));
 writeAscii(blankHeader, 257, "ustar\u000000");
 
-function ustarHeader(fields: Omit<PackedHeader, "path" | "type"> & Record<"name" | "prefix" | "flag", string>): Bytes {
+function ustarHeader(fields: Omit<Required<PackedHeader>, "path" | "type"> & Record<"name" | "prefix" | "flag", string>): Bytes {
   const block = blankHeader.slice();
   writeAscii(block, 0, fields.name);
   writeAscii(block, 100, octal(fields.mode, 6));
@@ -75,6 +76,7 @@ function ustarHeader(fields: Omit<PackedHeader, "path" | "type"> & Record<"name"
     block[124] = 0x80;
     new DataView(block.buffer).setBigUint64(128, BigInt(fields.bytes));
   }
+  writeAscii(block, 136, octal(fields.changedAtS, 11));
   writeAscii(block, 156, fields.flag);
   if (fields.target !== "") block.set(encoder.encode(fields.target), 157);
   writeAscii(block, 345, fields.prefix);

@@ -15,17 +15,20 @@ const chunkBytes = 2 ** 20;
 /** By the upper bits of st_mode. A zip from Windows has none. */
 const zipTypes: Readonly<Record<number, Entry["type"]>> = { 0: "file", 0o10: "file", 0o04: "folder", 0o12: "link" };
 
-/** Calls `take` for each entry that the guard admits. The format is told by the content. What is wrong with it throws UnfitArchive. */
+/**
+ * Calls `take` for each entry that the guard admits. The format is told by the content. What is wrong with it throws UnfitArchive.
+ * `isStored`: the cluster has accepted this archive, and workloads may run from it. So it is read also if its end mark is missing.
+ */
 export async function readArchive(
   file: string,
   take: (entry: ArchiveEntry) => Promise<void>,
-  limits = unpackLimits,
+  { limits = unpackLimits, isStored = false } = {},
 ): Promise<void> {
   const guard = new EntryGuard(limits);
   const magic = (await buffer(createReadStream(file, { end: 3 }))).toString("hex");
   const chunks = tarChunks(file, magic, limits);
   try {
-    for await (const entry of /^504b0[35]/.test(magic) ? zipEntries(file) : tarEntries(chunks)) {
+    for await (const entry of /^504b0[35]/.test(magic) ? zipEntries(file) : tarEntries(chunks, { needsEnd: !isStored })) {
       const admitted = guard.admit(entry);
       if (admitted !== null) await take(admitted);
     }

@@ -1,7 +1,6 @@
 /**
- * The entries of a user's tar: ustar, GNU and pax, with names in UTF-8. It accepts what `tar-stream` does, which earlier releases used and
- * whose stream for each entry costs more than writing a small file. So unlike host/tar.ts it needs no blocks of zeros at the end, and
- * reads on after them. It judges no entry; the guard does.
+ * The entries of a user's tar: ustar, GNU and pax, with names in UTF-8. Unlike host/tar.ts it reads on after the blocks of zeros that end an
+ * archive. It judges no entry; the guard does.
  */
 import type { ArchiveEntry, Entry } from "./entries.ts";
 
@@ -22,14 +21,17 @@ const types: Readonly<Record<string, Entry["type"]>> = {
 /** Entries of these types amend later ones: GNU's long path, by its old flag too, and long link; pax for the next entry, and for all. */
 const extensionFlags = new Set(["L", "N", "K", "x", "g"]);
 
-export async function* tarEntries(chunks: AsyncIterable<Buffer>): AsyncGenerator<ArchiveEntry> {
+/** Without `needsEnd`, an archive that was cut between two entries counts as whole. */
+export async function* tarEntries(chunks: AsyncIterable<Buffer>, { needsEnd = false } = {}): AsyncGenerator<ArchiveEntry> {
   const input = new Input(chunks[Symbol.asyncIterator]());
   let forAll: Extension = {};
   let longNames: Record<string, string> = {};
   let pax: Extension = {};
+  let isEnded = false;
   while (await input.hasMore()) {
     const header = await input.take(blockBytes);
-    if (header.equals(zeroBlock)) continue;
+    isEnded = header.equals(zeroBlock);
+    if (isEnded) continue;
     checkHeader(header);
     const flag = textAt(header, 156, 1);
     let end = input.offset;
@@ -51,6 +53,7 @@ export async function* tarEntries(chunks: AsyncIterable<Buffer>): AsyncGenerator
     }
     await input.skipTo(Math.ceil(end / blockBytes) * blockBytes);
   }
+  if (needsEnd && !isEnded) throw new Error("it ends too early");
 }
 
 function checkHeader(header: Buffer): void {

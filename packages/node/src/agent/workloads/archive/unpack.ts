@@ -46,7 +46,7 @@ export async function unpack(file: string, folder: string, signal?: AbortSignal,
     await chmod(place, safeMode);
   };
   try {
-    await readArchive(file, take);
+    await readArchive(file, take, { isStored: true });
     await smallFiles.finish();
   } finally {
     await smallFiles.close();

@@ -8,6 +8,7 @@ import { pipeline } from "node:stream/promises";
 import { pack } from "tar-stream";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { processorName } from "@aether/core/internal/workloads/spec/processors";
+import type { ArchiveEntry } from "../../../archive/entries.ts";
 import { readArchive } from "../../../archive/read.ts";
 
 interface Descriptor {
@@ -33,23 +34,24 @@ export function rewriteArchive(file: string): { readonly tar: Readable; readonly
   const packer = pack();
   const documents = new Map<string, unknown>();
   let room = documentBytesMax.all;
+  const copyEntry = async ({ path: name, type, bytes: size, target: linkname, content }: ArchiveEntry): Promise<void> => {
+    if (type !== "file") {
+      packer.entry(
+        type === "folder" ? { name, type: "directory" } : { name, type: type === "link" ? "symlink" : "link", linkname },
+      );
+      return;
+    }
+    const small = size <= documentBytesMax.file ? await buffer(await content()) : undefined;
+    const document = small && room > 0 ? parseJson(small.toString()) : undefined;
+    if (document !== undefined) {
+      documents.set(name, document);
+      room -= size;
+    }
+    if (!replaced.has(name))
+      await pipeline(small ? [small] : await content(), packer.entry({ name, size }) as unknown as Writable);
+  };
   const write = async (): Promise<void> => {
-    await readArchive(file, async ({ path: name, type, bytes: size, target: linkname, content }) => {
-      if (type !== "file") {
-        packer.entry(
-          type === "folder" ? { name, type: "directory" } : { name, type: type === "link" ? "symlink" : "link", linkname },
-        );
-        return;
-      }
-      const small = size <= documentBytesMax.file ? await buffer(await content()) : undefined;
-      const document = small && room > 0 ? parseJson(small.toString()) : undefined;
-      if (document !== undefined) {
-        documents.set(name, document);
-        room -= size;
-      }
-      if (!replaced.has(name))
-        await pipeline(small ? [small] : await content(), packer.entry({ name, size }) as unknown as Writable);
-    });
+    await readArchive(file, copyEntry, { isStored: true });
     packer.entry({ name: "manifest.json" }, JSON.stringify([findImage(documents)]));
     packer.finalize();
   };
