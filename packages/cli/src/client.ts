@@ -2,7 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { decodeAccess, parseAccess } from "./base/context/access-file.ts";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { parseAccess } from "./base/context/access-file.ts";
 import type { AetherError, Connect, ConnectOptions, IsAetherError, Pages } from "./base/context/client-types.ts";
 import { clientOf, withQuery } from "./base/context/api.ts";
 import { chooseContext, readContexts } from "./base/context/contexts.ts";
@@ -60,7 +61,7 @@ async function readAccessFile(path: string): Promise<Found> {
   const bytes = await readFile(path).catch((error: unknown) => {
     throw usage(`cannot read ${path}: ${faultText(error)}`, "name the file that aether operator add wrote");
   });
-  const decoded = decodeAccess(bytes);
+  const decoded = decodeText(bytes);
   return accessIn("text" in decoded ? decoded.text : "", path);
 }
 

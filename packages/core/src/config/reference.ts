@@ -30,7 +30,7 @@ All errors of a file are reported at once, each with its line, its key, what is 
 \`aether cluster apply\` brings a changed one to a running cluster: [configuration.md](../guides/cluster/configuration.md).
 `;
 
-const references = `The file may be UTF-8 or UTF-16, with any line ends. In paths on this computer, ~ is your home directory.
+const references = `The file may be UTF-8 or UTF-16 with its mark, with any line ends. In paths on this computer, ~ is your home directory.
 A key has at most 32 levels and 512 characters.
 
 ## References

@@ -1,4 +1,5 @@
 /** Files that the person has opened in the page. */
+import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import { failure } from "./api.ts";
 
 /** By their paths from the folder of the workload file or blueprint. */
@@ -12,23 +13,12 @@ export async function readBytes(blob: Blob, name: string): Promise<Uint8Array<Ar
   return new Uint8Array(bytes);
 }
 
-/** UTF-8, or UTF-16 with its mark, and any line ends. */
 export async function readText(file: File): Promise<string> {
   if (file.size > 2 ** 18) throw failure(`${file.name} is larger than 256 KiB`, "apply it in a terminal: aether apply FILE");
-  const bytes = await readBytes(file, file.name);
-  const encoding = detectEncoding(bytes);
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes).replaceAll(/\r\n?/g, "\n");
-  } catch {
-    throw failure(`${file.name} is not UTF-8`, "save it as UTF-8");
-  }
-}
-
-/** Goes by the first byte of UTF-16's byte order mark. Neither value occurs in UTF-8. */
-function detectEncoding(bytes: Uint8Array): string {
-  if (bytes[0] === 0xff) return "utf-16le";
-  if (bytes[0] === 0xfe) return "utf-16be";
-  return "utf-8";
+  const decoded = decodeText(await readBytes(file, file.name));
+  if ("text" in decoded) return plainLines(decoded.text);
+  const { line, message, remedy } = decoded.fault;
+  throw failure(`${file.name}:${line}: ${message}`, remedy);
 }
 
 /** The file at a path as it is written, or the files of that folder by their paths within it. Nothing above the opened folder is known. */

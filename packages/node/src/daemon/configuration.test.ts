@@ -38,7 +38,7 @@ describe("the daemon's configuration", () => {
   it("is refused by the name of its encoding, and has no path when the environment holds it", async () => {
     writeFileSync(at("old.json"), Buffer.from(text(), "latin1"));
     expect(await loadConfiguration(["--config", at("old.json")], {})).toMatchObject({
-      errors: [expect.stringContaining("Windows-1252")],
+      errors: [expect.stringContaining("not text in UTF-8")],
     });
     expect(await loadConfiguration([], { AETHER_NODE_CONFIG: text() })).toMatchObject({ path: null });
   });

@@ -3,7 +3,6 @@ import { createPrivateKey, type X509Certificate } from "node:crypto";
 import { open, rm } from "node:fs/promises";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { clusterName } from "@aether/core/internal/kernel/grammar";
-import { decodeText, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { errnoOf } from "@aether/system/internal/durable-file";
 import { certificateOf, parsePerson, type Person } from "../pki/person.ts";
@@ -40,13 +39,6 @@ export const renderAccess = ({ endpoints, certificate, ca, key }: Access): strin
     ...[certificate, ca, key].map((pem) => pem.trim()),
     "",
   ].join("\n");
-
-/** Falls back to Latin-1 for bytes that cannot be decoded. All that counts is ASCII, so the encoding of a mail around it does not matter. */
-export function decodeAccess(bytes: Uint8Array): DecodedText {
-  const decoded = decodeText(bytes);
-  const text = Buffer.from(bytes).toString("latin1");
-  return "fault" in decoded && text.includes("-----BEGIN") ? { text } : decoded;
-}
 
 /** Ignores line ends, indentation, quoting with ">" and text around. Throws a usage Failure that begins with `source`. */
 export function parseAccess(text: string, source: string): ParsedAccess {

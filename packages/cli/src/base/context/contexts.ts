@@ -2,7 +2,7 @@
 import { rm } from "node:fs/promises";
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { decodeToml, parseTomlText } from "@aether/core/internal/config/toml/text";
+import { parseTomlText } from "@aether/core/internal/config/toml/text";
 import { stringify } from "smol-toml";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { writeDurably } from "@aether/system/internal/durable-file";
@@ -33,7 +33,7 @@ export interface Contexts {
 export async function readContexts(home: string): Promise<Contexts> {
   const path = contextsFile(home);
   const hint = "repair it by hand, or remove it and bootstrap again: that finds the cluster";
-  const text = await readTextIfThere(path, { what: "the contexts file", code: exit.failed, hint, decode: decodeToml });
+  const text = await readTextIfThere(path, { what: "the contexts file", code: exit.failed, hint });
   if (text === null) return { current: null, contexts: [] };
   const parsed = parseTomlText(text);
   if ("fault" in parsed) {

@@ -7,7 +7,7 @@ import { exit, Failure, usage } from "../terminal/failure.ts";
 import { momentText } from "../terminal/moment.ts";
 import { printResult } from "../terminal/result.ts";
 import { homePath, readTextFile } from "../terminal/text-file.ts";
-import { decodeAccess, parseAccess, type ParsedAccess } from "./access-file.ts";
+import { parseAccess, type ParsedAccess } from "./access-file.ts";
 import { givenEndpoint } from "./connection.ts";
 import { readContexts, saveContext, type Context } from "./contexts.ts";
 import { checkDates } from "./credentials.ts";
@@ -19,7 +19,7 @@ const namePattern = /^[A-Za-z0-9][\w.@-]{0,127}$/;
 /** `aether context import FILE`. Asks no member: the cluster need not be reachable yet. */
 export const run: Run = async (call, shell) => {
   const path = homePath(call.arg("file"));
-  const text = await readTextFile(path, { what: "the access file", decode: decodeAccess });
+  const text = await readTextFile(path, { what: "the access file" });
   const access = parseAccess(text, path === "-" ? "standard input" : path);
   const { person } = access;
   checkDates(person, access.ca, Date.now());

@@ -26,7 +26,7 @@ describe("a file that a person named", () => {
     mkdirSync(at("folder"));
     writeFileSync(at("long"), "x".repeat(11));
     const why = {
-      old: /old:2:1: this file is Windows-1252/,
+      old: /old:2:1: this file is not text in UTF-8/,
       folder: /it is a folder/,
       long: /longer than 10 bytes/,
       none: /no such file/,

@@ -1,4 +1,4 @@
-/** Files that people write, and standard input: read whole, in any encoding that can be told, or refused by name and cause. */
+/** Files that people write, and standard input: read whole, or refused by name and cause. */
 import { createReadStream, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
@@ -16,7 +16,7 @@ export interface TextFile {
   /** The exit code of a failure; by default that of a wrong command line. */
   readonly code?: ExitCode;
   readonly bytesMax?: number;
-  /** `decodeToml` for TOML, `decodeText` for a SOPS file. */
+  /** By default a file that SOPS has encrypted is refused. `decodeText` reads it. */
   readonly decode?: (bytes: Uint8Array) => DecodedText;
 }
 

@@ -16,7 +16,6 @@ import type { HostsSettings } from "@aether/core/internal/config/hosts-settings"
 import { withMemberRoles } from "@aether/core/internal/config/member-roles";
 import { keepOmittedKeys, withDefaultKeys } from "@aether/core/internal/config/default-keys";
 import type { ConfigError } from "@aether/core/internal/config/toml/file";
-import { decodeToml } from "@aether/core/internal/config/toml/text";
 import type { ReferenceSources } from "@aether/core/internal/config/references";
 import type { KnownRemote } from "../../base/repository/place.ts";
 import { standIn, withCloudSecrets } from "../../base/provider/cloud-secrets.ts";
@@ -106,7 +105,7 @@ const checkDefaultPolicy = (file: unknown) => parseDefaultPolicy(file).faults;
 const parseErrors = (parsed: ClusterFileParsed): readonly ConfigError[] => ("errors" in parsed ? parsed.errors : []);
 
 const readText = (file: string): Promise<string> =>
-  readTextFile(file, { what: "the cluster file", hint: "aether cluster init writes one to begin with", decode: decodeToml });
+  readTextFile(file, { what: "the cluster file", hint: "aether cluster init writes one to begin with" });
 
 function invalid(file: string, errors: readonly ConfigError[]): Failure {
   const lines = errors.map((error) => `  ${renderConfigError(file, error)}`);

@@ -4,7 +4,6 @@ import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import { fitPart } from "@aether/core/internal/delivery/blueprint/machine-disks";
 import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
-import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { artifactsIn } from "@aether/core/internal/sources/object/artifacts";
 import type { Consent } from "@aether/core/internal/cluster/consent/commands";
@@ -161,7 +160,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
   const choices = { name: chosenName(call), stage, strategy };
   const hint = verbHint(path) ?? "name a blueprint or a Compose file, or write an example: aether init";
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
-  const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
+  const text = await readTextFile(path, { what: "the blueprint", hint });
   if (isYaml(path, text)) return (await import("../compose/deploy.ts")).readComposeFile(call, shell, choices);
   const stray = composeFlags.find((flag) => call.command.flags.includes(flag) && call.texts(flag.name).length > 0);
   if (stray !== undefined) throw usage(`--${stray.name} is only for a Compose file`, "a blueprint has stages: --stage NAME");

@@ -4,7 +4,6 @@ import * as Schema from "effect/Schema";
 import type { Path, Position } from "@aether/core/internal/config/toml/positions";
 import { parseTomlFile, type Table } from "@aether/core/internal/config/toml/file";
 import { TableReader } from "@aether/core/internal/config/toml/reader";
-import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { httpsAccess, FenceLevel, fenceLevelsMax, FenceLevelType } from "@aether/core/internal/cluster/fence-levels/levels";
 import { formatIssues } from "@aether/core/internal/kernel/define";
 import { nearest } from "@aether/core/internal/kernel/nearest";
@@ -26,7 +25,7 @@ const ipmiPort = 623;
 
 export async function readFenceLevelsFile(path: string): Promise<readonly FenceLevel[]> {
   const hint = "docs/guides/fencing/fencing.md has every key; nothing was changed";
-  const text = await readTextFile(path, { what: "the file of levels", hint, bytesMax, decode: decodeToml });
+  const text = await readTextFile(path, { what: "the file of levels", hint, bytesMax });
   const { levels = [], faults } = parse(text, dirname(path));
   if (faults.length === 0) return levels;
   const name = path === "-" ? "standard input" : path;

@@ -2,7 +2,7 @@
 import { realpathSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { decodeToml } from "@aether/core/internal/config/toml/text";
+import { decodeClearText } from "@aether/core/internal/kernel/text/sops-text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { isForeign, isForeignBySize, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
 import { composeNames } from "@aether/node/internal/delivery/compose/read/file-names";
@@ -26,7 +26,7 @@ export async function readDocuments(
   if (files.size > filesMax) throw usage(`these are ${files.size} files`, `name at most ${filesMax}`);
   const parsed: ((Document | PlacedFault) & { readonly text: string })[] = [];
   let characters = 0;
-  const how = { what: "the file", hint: "see docs/concepts/files.md", bytesMax, decode: decodeToml };
+  const how = { what: "the file", hint: "see docs/concepts/files.md", bytesMax };
   for (const file of files.values()) {
     const nix = /\.nix$/i.test(file) ? await import("./evaluate-nix.ts") : null;
     const text = await (nix === null ? readTextFile(file, how) : nix.evaluateNix(file));
@@ -81,7 +81,7 @@ export async function readIfForeign(file: string): Promise<ForeignFile | undefin
   if (found?.isFile() !== true) return undefined;
   if (isForeignBySize(file, found.size)) return { file, text: "" };
   const bytes = found.size > 4 * bytesMax ? null : await readFile(file).catch(() => null);
-  const decoded = bytes && decodeToml(bytes);
+  const decoded = bytes && decodeClearText(bytes);
   return decoded && "text" in decoded && isForeign({ file, text: decoded.text }) ? { file, text: decoded.text } : undefined;
 }
 

@@ -2,7 +2,6 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, resolve } from "node:path";
 import type { ConfigError } from "@aether/core/internal/config/toml/file";
-import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
@@ -30,7 +29,6 @@ export async function readWorkloadFile(
   const text = await readTextFile(path, {
     what: "the workload file",
     hint: "for an example, see: aether run --help",
-    decode: decodeToml,
   });
   refuseOtherKind(path, text, "workload file");
   const parsed = parseWorkloadFile(

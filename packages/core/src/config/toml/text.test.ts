@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { decodeToml, parseTomlText } from "./text.ts";
+import { parseTomlText } from "./text.ts";
 
 const read = (text: string): unknown => {
   const parsed = parseTomlText(text);
@@ -11,7 +11,6 @@ describe("TOML as people save it", () => {
   it.each([
     ["old Mac line ends", '# first\r[cluster]\rname = "a"\r'],
     ["an end-of-file sign of DOS", '[cluster]\r\nname = "a"\r\n\u001A'],
-    ["a Markdown fence around it", '\n```toml\n[cluster]\nname = "a"\n```\n\n'],
     ["no-break and zero-width spaces between words", '[cluster]\n\u00A0\u00A0name\u00A0=\u202F"a"\u200B\n'],
   ])("is read with %s", (_what, text) => {
     expect(read(text)).toEqual(name);
@@ -29,8 +28,8 @@ describe("TOML as people save it", () => {
     expect(read(text)).toEqual({ a: "x\u00A0y", b: "\u00A0", c: '\u00A0"\u00A0', d: '"\u00A0' });
   });
 
-  it("tells places as they are in the file, below a fence too", () => {
-    expect(read("```toml\r\n[cluster]\r\nname = “a”\r\n```\r\n")).toMatch(/^3:\d+ curly quotes/);
+  it("tells places as they are in the file", () => {
+    expect(read("\r\n[cluster]\r\nname = “a”\r\n")).toMatch(/^3:\d+ curly quotes/);
   });
 
   it.each([
@@ -39,9 +38,11 @@ describe("TOML as people save it", () => {
     [String.raw`data_dir = "C:\Users\me"`, "a backslash in double quotes"],
     [String.raw`data_dir = "C:\x"`, "a backslash in double quotes"],
     ['{"cluster": {"name": "a"}}', "this is JSON"],
+    [String.raw`{\rtf1 name = "a"}`, "this is an RTF document"],
     ["cluster:\n  name: a", "a colon after the key"],
     ["Here it is:\n```toml\nname = 1\n```", "not TOML"],
     ["name = 1\n```\n", "a Markdown fence"],
+    ["```toml\nname = 1\n```\n", "a Markdown fence"],
     ["<<<<<<< HEAD\nsize = 3", "a merge conflict"],
     ["enabled = True", "a truth in other words"],
     ["name = production # the “big” one", "a text without quotes"],
@@ -50,13 +51,5 @@ describe("TOML as people save it", () => {
     ["size = 3 4", "not TOML"],
   ])("is refused by the cause: %s", (text, cause) => {
     expect(read(text)).toContain(` ${cause}`);
-  });
-
-  it("is read from a code page of old where only comments depend on it", () => {
-    const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
-    expect(decodeToml(bytes('# Größe\nname = "a" # für #é\n'))).toEqual({ text: '# Größe\nname = "a" # für #é\n' });
-    expect(decodeToml(bytes('# Größe\npath = "#é"\n'))).toMatchObject({
-      fault: { line: 1, message: expect.stringMatching(/Windows-1252/) },
-    });
   });
 });

@@ -1,10 +1,9 @@
 /**
- * TOML as people save it. What a copy, an editor or a chat window adds is taken away where only one thing can be meant; where the text is
+ * TOML as people save it. Any line ends and no-break spaces between words are read, because only one thing can be meant; where the text is
  * not TOML, the fault is named by its cause and not by what the parser expected. No message repeats a value: it may be a secret.
  */
 import { parse, TomlError } from "smol-toml";
-import { decodeText, plainLines, type DecodedText } from "../../kernel/text/decode-text.ts";
-import { isSopsCiphertext, sopsFault } from "../../kernel/text/sops-text.ts";
+import { plainLines } from "../../kernel/text/decode-text.ts";
 import type { Position } from "./positions.ts";
 
 /** `text` is what was parsed: the places in it are those in the file. */
@@ -16,18 +15,8 @@ export type TomlParsed =
 const pieces = /(?<!\\)"""(?:\\[^]|[^\\])*?"""|'''[^]*?'''|(?<!\\)"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#[^\n]*|[^]/g;
 const otherSpaces = /[\u00A0\u1680\u2000-\u200B\u202F\u205F\u2060\u3000\uFEFF]/;
 
-/** Like `decodeClearText`, but also accepts a legacy code page if only comments have non-ASCII letters, since those cannot change the meaning. */
-export function decodeToml(bytes: Uint8Array): DecodedText {
-  if (isSopsCiphertext(bytes)) return { fault: sopsFault };
-  const decoded = decodeText(bytes);
-  if ("text" in decoded || bytes.includes(0)) return decoded;
-  const text = new TextDecoder("windows-1252").decode(bytes);
-  const depends = /[^\0-\u007F]/.test(plainLines(text).replace(pieces, (piece) => (piece.startsWith("#") ? "" : piece)));
-  return depends ? decoded : { text };
-}
-
 export function parseTomlText(given: string): TomlParsed {
-  const text = plainSpaces(withoutFence(plainLines(given.replace(/^\uFEFF/, ""))));
+  const text = plainSpaces(plainLines(given.replace(/^\uFEFF/, "")));
   try {
     return { tree: parse(text, { unsafeKeyBehaviour: "throw", maxDepth: 32 }), text };
   } catch (error) {
@@ -39,12 +28,6 @@ export function parseTomlText(given: string): TomlParsed {
     const message = (error.message.split("\n")[0] ?? "").replace(/^Invalid TOML document: /, "not TOML: ");
     return { fault: { line, column, message, expected: "TOML 1.0, for example: size = 3" } };
   }
-}
-
-/** The lines of a Markdown fence around the whole text are left empty, so that places stay. */
-function withoutFence(text: string): string {
-  const fenced = /^(\s*)(?:```|~~~)[^\n]*\n([^]*?\n)[ \t]*(?:```|~~~)\s*$/.exec(text);
-  return fenced === null ? text : `${fenced[1]}\n${fenced[2]}`;
 }
 
 const plainSpaces = (text: string): string =>
@@ -80,6 +63,7 @@ const causes: readonly (readonly [sign: RegExp, message: string, expected: strin
 const explainedCharsMax = 2_000;
 
 function guessCause(text: string, line: string): Cause | undefined {
+  if (text.startsWith("{\\rtf")) return { message: "this is an RTF document", expected: "plain text, in UTF-8" };
   if (/^\s*\{/.test(text)) return { message: "this is JSON", expected: 'TOML: name = "production" below [cluster]' };
   if (line.length > explainedCharsMax) return undefined;
   const bare = line.replace(pieces, (piece) => {

@@ -20,31 +20,20 @@ describe("a file that a person wrote", () => {
     ["UTF-8 with a byte-order mark", Buffer.from(`\uFEFF${text}`)],
     ["UTF-16 LE with its mark", wide(`\uFEFF${text}`, true)],
     ["UTF-16 BE with its mark", wide(`\uFEFF${text}`, false)],
-    ["UTF-16 LE without a mark", wide(text, true)],
-    ["UTF-16 BE without a mark", wide(text, false)],
   ])("is read from %s", (_name, bytes) => {
     expect(decodeText(bytes)).toEqual({ text });
   });
 
-  it("is refused by the name of its code page, with the place of the first letter that depends on it", () => {
-    expect(fault(latin(text))).toBe("1:11 this file is Windows-1252, as its ö shows; save it as UTF-8");
-    expect(fault(Uint8Array.of(...latin("a = 1\nb = "), 0x93, 0x78, 0x94))).toMatch(
-      /^2:5 this file is Windows-1252, as its “ shows/,
-    );
-    expect(fault(Buffer.concat([Buffer.from("# Größe in UTF-8\n"), latin("é")]))).toMatch(/^2:1 this file is Windows-1252/);
-  });
-
-  it("is called no more than not UTF-8 where its bytes may be of any alphabet", () => {
-    const cyrillic = Uint8Array.of(0xcf, 0xf0, 0xe8, 0xe2, 0xe5, 0xf2);
-    expect(fault(cyrillic)).toBe("1:1 this file is not UTF-8; save it as UTF-8");
-    expect(fault(Uint8Array.of(0x61, 0x81))).toBe("1:2 this file is not UTF-8; save it as UTF-8");
-  });
-
-  it("is named where it is no text", () => {
-    expect(fault(Buffer.from("{\\rtf1 name}"))).toBe("1:1 this file is an RTF document; save it as plain text, in UTF-8");
-    expect(fault(Buffer.from("PK\u0003\u0004…"))).toMatch(/office document/);
-    expect(fault(Buffer.from("\uFEFFab", "utf16le").subarray(0, 5))).toMatch(/UTF-16 and damaged/);
-    expect(fault(Uint8Array.of(0x7f, 0x45, 0x4c, 0x46, 0xff, 0, 0, 0, 1, 0, 0))).toMatch(/^1:5 this file is no text/);
+  it.each([
+    ["Windows-1252", latin(text), "1:11"],
+    ["UTF-8 that goes on in Windows-1252", Buffer.concat([Buffer.from("# Größe\r\n"), latin("aé")]), "2:2"],
+    ["UTF-16 LE without a mark", wide("name", true), "1:2"],
+    ["UTF-16 BE without a mark", wide("name", false), "1:1"],
+    ["UTF-16 that breaks off", wide("\uFEFFa\nb", true).subarray(0, 7), "2:1"],
+    ["UTF-32", Uint8Array.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0), "1:1"],
+    ["a ZIP archive", latin("PK\u0003\u0004\u0014\0"), "1:6"],
+  ])("is refused in %s, with the place and the encoding to use", (_name, bytes, place) => {
+    expect(fault(bytes)).toBe(`${place} this file is not text in UTF-8; save it as plain text, in UTF-8`);
   });
 
   it("has Unix's line ends and no end-of-file sign once its lines are made plain", () => {

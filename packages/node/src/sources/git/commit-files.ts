@@ -1,6 +1,6 @@
 /** From the files of a commit to objects, as `aether apply` reads a folder. */
 import { posix } from "node:path";
-import { decodeToml } from "@aether/core/internal/config/toml/text";
+import { decodeClearText } from "@aether/core/internal/kernel/text/sops-text";
 import { matchesList } from "@aether/core/internal/identity/signature/trust";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { parseDocument, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
@@ -201,7 +201,7 @@ export class FileReader {
     const examined = candidates.filter((entry) => entry.type === "file" && !isUnread(entry));
     requireFew(examined, examinedBytesMax);
     for (const entry of examined) {
-      const decoded = decodeToml(await this.#tree.read(entry));
+      const decoded = decodeClearText(await this.#tree.read(entry));
       const candidate = "text" in decoded && { file: entry.path, text: decoded.text };
       if (candidate && isForeign(candidate)) foreign.set(entry.path, candidate);
     }
@@ -260,7 +260,7 @@ const withPathHint = (fault: PlacedFault, documents: readonly TextDocument[]): P
     : fault;
 
 export function readDocument(file: string, bytes: Uint8Array): TextDocument | PlacedFault {
-  const decoded = decodeToml(bytes);
+  const decoded = decodeClearText(bytes);
   if ("fault" in decoded) return { file, line: 1, column: 1, message: decoded.fault.message, hint: decoded.fault.remedy };
   const document = parseDocument(file, decoded.text);
   return "message" in document ? document : { ...document, text: decoded.text };

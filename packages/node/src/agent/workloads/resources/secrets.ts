@@ -74,7 +74,7 @@ export function extractSecretText(reference: SecretReference, value: string | Bu
     return text;
   }
   const decoded = decodeText(value);
-  if ("fault" in decoded || decoded.text.includes("\0"))
+  if ("fault" in decoded)
     throw new Error(`secret ${reference.path} is no text; pass it as a file whose content is only the reference`);
   return reference.field === undefined ? decoded.text.replace(/\r?\n$/, "") : decoded.text;
 }

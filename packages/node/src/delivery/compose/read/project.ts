@@ -327,7 +327,7 @@ class Reader {
   #readText(file: string, namedAt: Place | undefined): string {
     const text = this.#computer.readText(file);
     if (typeof text === "string") return text;
-    const hint = text.hint ?? `${this.#computer.commit === undefined ? "name" : "commit"} a text file in UTF-8 or UTF-16`;
+    const hint = text.hint ?? `${this.#computer.commit === undefined ? "name" : "commit"} a text file in UTF-8`;
     throw new ComposeFault(namedAt ?? wholeOf(file), `cannot read ${file}: ${text.cause}`, hint);
   }
 
