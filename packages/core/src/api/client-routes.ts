@@ -596,6 +596,7 @@ export const clientRoutes = {
   },
   findings: {
     list: "GET /v1/findings",
+    serving: "GET /v1/serving",
     outages: "GET /v1/findings/outages",
   },
   verdict: {

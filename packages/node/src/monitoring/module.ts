@@ -16,6 +16,7 @@ import { otlpHandlers } from "./metrics/otlp-handlers.ts";
 import { MetricsService } from "./metrics/service.ts";
 import { readinessHandler } from "./metrics/status-handlers.ts";
 import { rehearsalHandler } from "./rehearsal/handler.ts";
+import { servingHandler } from "./serving-handler.ts";
 import { startWatching, watchingHandlers } from "./watching.ts";
 import { causeController } from "./why/cause-controller.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
@@ -80,7 +81,7 @@ export const monitoringModule = defineModule({
     serve(watchingHandlers(), (s) => ({ ...s.operations, ...s.watching }));
     serve(verdictHandlers, (s) => s);
     serve([logSinkCheckHandler], (s) => ({ ...s.operations, agents: s.agents }));
-    serve([rehearsalHandler()], (s) => ({ ...s.operations, agents: s.agents }));
+    serve([rehearsalHandler(), servingHandler()], (s) => ({ ...s.operations, agents: s.agents }));
     serve(diskContentsHandlers, (s) => s);
     serve(otlpHandlers, (s) => ({ ...s.operations, metrics: s.metrics }));
   },

@@ -1,5 +1,5 @@
 /**
- * Says why a service or a workload does not serve as declared. The rule `service-down` asks here, and so does the end of every restore.
+ * Says why a service or a workload does not serve as declared. The rule `service-down` asks here, and so does serving.ts.
  *
  * The checks follow the way from the data to the visitor: secrets, volumes, instances, the release, and the entrances. A change that is ordered
  * and has not begun counts too, because the instances that it will stop are still ready.
@@ -57,10 +57,13 @@ export function findOutage(world: World, id: string, now: number): Outage | unde
   let cause: Cause | undefined;
   if (service !== undefined) cause = checkService(world, service, now);
   else if (workload !== undefined && workload.row.spec.service === undefined) cause = checkWorkload(world, workload, now);
-  if (cause === undefined) return undefined;
+  return cause && toOutage(world, id, cause);
+}
+
+export function toOutage(world: World, id: string, cause: Cause): Outage {
   const name = fullNameOf(world, id);
   const command = withTypableHints(world, cause.command ?? `aether why ${name}`);
-  return { id, name, application: service?.row.application ?? null, ...cause, command };
+  return { id, name, application: world.get(services, id)?.row.application ?? null, ...cause, command };
 }
 
 /** Whether a restore of the volume can interrupt the service or workload. */

@@ -1,12 +1,17 @@
 import * as Schema from "effect/Schema";
+import { text } from "../../kernel/fields.ts";
 import { consistency, Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { listFindings } from "./list.ts";
 import { FindingShown, OutageShown } from "./shapes.ts";
 import { maySeeThing } from "./visibility.ts";
 import { findOutage, isAffectedBy, needsVolume } from "../../delivery/application/outage.ts";
+import { servingStates } from "../../delivery/application/serving.ts";
 import { services } from "../../delivery/application/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+
+/** Of one request. The other services are judged by their instances and routes alone. */
+export const visitedServicesMax = 100;
 
 export const findingRoutes = routeGroup("findings", "What is wrong, whom it harms, and what to do.", {
   list: route({
@@ -19,6 +24,27 @@ export const findingRoutes = routeGroup("findings", "What is wrong, whom it harm
     query: consistency,
     success: named("Findings", Schema.Struct({ index: Count, findings: Schema.Array(FindingShown) })),
     read: (world, { index, caller }) => ({ index, findings: listFindings(world, caller) }),
+  }),
+  serving: route({
+    method: "GET",
+    path: "/v1/serving",
+    roles: readers,
+    tenants: "own",
+    summary: "Whether applications serve, by their instances, their routes and the answers that visitors get",
+    description:
+      "`volumes` and `workloads` are ids with commas between them, and stand for their whole applications. Without these and " +
+      "`application`, it is about all that you may see. The entrances watch the visitors for up to 2 s. If none comes, they ask for " +
+      `the front page of each route. \`visit=false\` leaves both out. At most ${visitedServicesMax} services are visited.`,
+    query: {
+      application: Schema.optionalKey(text(200)),
+      volumes: Schema.optionalKey(text(8_000)),
+      workloads: Schema.optionalKey(text(8_000)),
+      visit: Schema.optionalKey(Schema.Literals(["true", "false"])),
+    },
+    success: named(
+      "Serving",
+      Schema.Struct({ index: Count, state: Schema.Literals(servingStates), outages: Schema.Array(OutageShown) }),
+    ),
   }),
   outages: route({
     method: "GET",

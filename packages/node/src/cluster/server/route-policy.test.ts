@@ -61,7 +61,7 @@ describe("role × route", () => {
         "privateNetwork: refusals; vmRoutes: get; applicationCopies: get; databases: list get; " +
         "passwordChanges: get ofSecret; " +
         "owners: list get; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
-        "findings: list outages; " +
+        "findings: list serving outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
         "objects: list get; plans: make; files: ofObject schema; stakes: preview; log: history auction; feeds: events; diagnostics: metrics",
     );
@@ -85,7 +85,7 @@ describe("role × route", () => {
         "passwordChanges: get ofSecret begin; " +
         "standbys: switchOver; " +
         "owners: list get remove; images: inUse resolve settings; names: resolve; failureDomains: list; nodes: publicEndpoints; " +
-        "findings: list outages; " +
+        "findings: list serving outages; " +
         "overview: get stream search; telemetry: instances traffic; why: explain; metricsTargets: list; " +
         "objects: list get; plans: make apply; files: ofObject plan schema; stakes: preview; " +
         "log: history auction; feeds: events; diagnostics: metrics",

@@ -23,7 +23,7 @@ const scopedRouteKeys: Readonly<Record<string, readonly string[]>> = {
   entrances: ["list"],
   feeds: ["events"],
   files: ["ofObject", "plan", "schema"],
-  findings: ["list", "outages"],
+  findings: ["list", "outages", "serving"],
   hostGrants: ["list"],
   images: ["inUse", "resolve", "settings"],
   log: ["history", "auction"],

@@ -27,7 +27,7 @@ import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
 import type { NetworkEnvironment } from "./network-ports.ts";
 import type { PrivatePaths } from "./private-paths.ts";
-import { probeReleases } from "./probe-releases.ts";
+import { probeReleases, readFrontPages } from "./probe-releases.ts";
 import { SharedErrors } from "./shared-errors.ts";
 import { readById } from "./things.ts";
 
@@ -114,6 +114,8 @@ export class Entrance implements Work {
     const parts = Object.keys(routings).filter((part) => serviceOfPart(part) === probe.service);
     return probeReleases(this.#ports, probe, routings, await this.#ports.proxy.traffic([...parts, byClientMark]));
   }
+
+  readFrontPages = (service: string) => readFrontPages(this.#ports, service, this.#applied?.table.routings ?? {});
 
   answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);
 

@@ -3,9 +3,10 @@
  * a visitor. So they show whether the candidate fails for everybody, or only for a client who provokes it.
  */
 import { addTraffic, noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { frontPageMs, type FrontPage } from "@aether/core/internal/delivery/routing/front-page";
 import { isGuarded } from "@aether/core/internal/delivery/routing/guards";
 import { latencyBucket } from "@aether/core/internal/delivery/routing/latency";
-import { isHttp } from "@aether/core/internal/delivery/routing/plan";
+import { isHttp, routeText } from "@aether/core/internal/delivery/routing/plan";
 import { releaseProbeMs, type BothSides, type ReleaseProbe } from "@aether/core/internal/delivery/routing/release-probe";
 import type { HttpRoute } from "@aether/core/internal/delivery/routing/spec";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic-shape";
@@ -33,6 +34,25 @@ export async function probeReleases(
   const pages = [...frontPages, ...(await keepServed(ports, failedPages, probe.stable))];
   const [stable, candidate] = await Promise.all([measure(ports, pages, probe.stable), measure(ports, pages, probe.candidate)]);
   return { stable, candidate };
+}
+
+/** Asks one instance of the release that has most visitors, once for each route. */
+export async function readFrontPages(
+  ports: Ports,
+  service: string,
+  routings: ProxyTable["routings"],
+): Promise<readonly FrontPage[]> {
+  const answered = new Array<FrontPage>();
+  const parts = Object.entries(routings).filter(([part]) => serviceOfPart(part) === service);
+  const reads = parts.flatMap(([, routing]) => {
+    const [side] = routing.sides.toSorted((a, b) => b.weight - a.weight);
+    return routing.routes.filter(isHttp).map(async (route) => {
+      const [request] = listRequests(frontPageOf(routing, route), side?.name ?? "");
+      if (request !== undefined) answered.push({ route: routeText(route), status: await readStatus(ports, request) });
+    });
+  });
+  await waitAtMost(ports, frontPageMs, reads);
+  return answered;
 }
 
 function frontPageOf(routing: ProxyRouting, { host, redirectHost, path, stripPrefix }: HttpRoute): Page {

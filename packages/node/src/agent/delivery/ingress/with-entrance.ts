@@ -60,6 +60,8 @@ export class WithEntrance implements Work {
 
   probe = async (probe: ReleaseProbe): Promise<unknown> => this.#entrance?.probe(probe) ?? null;
 
+  readFrontPages = async (service: unknown): Promise<unknown> => this.#entrance?.readFrontPages(String(service)) ?? null;
+
   answersChallenge = (token: unknown): boolean => this.#entrance?.answersChallenge(String(token)) === true;
 
   /** The proxy keeps running after this. */

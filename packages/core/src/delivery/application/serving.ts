@@ -1,0 +1,117 @@
+/**
+ * Decides whether applications serve. Every command that changes what runs ends by this, and so does the dashboard. In this order:
+ *
+ * 1. The rows must show no outage: instances are ready, and the entrances lead to them (outage.ts).
+ * 2. The requests that the entrances count meanwhile must succeed, because a health check often does not touch the database.
+ * 3. If nobody has come, the front page of each route must answer without a server's error.
+ *
+ * Requests say nothing about a service that the operator has put into maintenance, or from which they have taken something that it needs.
+ */
+import type { World } from "../../kernel/world.ts";
+import { listNeeded } from "../../scheduling/workload/trace.ts";
+import { scopeOfVolume } from "../../storage/backup/sets/scope.ts";
+import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
+import { serviceIdOf, wantsInstances, workloads } from "../../workloads/workload/state.ts";
+import { mayHideVisitors } from "../ingress/balancer.ts";
+import { withoutEachClient } from "../routing/clients.ts";
+import type { FrontPage } from "../routing/front-page.ts";
+import { routings } from "../routing/state.ts";
+import type { Traffic } from "../routing/traffic-shape.ts";
+import { findOutage, toOutage, type Outage } from "./outage.ts";
+import { endsUpStopped, services } from "./state.ts";
+
+/** Each part widens to whole applications. Without any, it is all of the cluster. */
+export interface ServingScope {
+  readonly application?: string | undefined;
+  readonly volumes?: readonly string[] | undefined;
+  /** Ids of workloads or services. */
+  readonly workloads?: readonly string[] | undefined;
+}
+
+/** What the entrances have seen of a service in the last moments. */
+export interface Visit {
+  readonly visitors: Traffic;
+  /** Empty if visitors have come. */
+  readonly frontPages: readonly FrontPage[];
+}
+
+/** `paused`: nothing is wrong, but a part is stopped or in maintenance, or there is nothing to serve. */
+export const servingStates = ["serves", "paused", "starting", "down"] as const;
+
+export interface Serving {
+  readonly state: (typeof servingStates)[number];
+  readonly outages: readonly Outage[];
+}
+
+/** A database that refuses may fail only the writes, which are the smaller part of most sites' requests. */
+const failingShare = 0.25;
+/** Many programs answer so to a method that they do not offer. */
+const notImplemented = 501;
+
+/** `ids` are those of services and workloads, and `visits` has those of them that {@link listToVisit} names. */
+export function decideServing(world: World, ids: readonly string[], visits: ReadonlyMap<string, Visit>, now: number): Serving {
+  const outages = ids.flatMap((id) => findOutage(world, id, now) ?? findFailingRequests(world, id, visits.get(id)) ?? []);
+  if (outages.some(({ outlook }) => outlook !== "starting")) return { state: "down", outages };
+  if (outages.length > 0) return { state: "starting", outages };
+  const isPaused = ids.length === 0 || ids.some((id) => isHeldBack(world, id));
+  return { state: isPaused ? "paused" : "serves", outages };
+}
+
+export function listInScope(world: World, scope: ServingScope): readonly string[] {
+  const { application, volumes = [], workloads: named = [] } = scope;
+  if ((application ?? scope.volumes ?? scope.workloads) === undefined) {
+    const standalone = [...world.all(workloads)].filter(({ row }) => row.spec.service === undefined);
+    return [...world.all(services), ...standalone].map(({ id }) => id);
+  }
+  const users = [...named, ...volumes.flatMap((volume) => workloadsOfVolume(world, volume))].map((id) => serviceIdOf(world, id));
+  const applications = new Set([
+    application,
+    ...volumes.map((volume) => scopeOfVolume(world, volume)?.application),
+    ...users.map((id) => world.get(services, id)?.row.application),
+  ]);
+  const parts = [...applications].flatMap((name) => (name === undefined ? [] : world.by(services, "application", name)));
+  const existing = users.filter((id) => world.get(workloads, id) !== undefined);
+  return [...new Set([...parts.map(({ id }) => id), ...existing])];
+}
+
+/** The services whose requests decide. Those of a service fail as a matter of course while something that it needs is down. */
+export function listToVisit(world: World, ids: readonly string[], now: number): readonly string[] {
+  const hasRoutes = (id: string): boolean => (world.get(routings, id)?.row.routing.routes.length ?? 0) > 0;
+  const isUp = (id: string): boolean => !isStopped(world, id) && findOutage(world, id, now) === undefined;
+  return ids.filter((id) => hasRoutes(id) && !isHeldBack(world, id) && listCompanions(world, id).every(isUp));
+}
+
+/** The services of a Compose project reach each other without declaring it, so each may need all of its application. */
+function listCompanions(world: World, id: string): readonly string[] {
+  return [...new Set([...listInScope(world, { workloads: [id] }), ...listNeeded(world, id)])];
+}
+
+function isStopped(world: World, id: string): boolean {
+  const service = world.get(services, id)?.row;
+  if (service !== undefined) return endsUpStopped(service) || service.total === 0;
+  const workload = world.get(workloads, id)?.row;
+  return workload !== undefined && workload.spec.type !== "job" && !wantsInstances(workload);
+}
+
+const isHeldBack = (world: World, id: string): boolean =>
+  isStopped(world, id) || world.get(routings, id)?.row.maintenance !== undefined;
+
+function findFailingRequests(world: World, id: string, visit: Visit | undefined): Outage | undefined {
+  const why = visit && (describeVisitors(world, visit.visitors) ?? describeFrontPages(visit.frontPages));
+  return why === undefined ? undefined : toOutage(world, id, { rule: "route-failing", why, outlook: "failing" });
+}
+
+/** What one client provokes does not count while others are served. */
+function describeVisitors(world: World, visitors: Traffic): string | undefined {
+  const fails = ({ requests, errors }: Traffic): boolean => errors > 0 && errors >= failingShare * requests;
+  const remainders = mayHideVisitors(world) ? [] : withoutEachClient(visitors);
+  if (![visitors, ...remainders].every(fails)) return undefined;
+  const [path] = visitors.failedPaths ?? [];
+  return `it answers its visitors with errors${path === undefined ? "" : `, as at ${path}`}`;
+}
+
+/** A 404, a 401 or a redirect is the answer of a program that works. */
+function describeFrontPages(pages: readonly FrontPage[]): string | undefined {
+  const failed = pages.find(({ status }) => status >= 500 && status !== notImplemented);
+  return failed && `${failed.route} answers with the status ${failed.status}`;
+}

@@ -1,0 +1,99 @@
+/** Whether an application serves, by its rows and by what its entrance sees. */
+import { decideServing, listInScope, listToVisit, type ServingScope } from "@aether/core/internal/delivery/application/serving";
+import { noTraffic } from "@aether/core/internal/delivery/routing/counters";
+import { frontPageTopic } from "@aether/core/internal/delivery/routing/front-page";
+import { describe, expect, it } from "vitest";
+import type { Question } from "../../cluster/agent-sessions/questions.ts";
+import { visitService } from "../routing/visit.ts";
+import { serviceText, servingSite, type Site } from "./testing/site.ts";
+
+const database =
+  '[[services]]\nname = "db"\ncommand = ["db"]\ncpu = 0.1\nvolumes = [{ name = "data", path = "data", size = "1GiB" }]\n';
+
+/** In each step of a watch, every client gets these many answers and errors. */
+type Clients = readonly (readonly [requests: number, errors: number])[];
+
+interface Outside {
+  readonly clients?: Clients;
+  /** Null: the entrance is too old for the question. */
+  readonly frontPage?: number | null;
+  readonly scope?: ServingScope;
+}
+
+async function decide({ world, clock }: Site, { clients = [], frontPage = 200, scope = { application: "shop" } }: Outside = {}) {
+  let steps = 1;
+  const read = () => {
+    const counts = clients.map(([requests, errors]) => ({
+      requests: steps * requests,
+      errors: steps * errors,
+      latency: noTraffic.latency,
+      hung: 0,
+    }));
+    const sum = (key: "requests" | "errors"): number => counts.reduce((total, client) => total + client[key], 0);
+    const failedPaths = sum("errors") > 0 ? ["/order"] : [];
+    const totals = { ...noTraffic, requests: sum("requests"), errors: sum("errors"), clients: counts, failedPaths };
+    return [{ routing: "web", side: "web-r1", series: "a", ...totals }];
+  };
+  const pages = frontPage === null ? undefined : [{ route: "web.example.com/", status: frontPage }];
+  const ask = async ({ topic }: Question) => [{ name: "edge", body: topic === frontPageTopic ? pages : read() }];
+  const ports = { world, ask, sleep: async () => steps++ };
+  const ids = listInScope(world, scope);
+  const visits = listToVisit(world, ids, clock.now()).map(async (id) => [id, await visitService(ports, id)] as const);
+  const { state, outages } = decideServing(world, ids, new Map(await Promise.all(visits)), clock.now());
+  return { verdict: [state, ...outages.map(({ name, why }) => `${name}: ${why}`)].join("; "), waits: steps - 1 };
+}
+
+async function shop(): Promise<Site> {
+  const site = await servingSite(database + serviceText(1));
+  site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
+  return site;
+}
+
+describe("an application whose instances are ready", () => {
+  it.for([200, 302, 401, 404, 501, null])("serves at once if nobody visits, and its front page answers %s", async (frontPage) => {
+    expect(await decide(await shop(), { frontPage })).toEqual({ verdict: "serves", waits: 0 });
+  });
+
+  it("is down if nobody visits, and its front page fails", async () => {
+    const { verdict } = await decide(await shop(), { frontPage: 500 });
+    expect(verdict).toBe("down; shop/web: web.example.com/ answers with the status 500");
+  });
+
+  it("is down if its visitors' writes fail, whatever its front page says", async () => {
+    const { verdict } = await decide(await shop(), { clients: [[3, 1]] });
+    expect(verdict).toBe("down; shop/web: it answers its visitors with errors, as at /order");
+  });
+
+  it("serves as soon as some visitors are served, whatever its front page says", async () => {
+    expect(await decide(await shop(), { clients: [[5, 0]], frontPage: 500 })).toEqual({ verdict: "serves", waits: 1 });
+  });
+
+  it("serves while one client provokes errors and others are served", async () => {
+    const clients: Clients = [
+      [30, 30],
+      [5, 0],
+    ];
+    expect((await decide(await shop(), { clients })).verdict).toBe("serves");
+  });
+
+  it("is paused, and not down, while its database is stopped or it is in maintenance", async () => {
+    const stopped = await shop();
+    await stopped.order("StopService", "db");
+    const maintained = await shop();
+    maintained.must("SetRoutingMaintenance", "web", { maintenance: { retryAfterMs: 60_000 } });
+    await maintained.pass();
+    for (const site of [stopped, maintained]) expect((await decide(site, { clients: [[5, 5]] })).verdict).toBe("paused");
+  });
+});
+
+it("blames the database that is not ready, and not the errors that follow from it", async () => {
+  const site = await shop();
+  site.report(site.deployment("db.1").workload, { health: "unhealthy" });
+  expect((await decide(site, { clients: [[5, 5]] })).verdict).toMatch(/^\w+; shop\/db: [^/]*$/);
+});
+
+it("takes a volume or a release for its whole application, and an unknown name for nothing", async () => {
+  const { world } = await shop();
+  const scopes = [{ volumes: ["db.0.data"] }, { workloads: ["web-r1"] }, {}, { workloads: ["other"] }];
+  expect(scopes.map((scope) => listInScope(world, scope).toSorted().join(" "))).toEqual(["db web", "db web", "db web", ""]);
+});

@@ -1,0 +1,36 @@
+/** Answers whether applications serve. The entrances' counts are in no row, so the member asks for them. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { decideServing, listInScope, listToVisit, type Visit } from "@aether/core/internal/delivery/application/serving";
+import { services } from "@aether/core/internal/delivery/application/state";
+import { findingRoutes, visitedServicesMax } from "@aether/core/internal/monitoring/finding/routes";
+import { maySeeThing } from "@aether/core/internal/monitoring/finding/visibility";
+import { worldFor } from "@aether/core/internal/workloads/scope/confined-world";
+import { readPoint } from "../cluster/gateway/operations.ts";
+import type { AgentParts } from "../cluster/server/agent-handlers.ts";
+import type { WorldParts } from "../cluster/server/declared-handlers.ts";
+import { handle, type Handler } from "../cluster/server/handler.ts";
+import { visitService } from "../delivery/routing/visit.ts";
+
+type Parts = WorldParts & Pick<AgentParts, "agents">;
+
+export function servingHandler(): Handler<Parts> {
+  const running = new Map<string, Promise<Visit>>();
+  /** Requests share a visit that is under way, so that no reader can flood a service. */
+  const visit = ({ store, agents }: Parts, service: string): Promise<Visit> =>
+    running.getOrInsertComputed(service, () =>
+      visitService({ world: store.world, ask: (question) => agents.ask(question), sleep }, service).finally(() =>
+        running.delete(service),
+      ),
+    );
+
+  return handle(findingRoutes.routes.serving, async (parts: Parts, { query, caller }) => {
+    const index = await readPoint(parts, "linearizable");
+    if (typeof index !== "number") return index;
+    const world = worldFor(parts.store.world, caller);
+    const scope = { application: query.application, volumes: query.volumes?.split(","), workloads: query.workloads?.split(",") };
+    const ids = listInScope(world, scope).filter((id) => maySeeThing(world, caller, { noun: services.name, id }));
+    const toVisit = query.visit === "false" ? [] : listToVisit(world, ids, parts.clock()).slice(0, visitedServicesMax);
+    const visits = await Promise.all(toVisit.map(async (id) => [id, await visit(parts, id)] as const));
+    return { index, ...decideServing(world, ids, new Map(visits), parts.clock()) };
+  });
+}
