@@ -5,7 +5,7 @@ import type { CommandSpec, Run } from "./base/terminal/command.ts";
 import { exit, Failure, refused } from "./base/terminal/failure.ts";
 import { machineFault } from "./base/terminal/machine-fault.ts";
 import { parseCommandLine, type Parsed } from "./base/terminal/parse.ts";
-import type { Shell } from "./base/terminal/shell.ts";
+import { commandShell, type Shell } from "./base/terminal/shell.ts";
 import { typableHint } from "./base/terminal/stale.ts";
 import { parseEverydayLine } from "./everyday-commands.ts";
 
@@ -23,7 +23,7 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     ({ command } = parsed.call);
     shell.begin?.();
     const context = parsed.call.text("context") ?? shell.env["AETHER_CONTEXT"] ?? "";
-    const run: Run = (call, ownShell) => runWithNames(loadAndRun, call, ownShell);
+    const run: Run = (call, ownShell) => commandShell.run(ownShell, runWithNames, loadAndRun, call, ownShell);
     if (/[*?,]/.test(context)) return await (await import("./base/context/many.ts")).runOnMany(context, parsed.call, shell, run);
     return await run(parsed.call, shell);
   } catch (thrown) {

@@ -1,10 +1,10 @@
 /** Collects the checks of hosts, and says in short what they have found. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { stillInstalling, type HostCheck } from "@aether/core/internal/maintenance/host-check/protocol";
 import type { HostReportAnswer } from "@aether/core/internal/maintenance/host-check/routes";
 import { clientOf, type Api } from "../context/api.ts";
 import { counted } from "../terminal/counted.ts";
 import { printable } from "../terminal/printable.ts";
+import { waitFor } from "../terminal/wait.ts";
 
 export interface NodeReport extends HostReportAnswer {
   readonly name: string;
@@ -41,32 +41,32 @@ export async function forEachNode(
 }
 
 /** Asks until the report is complete, or for `withinMs`. With `again` the agent begins a new run. */
-export async function followCheck(api: Api, name: string, again: boolean, withinMs: number): Promise<HostReportAnswer> {
-  const deadline = performance.now() + withinMs;
+export function followCheck(api: Api, name: string, again: boolean, withinMs: number): Promise<HostReportAnswer> {
   let hasAnswered = false;
-  for (let silences = 0; ; await sleep(200)) {
+  let silences = 0;
+  return waitFor<HostReportAnswer>({ what: `the host of ${name} is checked`, withinMs, everyMs: 200 }, async () => {
     const report: HostReportAnswer = await clientOf(api).hostChecks.check(name, { body: { again: again && !hasAnswered } });
     hasAnswered ||= report.fault === undefined;
     silences = report.fault === undefined ? 0 : silences + 1;
-    if (report.isComplete || silences >= silencesMax || performance.now() > deadline) return report;
-  }
+    if (report.isComplete || silences >= silencesMax) return { ready: report };
+    return { waiting: report.fault ?? "its checks run", orElse: report };
+  });
 }
 
 /** For a new machine, whose agent starts before its packages are there if the mirror is slow. */
-export async function checkWhenInstalled(
+export function checkWhenInstalled(
   api: Api,
   name: string,
   withinMs: number,
   report: (text: string) => void,
 ): Promise<HostReportAnswer> {
-  const deadline = performance.now() + withinMs;
-  let answer = await followCheck(api, name, false, summaryMs);
-  while (answer.checks.some(({ found }) => found === stillInstalling.found) && performance.now() < deadline) {
-    report(`${name} is still installing its packages`);
-    await sleep(5_000);
-    answer = await followCheck(api, name, true, summaryMs);
-  }
-  return answer;
+  let again = false;
+  return waitFor<HostReportAnswer>({ what: `${name} has its packages`, withinMs, everyMs: 5_000, inform: report }, async () => {
+    const answer = await followCheck(api, name, again, summaryMs);
+    again = true;
+    const isInstalling = answer.checks.some(({ found }) => found === stillInstalling.found);
+    return isInstalling ? { waiting: `${name} is still installing its packages`, orElse: answer } : { ready: answer };
+  });
 }
 
 export const isProblem = ({ state }: HostCheck): boolean => state === "failed" || state === "warning";

@@ -1,17 +1,71 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import type { Api } from "../context/api.ts";
-import { processShell } from "../terminal/shell.ts";
-import { awaitServing } from "./await-serving.ts";
+import { exit, type Failure } from "../terminal/failure.ts";
+import type { Shell } from "../terminal/shell.ts";
+import { prepareEnding } from "./await-serving.ts";
 
-const starting = { id: "db", name: "notes/db", why: "starting, 0 of 1 ready", outlook: "starting", command: "aether health" };
+const database = { id: "db", name: "notes/db", application: "notes", command: "aether why notes/db" };
+const starting = { ...database, why: "starting, 0 of 1 ready", outlook: "starting" };
+const waiting = { ...database, why: "waiting for a secret", outlook: "failing" };
+const errors = {
+  ...database,
+  id: "web",
+  name: "notes/web",
+  why: "it answers with errors",
+  outlook: "failing",
+  rule: "route-failing",
+};
 
-it.for([
-  { answers: [[starting], []], isClosed: true },
-  { answers: [[]], isClosed: false },
-])("a restore says that it serves again only if it has waited: $isClosed", async ({ answers, isClosed }) => {
-  const bytes = () => [Buffer.from(`${JSON.stringify({ index: 1, outages: answers.shift() })}\n`)];
+type Outages = readonly { readonly why: string; readonly rule?: string }[];
+
+/** The cluster has the outages `before`, then `during` for `duringMs`, and then `after`. */
+async function change(before: Outages, during: Outages, after: Outages, duringMs = 5_000) {
+  vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  let readOutages = (): Outages => before;
+  const call = async (_method: string, path: string) => {
+    const outages = readOutages().filter(({ rule }) => rule === undefined || path.includes("visit=true"));
+    return { state: outages.length === 0 ? "serves" : "down", outages };
+  };
   let printed = "";
-  const shell = { ...processShell(true), err: (text: string) => void (printed += text) };
-  await awaitServing({ bytes } as unknown as Api, shell, { closingLine: "it serves again" });
-  expect(printed.endsWith("it serves again\n")).toBe(isClosed);
+  const shell = { err: (text: string) => void (printed += text) } as Shell;
+  const awaitEnding = await prepareEnding({ call } as unknown as Api, shell, { workloads: ["db"] });
+  const began = performance.now();
+  readOutages = () => (performance.now() - began < duringMs ? during : after);
+  const ended = awaitEnding("the secret is set").then(
+    () => ({ code: exit.done }),
+    ({ code, message }: Failure) => ({ code, message }),
+  );
+  await vi.runAllTimersAsync();
+  return { ...(await ended), printed, seconds: Math.round((performance.now() - began) / 1_000) };
+}
+
+it("a change that interrupts nothing ends at once, and quietly", async () => {
+  expect(await change([], [], [])).toEqual({ code: exit.done, printed: "", seconds: 0 });
+});
+
+it("a change ends when all serves again, also after a slow start", async () => {
+  expect(await change([], [starting], [], 90_000)).toEqual({ code: exit.done, printed: "it serves again\n", seconds: 90 });
+});
+
+it("errors that pass by themselves fail nothing", async () => {
+  expect(await change([], [errors], [])).toMatchObject({ code: exit.done, seconds: 5 });
+});
+
+it("a change fails if the instances are ready afterwards, and the requests fail", async () => {
+  expect(await change([], [starting], [errors])).toEqual({
+    code: exit.notReady,
+    message: "the secret is set, but notes/web fails",
+    printed: expect.stringContaining("notes/web: it answers with errors"),
+    seconds: 35,
+  });
+});
+
+it("requests that have failed before the change are a warning", async () => {
+  const ended = await change([errors], [starting], [{ ...errors, why: "at another path" }]);
+  expect(ended).toEqual({ code: exit.done, printed: expect.stringMatching(/^warning: still down/), seconds: 5 });
+});
+
+it("an application that was down before the change is not waited for", async () => {
+  expect(await change([waiting], [starting], [waiting])).toEqual({ code: exit.done, printed: "", seconds: 0 });
 });

@@ -1,95 +1,133 @@
-/** The end of every restore: it waits until visitors are served, or says what is still down. */
-import { setTimeout as sleep } from "node:timers/promises";
+/** The end of every command that changes what runs: it waits until the members say that visitors are served, or tells what is down. */
 import type { Outage } from "@aether/core/internal/delivery/application/outage";
-import type { Api } from "../context/api.ts";
+import type { Serving, ServingScope } from "@aether/core/internal/delivery/application/serving";
+import { clientOf, type Api } from "../context/api.ts";
 import { allItems, listRoute } from "../context/list-items.ts";
 import { Failure, exit } from "../terminal/failure.ts";
 import { printable } from "../terminal/printable.ts";
-import { follow } from "../terminal/progress.ts";
 import type { Shell } from "../terminal/shell.ts";
+import { isNotReady, waitFor, type Probed } from "../terminal/wait.ts";
+import { orNull } from "./read.ts";
 
 export interface Awaiting {
-  /** Only what a restore of this volume can interrupt. By default all of the cluster. */
-  readonly volume?: string | undefined;
-  /** The outages from before the restore. One that the restore has not changed is listed, and not waited for. */
+  /** By default all of the cluster. */
+  readonly scope?: ServingScope;
+  /** What was wrong before the command. It is listed, but fails nothing, and is waited for only once its cause has changed. */
   readonly before?: readonly Outage[];
+  /** What is none of the command's business. It is not even listed. */
+  readonly ignores?: (outage: Outage) => boolean;
   readonly withinMs?: number | undefined;
-  /** Printed if there was something to wait for, and nothing is down any more. */
+  /** Printed if there was something to wait for, and all serves. */
   readonly closingLine?: string;
 }
 
-const defaultWaitMs = 120_000;
+export interface Ending {
+  readonly state: Serving["state"] | "unknown";
+  readonly down: readonly Outage[];
+  /** The part of `down` that the command should have ended. */
+  readonly unexpected: readonly Outage[];
+}
+
+/** For a command that fails when time is over. One that only warns gives up sooner. */
+export const servingMs = 300_000;
+const beforeWarningMs = 120_000;
 /** What fails gets this long after all else has started. That covers the next auction, and the restart of a client whose database was away. */
 const failingMs = 30_000;
-const pollMs = 250;
 const shownMax = 50;
+/** So many names fit into a query. */
+const namesMax = 100;
 
 const outagesRoute = listRoute("findings", "outages", "outages", ({ id }) => id);
 
+/** By the rows alone. With a volume, each says whether it needs that. */
 export async function readOutages(api: Api, volume?: string): Promise<readonly Outage[]> {
   return (await allItems(api, outagesRoute, { where: { volume } })).items;
 }
 
-/** The outages that a restore of these volumes of one application cannot end. */
-export async function readUnrelatedOutages(api: Api, volumes: readonly string[]): Promise<readonly Outage[]> {
-  let unrelated: readonly Outage[] | undefined;
-  for (const volume of volumes) {
-    const others = (await readOutages(api, volume)).filter(({ needsVolume }) => needsVolume === false);
-    unrelated = (unrelated ?? others).filter(({ id }) => others.some((other) => other.id === id));
-    if (unrelated.length === 0) break;
-  }
-  return unrelated ?? [];
+export function readServing(api: Api, scope: ServingScope = {}, visit: "true" | "false" = "true"): Promise<Serving> {
+  const join = (names: readonly string[] | undefined) => names?.slice(0, namesMax).join(",");
+  const query = { application: scope.application, volumes: join(scope.volumes), workloads: join(scope.workloads), visit };
+  return clientOf(api).findings.serving({ query });
 }
 
-/** Resolves with what is still down. It only warns of that, because the restore itself is done, and a script must not repeat it. */
-export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): Promise<readonly Outage[]> {
-  const progress = follow(shell);
-  let hasWaited = false;
-  const report = (text: string): void => {
-    hasWaited = true;
-    progress.inform(text);
-  };
+/** Warns of what is still down. The caller decides whether that fails the command. */
+export async function awaitServing(api: Api, shell: Shell, awaiting: Awaiting): Promise<Ending> {
   try {
-    const down = await poll(api, awaiting, report).finally(() => progress.end());
-    shell.err(formatOutages(down));
-    if (hasWaited && down.length === 0 && awaiting.closingLine !== undefined) shell.err(`${awaiting.closingLine}\n`);
-    return down;
+    const { ending, hasWaited } = await poll(api, awaiting);
+    shell.err(formatOutages(ending.down));
+    if (hasWaited && ending.state === "serves" && awaiting.closingLine !== undefined) shell.err(`${awaiting.closingLine}\n`);
+    return ending;
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     shell.err(`warning: the cluster does not say whether all serves again (${error.message}); see: aether health\n`);
-    return [];
+    return { state: "unknown", down: [], unexpected: [] };
   }
 }
 
-async function poll(api: Api, awaiting: Awaiting, report: (text: string) => void): Promise<readonly Outage[]> {
-  const { volume, withinMs = defaultWaitMs } = awaiting;
-  const deadline = performance.now() + withinMs;
+/** `done` says what the command has achieved, so that nobody repeats it. */
+export function failIfDown(done: string, [first]: readonly Outage[]): void {
+  if (first === undefined) return;
+  const state = first.outlook === "starting" ? "is still starting" : "fails";
+  throw new Failure(exit.notReady, `${done}, but ${printable(first.name)} ${state}`, `see: ${printable(first.command)}`);
+}
+
+/**
+ * For a command that only interrupts what runs. Call this before it acts, and the result afterwards. An application that lacked instances
+ * or entrances before is left out: it may wait for several secrets, and a drain must be possible while it is down.
+ */
+export async function prepareEnding(api: Api, shell: Shell, scope: ServingScope, withinMs = servingMs) {
+  const before = (await orNull(readServing(api, scope)))?.outages ?? [];
+  const ownerOf = ({ application, id }: Outage): string => application ?? id;
+  const alreadyDown = new Set(before.filter((outage) => !failsRequests(outage)).map(ownerOf));
+  return async (done: string, isAgreed = (_outage: Outage): boolean => false): Promise<void> => {
+    const ignores = (outage: Outage): boolean => alreadyDown.has(ownerOf(outage)) || isAgreed(outage);
+    const { unexpected } = await awaitServing(api, shell, { scope, before, ignores, withinMs, closingLine: "it serves again" });
+    failIfDown(done, unexpected);
+  };
+}
+
+async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; hasWaited: boolean }> {
+  const { scope, before = [], ignores = () => false, withinMs = beforeWarningMs } = awaiting;
   let lastStartingAt = performance.now();
-  let unchanged = awaiting.before ?? [];
-  for (; ; await sleep(pollMs)) {
-    const outages = await readOutages(api, volume).catch((error: unknown) => {
-      if (error instanceof Failure && error.code === exit.notReady && performance.now() < deadline) return null;
-      throw error;
-    });
-    if (outages === null) continue;
-    const causes = new Map(outages.map(({ id, why }) => [id, why]));
-    unchanged = unchanged.filter(({ id, why }) => causes.get(id) === why);
-    const awaited = listAwaited(outages, unchanged);
+  let unchanged = before;
+  let hasWaited = false;
+
+  async function read(visit: "true" | "false") {
+    const { state, outages } = await readServing(api, scope, visit);
+    const down = outages.filter((outage) => !ignores(outage));
+    const causes = new Map(down.map(({ id, why }) => [id, why]));
+    // Failing requests do not show while instances restart, and their paths vary.
+    unchanged = unchanged.filter((outage) => failsRequests(outage) || causes.get(outage.id) === outage.why);
+    return { state, down, awaited: listAwaited(down, unchanged) };
+  }
+
+  async function probe(): Promise<Probed<Ending>> {
+    // Visitors are watched only when all else is there.
+    const byRows = await read("false");
+    const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await read("true");
+    const ending = { state, down, unexpected: awaited.filter(({ id }) => !before.some((earlier) => earlier.id === id)) };
     if (awaited.some(({ outlook }) => outlook === "starting")) lastStartingAt = performance.now();
     const [first] = awaited;
-    if (first === undefined || performance.now() >= Math.min(deadline, lastStartingAt + failingMs)) return outages;
-    report(printable(`waiting for ${first.name}: ${first.why}`));
+    if (first === undefined || performance.now() >= lastStartingAt + failingMs) return { ready: ending };
+    hasWaited = true;
+    return { waiting: `${first.name}: ${first.why}`, orElse: ending };
   }
+
+  const ending = await waitFor({ what: "visitors are served", withinMs, everyMs: 250, waitsOut: isNotReady }, probe);
+  return { ending, hasWaited };
 }
+
+export const failsRequests = ({ rule }: Outage): boolean => rule === "route-failing";
 
 /** A service may depend on any other of its application. So an application of which one part is blocked is not waited for. */
 function listAwaited(outages: readonly Outage[], unchanged: readonly Outage[]): readonly Outage[] {
   const blockedApplications = new Set(
     outages.flatMap(({ outlook, application }) => (outlook === "blocked" ? (application ?? []) : [])),
   );
-  const unchangedIds = new Set(unchanged.map(({ id }) => id));
+  const isUnchanged = (outage: Outage): boolean =>
+    unchanged.some((earlier) => earlier.id === outage.id && failsRequests(earlier) === failsRequests(outage));
   const passing = outages.filter(({ outlook }) => outlook === "starting" || outlook === "failing");
-  return passing.filter(({ id, application }) => !unchangedIds.has(id) && !blockedApplications.has(application ?? ""));
+  return passing.filter((outage) => !isUnchanged(outage) && !blockedApplications.has(outage.application ?? ""));
 }
 
 function formatOutages(down: readonly Outage[]): string {

@@ -70,6 +70,11 @@ export class Evacuation {
     };
   }
 
+  /** Whether each instance of a service was seen ready on another node, and has left no data behind. */
+  get hasMovedAll(): boolean {
+    return this.#unarrived.size === 0 && this.volumes.size === 0;
+  }
+
   /** After the drain: the instances of services that have stopped, and wait for a node. */
   async listDown(): Promise<readonly InstanceShown[]> {
     const down: InstanceShown[] = [];

@@ -3,7 +3,7 @@
  * line, begun when the step begins and ended when it ends, so that a log shows where a killed run stood.
  */
 import { stripVTControlCharacters } from "node:util";
-import type { Paint, Shell } from "./shell.ts";
+import { commandShell, type Paint, type Shell } from "./shell.ts";
 import { humanDuration } from "./table.ts";
 
 export interface StepProgress {
@@ -28,6 +28,11 @@ type Out = Pick<Shell, "err" | "errIsTerminal" | "columns" | "paintErr"> & { rea
 /** A longer wait says what it waits for. */
 const silentMsMax = 2_000;
 
+/** How often this process has shown progress. */
+let reports = 0;
+/** Set while a step runs. A line of its own would spoil the list of steps. */
+let informStep: ((detail: string) => void) | undefined;
+
 /** Steps by name, in order. */
 export function stepProgress(names: readonly string[], out: Out): StepProgress {
   const steps: Drawn[] = names.map((name) => ({ name, state: "waiting", detail: "", startedMs: 0, tookMs: 0 }));
@@ -38,6 +43,13 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
     Object.assign(running, { state, detail, tookMs: out.now() - running.startedMs });
     view.ended(running);
     running = undefined;
+    informStep = undefined;
+  };
+  const inform = (detail: string): void => {
+    reports += 1;
+    if (running === undefined || running.detail === detail) return;
+    running.detail = detail;
+    view.updated(running);
   };
   return {
     begin: (at) => {
@@ -45,12 +57,9 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
       if (running === undefined) throw new Error(`there is no step ${at}`);
       Object.assign(running, { state: "running", detail: "", startedMs: out.now() });
       view.began(running);
+      informStep = inform;
     },
-    inform: (detail) => {
-      if (running === undefined || running.detail === detail) return;
-      running.detail = detail;
-      view.updated(running);
-    },
+    inform,
     done: (detail) => end("done", detail),
     failed: (detail) => end("failed", detail),
   };
@@ -135,6 +144,7 @@ export function follow(
   let last = "";
   return {
     inform: (text) => {
+      reports += 1;
       if (text === last) return;
       last = text;
       shell.err(shell.errIsTerminal ? `\r\u001B[2K${text.slice(0, shell.columns - 1)}` : `${text}\n`);
@@ -143,6 +153,23 @@ export function follow(
     end: () => {
       if (shell.errIsTerminal && last !== "") shell.err("\r\u001B[2K");
     },
+  };
+}
+
+/** Shows the line, and its changes, unless the command shows other progress in the first two seconds. Returns what ends that. */
+export function reportIfSilent(describe: () => string): () => void {
+  const shell = commandShell.getStore();
+  if (shell === undefined) return () => undefined;
+  const reportsBefore = reports;
+  const progress = follow(shell);
+  let hasSpoken = false;
+  const timer = setInterval(() => {
+    hasSpoken ||= reports === reportsBefore;
+    if (hasSpoken) (informStep ?? progress.inform)(describe());
+  }, silentMsMax).unref();
+  return () => {
+    clearInterval(timer);
+    progress.end();
   };
 }
 

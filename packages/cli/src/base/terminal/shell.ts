@@ -1,4 +1,5 @@
 /** What a command may touch of the process that runs it: its streams, its environment, its terminal. */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { isatty } from "node:tty";
@@ -32,6 +33,9 @@ export interface Shell {
   /** One line from the terminal. Ctrl-C and Ctrl-D end the command: nobody asks after something was changed. */
   ask(question: string): Promise<string>;
 }
+
+/** The shell of the command that runs, so that a wait deep inside it can speak. */
+export const commandShell = new AsyncLocalStorage<Shell>();
 
 export type Color = "green" | "red" | "yellow" | "dim" | "bold";
 export type Paint = (color: Color, text: string) => string;

@@ -99,7 +99,7 @@ async function finish(call: Invocation, shell: Shell, { api }: Connection, { pla
   if (!json) shell.out(doneText(plan, done, notBack, call));
   shell.err(await askForUnreadable(api));
   shell.err(await askForSuspendedSources(api));
-  const down = isDetached ? [] : await awaitServing(api, shell, { before, withinMs: call.duration("timeout") });
+  const { down } = isDetached ? { down: [] } : await awaitServing(api, shell, { before, withinMs: call.duration("timeout") });
   if (json)
     shell.out(`${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }), ...(down.length > 0 && { down }) })}\n`);
 }

@@ -209,7 +209,7 @@ export async function finishRestore(
     const held = await releaseLaterVolumes(connection.api, laterVolumes, at);
     // An instance waits for an unreadable secret until a person gives the old cluster secret.
     const hasUnreadableSecrets = (await askForUnreadable(connection.api)) !== "";
-    const down = await awaitServing(connection.api, shell, { withinMs: hasUnreadableSecrets ? 0 : withinMs });
+    const { down } = await awaitServing(connection.api, shell, { withinMs: hasUnreadableSecrets ? 0 : withinMs });
     return { notBack: [...notBack, ...held], ...(down.length > 0 && { down }) };
   } finally {
     connection.close();

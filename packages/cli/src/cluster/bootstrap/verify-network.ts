@@ -1,10 +1,10 @@
 /** Whether the members' agents have joined the private network. What is missing is a warning, since the cluster is made. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { networkSectionIn, networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import type { NetworkNodeShown } from "@aether/core/internal/network/status/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Bootstrap } from "../provision/steps.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
 
 const routerWaitMs = 120_000;
 
@@ -15,17 +15,20 @@ export async function verifyNetwork(b: Bootstrap, api: Api): Promise<void> {
 }
 
 /** Resolves with the nodes that have no router. */
-async function awaitRouters({ plan, steps }: Bootstrap, api: Api): Promise<readonly Pick<NetworkNodeShown, "name" | "why">[]> {
-  const deadline = performance.now() + routerWaitMs;
-  for (;;) {
+function awaitRouters({ plan, steps }: Bootstrap, api: Api): Promise<readonly Pick<NetworkNodeShown, "name" | "why">[]> {
+  const waiting = {
+    what: "all nodes are in the private network",
+    withinMs: routerWaitMs,
+    everyMs: 500,
+    inform: (text: string) => steps.inform(text),
+  };
+  return waitFor(waiting, async () => {
     const { nodes } = await clientOf(api).privateNetwork.status();
     const lacking = nodes.filter(({ state }) => state === "pending" || state === "unavailable");
     // A cloud's machine installs its packages after it has joined, so there "unavailable" may pass.
     const isSettled = nodes.length >= plan.size && lacking.every(({ state }) => state === "unavailable" && plan.cloud === null);
-    if (isSettled || performance.now() > deadline) return lacking;
-    steps.inform("waiting for the private network");
-    await sleep(500);
-  }
+    return isSettled ? { ready: lacking } : { waiting: "waiting for the private network", orElse: lacking };
+  });
 }
 
 function warnOfOpenNetwork({ plan, steps }: Bootstrap): void {

@@ -18,7 +18,7 @@ import { allItems } from "../../base/context/list-items.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { readNode } from "../../base/members/row.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
-import { awaitServing, readOutages } from "../../base/placement/await-serving.ts";
+import { awaitServing, readOutages, readServing } from "../../base/placement/await-serving.ts";
 import { nullIfNotFound, orNull, readWorkload } from "../../base/placement/read.ts";
 import { readVolume, volumesRoute } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -72,15 +72,19 @@ export const run = withBackups(async (session) => {
       (id) => isOnNode(api, node, id),
     );
   }
-  const down = await awaitServing(api, shell, { before, withinMs: call.duration("timeout") });
+  const ending = await awaitServing(api, shell, { before, withinMs: call.duration("timeout") });
+  const { down } = ending;
 
-  const words = `${volumes.length - notBack.length} of ${volumes.length} volumes of ${node} are back${await describeServing(api)}`;
+  const words = `${volumes.length - notBack.length} of ${volumes.length} volumes of ${node} are back${describeServing(ending)}`;
   printResult(call, shell, { node, dryRun: false, volumes, notBack, down, replaced: replaces }, words);
   if (!replaces && !answers && row.member !== 0 && !row.left)
     shell.err(`note: the cluster lacks a member until ${node} returns, or: aether node replace ${node}\n`);
   requireAllBack(
     notBack,
-    down.filter(({ id, why }) => !before.some((other) => other.id === id && other.why === why)),
+    down.filter(
+      ({ id, rule, why }) =>
+        !before.some((other) => other.id === id && (other.why === why || (rule !== undefined && other.rule === rule))),
+    ),
   );
 });
 
@@ -126,7 +130,7 @@ async function refuseReturnedNode(api: Api, node: string): Promise<void> {
 
 /** What is broken outside the applications of these volumes. While its cause stays the same, it is listed and fails nothing. */
 async function listOtherOutages(api: Api, volumes: readonly VolumeRecovery[]): Promise<readonly Outage[]> {
-  const broken = (await readOutages(api)).filter(({ outlook }) => outlook !== "starting");
+  const broken = (await readServing(api)).outages.filter(({ outlook }) => outlook !== "starting");
   const related = new Set<string>();
   for (const { volume } of volumes) for (const { id } of await readOutages(api, volume)) related.add(id);
   return broken.filter(({ id }) => !related.has(id));

@@ -40,11 +40,10 @@ export async function closeAudit(shell: Shell, name: string, journal: Journal | 
 
 async function awaitCheckpoint(shell: Shell, api: Api): Promise<void> {
   const read = () => clientOf(api).cluster.get({ timeoutMs: 5_000 });
-  shell.err("waiting up to a minute for a checkpoint that signs the last entries of the audit copy\n");
   try {
     const { index } = await read();
-    await waitFor({ what: "a checkpoint", withinMs: checkpointMs + 10_000, everyMs: 500 }, async () =>
-      ((await read()).checkpoint?.index ?? 0) >= index ? { ready: true } : { waiting: "none has come" },
+    await waitFor({ what: "a checkpoint signs the audit copy", withinMs: checkpointMs + 10_000, everyMs: 500 }, async () =>
+      ((await read()).checkpoint?.index ?? 0) >= index ? { ready: true } : { waiting: "that takes up to a minute" },
     );
     await sleep(deliveryMs);
   } catch (error) {

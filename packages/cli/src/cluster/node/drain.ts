@@ -13,7 +13,9 @@ import { confirmDrain, planDrain } from "../../base/placement/drain-plan.ts";
 import { drain } from "../../base/members/drain.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 import { VolumeMoves } from "../../base/placement/volume-moves.ts";
-import { orNull } from "../../base/placement/read.ts";
+import { prepareEnding } from "../../base/placement/await-serving.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { orNull, readCarried } from "../../base/placement/read.ts";
 
 const followMs = 60_000;
 
@@ -32,6 +34,7 @@ export const run: Run = async (call, shell) => {
   }
   const plan = await confirmDrain(api, shell, [name], { yes: call.switched("yes"), keepsVolumes });
   shell.err(await describeEntrance(api, name));
+  const awaitMoved = call.switched("detach") ? undefined : await prepareMoves(api, shell, name);
   const progress = follow(shell);
   const deadlineMs = call.duration("deadline");
   const evacuation = new Evacuation(api, name, progress.printLine);
@@ -47,7 +50,6 @@ export const run: Run = async (call, shell) => {
     patient: call.duration("timeout") === undefined,
   });
   const down = await evacuation.listDown();
-  connection.close();
   progress.end();
   if (evacuation.volumes.size > 0)
     shell.err(
@@ -63,8 +65,18 @@ export const run: Run = async (call, shell) => {
     : `next: aether node shutdown ${name}, or undrain`;
   const text = duty === "decommissioned" ? `${describeEnd(name, down)}; ${next}` : `${name} is ${dutyWord(duty)}`;
   printResult(call, shell, result, text);
+  // The operator has agreed to what stays down, and has been told that the node's entrance closes.
+  if (evacuation.hasMovedAll) await awaitMoved?.(`${name} is drained`, ({ rule }) => rule === "routes-unserved");
+  connection.close();
   return exit.done;
 };
+
+/** Undefined if nothing runs on the node. */
+async function prepareMoves(api: Api, shell: Shell, node: string) {
+  const { instances = [] } = (await orNull(readCarried(api, node))) ?? {};
+  const workloads = [...new Set(instances.map(({ workload }) => workload))];
+  return workloads.length === 0 ? undefined : prepareEnding(api, shell, { workloads });
+}
 
 function formatPlan(name: string, { steps, volumeMoves }: DrainPlan, keepsVolumes: boolean): string {
   const lines = [...volumeMoves.map(formatMove), ...steps.map(({ instance, text }) => `${instance} ${text}`)];

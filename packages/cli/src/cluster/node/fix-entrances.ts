@@ -2,8 +2,8 @@
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { FixStep } from "@aether/core/internal/maintenance/host-check/protocol";
 import type { HostReportAnswer } from "@aether/core/internal/maintenance/host-check/routes";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeReport } from "../../base/nodes/host-reports.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
 
 export interface FixPorts {
   readonly fixNode: (name: string) => Promise<HostReportAnswer>;
@@ -27,7 +27,6 @@ export async function fixInTurn(nodes: readonly string[], ports: FixPorts, withi
     ports.report(`fixing ${name}`);
     const answer = await ports.fixNode(name);
     const failure = answer.fault ?? answer.fix?.why;
-    if (failure === undefined) ports.report(`waiting for the entrance on ${name} to serve through HAProxy`);
     if (failure === undefined && (await awaitHaproxy(name, ports, withinMs))) {
       reports.push({ name, ...answer });
       continue;
@@ -38,10 +37,10 @@ export async function fixInTurn(nodes: readonly string[], ports: FixPorts, withi
   return reports;
 }
 
-async function awaitHaproxy(name: string, { listEntrances }: FixPorts, withinMs: number): Promise<boolean> {
-  for (const deadline = performance.now() + withinMs; ; await sleep(250)) {
+function awaitHaproxy(name: string, { listEntrances, report }: FixPorts, withinMs: number): Promise<boolean> {
+  return waitFor({ what: `${name} serves through HAProxy`, withinMs, everyMs: 250, inform: report }, async () => {
     const entrance = (await listEntrances()).find(({ node }) => node === name);
-    if (entrance?.state === "serving" && entrance.proxy === "haproxy") return true;
-    if (performance.now() >= deadline) return false;
-  }
+    if (entrance?.state === "serving" && entrance.proxy === "haproxy") return { ready: true };
+    return { waiting: `waiting for the entrance on ${name} to serve through HAProxy`, orElse: false };
+  });
 }

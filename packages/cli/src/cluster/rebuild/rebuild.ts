@@ -145,7 +145,8 @@ async function restoreApplications(session: Session, { journal }: Steps, origin:
   await releaseLaterVolumes(api, laterVolumes, at);
   const { volumes, notBack } = await restoreLostVolumes(session);
   await ignoreLaterBackups(session, origin, volumes);
-  const down = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });
+  const ending = await awaitServing(api, shell, { withinMs: call.duration("timeout") ?? servingMs });
+  const { down } = ending;
   const remote = await checkRemote(session, origin, journal.fromBackup?.commit);
   await resumeReceivers(api);
   // A chosen backup may have a rule that was removed since.
@@ -159,7 +160,7 @@ async function restoreApplications(session: Session, { journal }: Steps, origin:
   const restored =
     volumes.length === 0 ? "no volume is left to restore" : `${counted(volumes.length - notBack.length, "volume")} restored`;
   const lines = [
-    `${journal.name} is rebuilt: ${restored}${await describeServing(api)}`,
+    `${journal.name} is rebuilt: ${restored}${describeServing(ending)}`,
     ...lastSteps.map(({ what, command }) => `next: ${what}\n  ${command}`),
   ];
   printResult(

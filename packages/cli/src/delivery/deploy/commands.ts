@@ -26,7 +26,7 @@ const target = {
 const nameOrCoordinates: readonly NameSlot[] = [{ kinds: ["app"], within: /^[^:]+$|(?<=^[^:]+:)[^:]+(?=:[^:]+$)/g }];
 /** The flags of every command that follows a deployment. */
 const following = [detach, timeout("how long to follow it without progress")];
-const wait: Flag = { name: "wait", kind: "switch", about: "follow it through all steps, to its end" };
+const wait: Flag = { name: "wait", kind: "switch", about: "follow it through all steps, until the application serves" };
 const watch: Flag = { name: "watch", short: "w", kind: "switch", about: "keep showing changes" };
 
 /** A command that steers a deployment. Commands that only read start from it too, and replace its `flags` and `load`. */

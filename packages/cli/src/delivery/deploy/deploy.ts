@@ -32,7 +32,7 @@ import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
 import { answerQuestions, chosenName, lifetimeLines, readCopyFields } from "./copies.ts";
 import { checkRoutePasswords, followUndeployedRoutes, warnOfUnconfirmedProtection } from "./follow-routes.ts";
-import { followToConclusion, type Following } from "./follow.ts";
+import { followToConclusion, requireServing, type Following } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { refuseTakenPorts } from "./taken-ports.ts";
 import { planLines } from "./text.ts";
@@ -106,6 +106,8 @@ export const run: Run = async (call, shell) => {
     const hasPasswords = request.services.some(({ content }) => content.routes.some((route) => "passwordSecret" in route));
     if (hasPasswords)
       await checkRoutePasswords({ connection, call, shell }, (shown) => plan.services.some((own) => own.name === shown.name));
+    const services = plan.services.map((service) => service.name);
+    if (call.switched("wait")) await requireServing({ connection, call, shell }, services, call.switched("start-empty"));
     return code;
   });
 };

@@ -17,8 +17,6 @@ import { printable } from "../../base/terminal/printable.ts";
 
 /** Longer than a silent entrance takes to count as lost. */
 const usualMs = 90_000;
-/** The usual wait is shorter, and prints nothing. */
-const noteAfterMs = 3_000;
 /** The wait for unchanged public routes, which covers the usual lag after a change of instances. */
 const unchangedMs = 2_000;
 const passwordsMs = 1_500;
@@ -46,12 +44,6 @@ export async function followRoutes(
   hasChangedRoutes: ServiceTest = () => true,
 ): Promise<void> {
   if (call.switched("detach")) return;
-  let noteAt = performance.now() + noteAfterMs;
-  const note = (text: string): void => {
-    if (performance.now() < noteAt) return;
-    noteAt = Infinity;
-    shell.err(`waiting: ${text}\n`);
-  };
   const timedOut = (seen: string): Failure =>
     new Failure(
       exit.notReady,
@@ -73,7 +65,7 @@ export async function followRoutes(
     }
     return { ready: listed.hasRoutes ? await listLostEntrances(api) : [] };
   };
-  const lost = await waitFor({ what: "the entrances serve the routes", withinMs, everyMs: 250, inform: note, timedOut }, () =>
+  const lost = await waitFor({ what: "the entrances serve the routes", withinMs, everyMs: 250, timedOut }, () =>
     probe().catch((error: unknown) => {
       if (!isOutage(error)) throw error;
       return { waiting: error.message };

@@ -4,6 +4,7 @@ import { isTakenAlong } from "@aether/core/internal/delivery/deployment/joint-ro
 import { isFinal, states } from "@aether/core/internal/delivery/deployment/transitions";
 import type { Connection } from "../../base/context/connection.ts";
 import { isOutage } from "../../base/context/https-api.ts";
+import { awaitServing, failIfDown, failsRequests, servingMs } from "../../base/placement/await-serving.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -216,4 +217,22 @@ export async function followToConclusion(
 ): Promise<number> {
   await conclude(following, await followDeployments(following, ids, goal), goal, more);
   return exit.done;
+}
+
+/** The end of `--wait`: the applications of these services must serve, also if nothing was released. */
+export async function requireServing(
+  { connection, call, shell }: Following,
+  services: readonly string[],
+  lacksData = false,
+): Promise<void> {
+  if (call.switched("detach")) return;
+  const { down } = await awaitServing(connection.api, shell, {
+    scope: { workloads: services },
+    withinMs: call.duration("timeout") ?? servingMs,
+    // Many programs fail their requests until their data is imported.
+    ignores: (outage) => lacksData && failsRequests(outage),
+  });
+  // What lasts is no fault of the application, such as a cluster without an entrance.
+  const faults = down.filter(({ outlook }) => outlook !== "lasting");
+  failIfDown("it is deployed", faults);
 }

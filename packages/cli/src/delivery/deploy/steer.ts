@@ -5,7 +5,7 @@ import { clientOf, once } from "../../base/context/api.ts";
 import { readAllStakes } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
-import { followToConclusion, type Goal } from "./follow.ts";
+import { followToConclusion, requireServing, type Goal } from "./follow.ts";
 import { deploymentsNamed, ofOneApplication } from "./targets.ts";
 
 type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
@@ -23,11 +23,14 @@ export const run: Run = (call, shell) =>
       ...(verb === "promote" && { full: call.switched("full"), force: call.switched("force") }),
     };
     for (const { id } of addressed(all, verb)) await clientOf(api).deployments[verb](id, once({ body }));
-    return followToConclusion(
+    const code = await followToConclusion(
       { connection, call, shell },
       all.map(({ id }) => id),
       goalOf(verb, call),
     );
+    const services = all.map(({ service }) => service);
+    if (verb !== "complete" && goalOf(verb, call) === "end") await requireServing({ connection, call, shell }, services);
+    return code;
   });
 
 /** How far the command follows the deployments after the verb. */

@@ -1,11 +1,10 @@
 import { expect, it } from "vitest";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import type { Follow } from "../../base/terminal/progress.ts";
 import { pollRotation, type Rotating } from "./rotate-secret.ts";
 
 function pollPastTimeout(answer: () => Promise<unknown>) {
-  const rotating = { call: { duration: () => 0 }, connection: { api: { call: answer } } };
-  return pollRotation(rotating as unknown as Rotating, {} as Follow);
+  const rotating = { call: { duration: () => 0, switched: () => false }, connection: { api: { call: answer } } };
+  return pollRotation(rotating as unknown as Rotating, { inform: () => undefined, end: () => undefined });
 }
 
 it("following ends if the cluster has no rotation", async () => {
@@ -13,7 +12,11 @@ it("following ends if the cluster has no rotation", async () => {
 });
 
 it("--timeout ends the wait for a running rotation, and for members that do not answer", async () => {
-  expect(await pollPastTimeout(async () => ({ rotation: { phase: "reissuing" } }))).toEqual({ phase: "reissuing" });
+  const rotation = { phase: "reissuing", holders: { first: [], count: 0 } };
+  expect(await pollPastTimeout(async () => ({ rotation }))).toEqual(rotation);
   const outage = new Failure(exit.notReady, "no member answers", "");
-  await expect(pollPastTimeout(() => Promise.reject(outage))).rejects.toBe(outage);
+  await expect(pollPastTimeout(() => Promise.reject(outage))).rejects.toMatchObject({
+    code: exit.notReady,
+    message: expect.stringContaining("no member answers"),
+  });
 });

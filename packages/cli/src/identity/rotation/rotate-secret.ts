@@ -19,7 +19,6 @@
  * See docs/internals/identity/rotation.md.
  */
 import { existsSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { RotationShown } from "@aether/core/internal/identity/rotation/routes";
 import { isRunning, overlapMsDefault, overlapMsMax } from "@aether/core/internal/identity/rotation/transitions";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
@@ -39,6 +38,7 @@ import { readRotation } from "./read.ts";
 import { lossText, progressText, statusText } from "./text.ts";
 import { renewHostKeys } from "./renew-host-keys.ts";
 import { warnOfSuspendedRules } from "../operator/suspended-rules.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
 
 const modeFlags = ["status", "resume", "finish", "abort"] as const;
 
@@ -59,7 +59,6 @@ export interface Rotating {
 }
 
 const followMsDefault = 120_000;
-const pollMs = 250;
 
 export const run: Run = async (call, shell) => {
   const options = await readOptions(call);
@@ -209,23 +208,16 @@ async function followToEnd(rotating: Rotating): Promise<ExitCode> {
  * Resolves with the rotation when it has ended or `--timeout` has passed; with `--detach`, at the first answer. These requests also get this
  * context its own new certificate.
  */
-export async function pollRotation({ call, connection }: Rotating, progress: Follow): Promise<RotationShown> {
-  const deadline = performance.now() + (call.duration("timeout") ?? followMsDefault);
-  for (;;) {
-    const isPastDeadline = performance.now() >= deadline;
-    const rotation = await readRotation(connection.api).catch((error: unknown) => {
-      // An outage, in which no member or no quorum answers, is sat out until the deadline. Any other error ends the command at once.
-      if (isOutage(error) && !isPastDeadline) return undefined;
-      throw error;
-    });
+export function pollRotation({ call, connection }: Rotating, progress: Follow): Promise<RotationShown> {
+  const withinMs = call.duration("timeout") ?? followMsDefault;
+  return waitFor({ what: "the rotation has ended", withinMs, everyMs: 250, waitsOut: isOutage }, async () => {
+    const rotation = await readRotation(connection.api);
     if (rotation === null)
       throw new Failure(exit.notFound, "the cluster has no rotation", "to start one: aether cluster rotate-secret");
-    if (rotation !== undefined) {
-      if (!isRunning(rotation.phase) || isPastDeadline || call.switched("detach")) return rotation;
-      progress.inform(progressText(rotation));
-    }
-    await sleep(pollMs);
-  }
+    if (!isRunning(rotation.phase) || call.switched("detach")) return { ready: rotation };
+    progress.inform(progressText(rotation));
+    return { waiting: rotation.phase, orElse: rotation };
+  });
 }
 
 /** Prints the rotation; null means that there never was one. */

@@ -144,7 +144,7 @@ async function setWrongValue(site: Site): Promise<void> {
   const valueFile = join(site.operator.folder, "value");
   const setOptions = (value: string): Promise<string> => {
     writeFileSync(valueFile, value);
-    return aether(site, `secret set notes/options @${valueFile}`);
+    return aether(site, `secret set notes/options @${valueFile} --detach`);
   };
   await setOptions("--no-warnings");
   appendFileSync(blueprint, 'environment = { NODE_OPTIONS = "${secrets:notes/options}" }\n');

@@ -1,5 +1,4 @@
 /** `aether health`: a member's verdict, or what can be seen from here when no member gives one. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { members as memberTable } from "@aether/core/internal/cluster/member/state";
 import type { Reason, Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import { noQuorumReason, buildReason, withStatus } from "@aether/core/internal/monitoring/health/wording";
@@ -19,6 +18,7 @@ import { paintSeverity, remediesOf } from "./alerts.ts";
 import { withWorstCase } from "../rehearsal/worst-case.ts";
 import { viewWithMachines, type MachinesView, type QuorumAdvice } from "../../base/members/lost-quorum.ts";
 import { groupByOrigin } from "@aether/core/internal/monitoring/finding/order";
+import { waitFor } from "../../base/terminal/wait.ts";
 
 /** Members take about this long to notice one that has just died. */
 const noticeMs = 5_000;
@@ -63,12 +63,13 @@ async function fetchHealth(
   connection: Connection,
   shell: Shell,
 ): Promise<MachinesView & { readonly memberVerdict: Verdict | null }> {
-  for (const until = performance.now() + noticeMs; ; await sleep(250)) {
+  const found = await waitFor({ what: "the members see what this computer sees", withinMs: noticeMs, everyMs: 250 }, async () => {
     const { view, advice } = await viewWithMachines(await viewCluster(connection, shell.home), connection, shell);
-    const memberVerdict = await askVerdict(connection, view);
-    if (memberVerdict === null || performance.now() > until || agrees(memberVerdict, view))
-      return { view, advice, memberVerdict: memberVerdict && (await withWorstCase(connection, memberVerdict)) };
-  }
+    const seen = { view, advice, memberVerdict: await askVerdict(connection, view) };
+    const isAgreed = seen.memberVerdict === null || agrees(seen.memberVerdict, view);
+    return isAgreed ? { ready: seen } : { waiting: "a member has just left or returned", orElse: seen };
+  });
+  return { ...found, memberVerdict: found.memberVerdict && (await withWorstCase(connection, found.memberVerdict)) };
 }
 
 /** Without a quorum no member knows which machines are deleted, and what it advises for single members cannot be done. */

@@ -1,5 +1,4 @@
 /** Requests jobs on volumes, follows them, and reads catalogs: the cluster's list of a volume's backups and snapshots. */
-import { setTimeout as sleep } from "node:timers/promises";
 import type { LossConsent } from "@aether/core/internal/storage/backup/restore-consent";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { anyVolumeIdPattern, followedFault, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
@@ -130,11 +129,8 @@ export function pollJob(api: Api, id: string, waiting: Waiting, isReady = (_job:
 
 /** Like `waitFor`, for work that may take hours, and that outlasts a change of leader. */
 export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Probed<Result>>): Promise<Result> {
-  const began = performance.now();
   let failures = 0;
   return waitFor(waiting, async () => {
-    // The pause grows with the elapsed time, so the end is noticed about 1 % late.
-    await sleep(Math.min(1_000, (performance.now() - began) / 100));
     try {
       const probed = await probe();
       failures = 0;

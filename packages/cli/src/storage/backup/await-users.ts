@@ -1,20 +1,37 @@
 /** A restore's job ends when the data is in place. The instances that it has stopped serve only some time later. */
-import { setTimeout as sleep } from "node:timers/promises";
-import { awaitServing, readUnrelatedOutages } from "../../base/placement/await-serving.ts";
+import type { Outage } from "@aether/core/internal/delivery/application/outage";
+import type { Api } from "../../base/context/api.ts";
+import { awaitServing, failIfDown, readOutages, servingMs } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
 import { followJob, readCatalog, type Session } from "./api.ts";
 
 /** Call this before the restore, and its result afterwards. */
 export async function prepareWait(session: Session, volumes: readonly string[]): Promise<() => Promise<void>> {
   const { api, call, shell } = session;
   if (call.switched("detach")) return () => Promise.resolve();
-  const before = (await orNull(readUnrelatedOutages(api, volumes))) ?? [];
+  const earlier = (await orNull(readEarlierOutages(api, volumes))) ?? [];
+  const before = earlier.filter(({ needsVolume }) => needsVolume === false);
   return async () => {
-    const withinMs = call.duration("timeout");
-    await awaitServing(api, shell, { volume: volumes[0], before, withinMs, closingLine: "it serves again" });
+    const withinMs = call.duration("timeout") ?? servingMs;
+    const ending = await awaitServing(api, shell, { scope: { volumes }, before, withinMs, closingLine: "it serves again" });
     await awaitBackupAfterRestore(session, volumes);
+    // Volumes may be restored one by one. An application that is down as it was before waits for the next of them.
+    const lacksMore = ending.down.some(({ id, why }) => earlier.some((other) => other.id === id && other.why === why));
+    if (!lacksMore) failIfDown("the data is restored", ending.unexpected);
   };
+}
+
+/** The volumes are of one application. `needsVolume` says whether a restore of any of them can end the outage. */
+async function readEarlierOutages(api: Api, volumes: readonly string[]): Promise<readonly Outage[]> {
+  const outages = new Map<string, Outage>();
+  for (const volume of volumes) {
+    for (const outage of await readOutages(api, volume))
+      if (outage.needsVolume || !outages.has(outage.id)) outages.set(outage.id, outage);
+    if (outages.size === 0) break;
+  }
+  return [...outages.values()];
 }
 
 /** The leader requests the backup as soon as the instances are ready. None comes while they are not, or after two failures. */
@@ -31,20 +48,26 @@ export async function awaitBackupAfterRestore(session: Session, volumes: readonl
   for (const volume of volumes) {
     let fault: string | undefined;
     for (;;) {
-      const catalog = await orNull(readCatalog(api, volume));
-      if (catalog?.restoredAt === undefined) break;
-      const open = catalog.jobs.find(({ task }) => task.kind === "backup");
-      if (open !== undefined) {
-        const ended = await orNull(followJob(session, open.id));
-        if (ended === null) return;
-        fault = ended.outcome.fault;
-        until = performance.now() + requestMs;
-      } else if (performance.now() < until) {
-        await sleep(100);
-      } else {
-        if (fault !== undefined) shell.err(`warning: the backup of the restored ${volume} has failed: ${printable(fault)}\n`);
-        break;
-      }
+      const next = await findNextBackup(api, volume, until - performance.now());
+      if (next.kind === "none" && fault !== undefined)
+        shell.err(`warning: the backup of the restored ${volume} has failed: ${printable(fault)}\n`);
+      if (next.kind !== "open") break;
+      const ended = await orNull(followJob(session, next.job));
+      if (ended === null) return;
+      fault = ended.outcome.fault;
+      until = performance.now() + requestMs;
     }
   }
+}
+
+type NextBackup = { readonly kind: "needless" | "none" } | { readonly kind: "open"; readonly job: string };
+
+function findNextBackup(api: Api, volume: string, withinMs: number): Promise<NextBackup> {
+  return waitFor<NextBackup>({ what: `the restored ${volume} is backed up`, withinMs, everyMs: 100 }, async () => {
+    const catalog = await orNull(readCatalog(api, volume));
+    if (catalog?.restoredAt === undefined) return { ready: { kind: "needless" } };
+    const open = catalog.jobs.find(({ task }) => task.kind === "backup");
+    if (open !== undefined) return { ready: { kind: "open", job: open.id } };
+    return { waiting: "no backup has begun", orElse: { kind: "none" } };
+  });
 }

@@ -3,15 +3,14 @@ import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { isUnplaceable, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
-import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { followJob, readCatalog, requestJob, requireSuccess, type Session } from "../backup/api.ts";
 import { awaitPromotion } from "../volume/promote.ts";
 import { formatRestoredSecrets } from "../backup/secrets-text.ts";
-import { readOutages } from "../../base/placement/await-serving.ts";
-import { orNull } from "../../base/placement/read.ts";
+import type { Ending } from "../../base/placement/await-serving.ts";
 import { bringVolumesBack, type NotBack, type RecoveryClient } from "@aether/core/internal/storage/recovery/bring-back";
 
 export type { NotBack };
@@ -50,10 +49,9 @@ export async function awaitJob(session: Session, id: string): Promise<JobShown> 
   throw new Failure(exit.failed, job.waiting ?? "", "");
 }
 
-/** The end of a result's line. `awaitServing` also finds nothing down when the cluster cannot tell. */
-export async function describeServing(api: Api): Promise<string> {
-  return (await orNull(readOutages(api)))?.length === 0 ? ", and all serves" : "";
-}
+/** The end of a result's line. */
+export const describeServing = ({ state }: Ending): string =>
+  state === "serves" || state === "paused" ? ", and all serves" : "";
 
 /** `awaitServing` has printed what is down. */
 export function requireAllBack(notBack: readonly LooseEnd[], down: readonly Outage[]): void {

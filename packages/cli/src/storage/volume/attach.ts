@@ -15,7 +15,7 @@ export const run: Run = (call, shell) =>
     const id = checkedStandalone(call.arg("volume"));
     const instance = await findInstance(api, call.arg("instance"));
     const { index } = await clientOf(api).workloads.attachVolume(id, once({ body: { instance } }));
-    const volume = await followVolume(api, call, shell, id, {
+    const volume = await followVolume(api, call, id, {
       what: `${instance} has ${id}`,
       withinMs: 120_000,
       hint: `the order stands; to take it back: aether volume detach ${id}`,

@@ -56,6 +56,7 @@ export const volumeCommands: readonly CommandSpec[] = [
       { name: "dry-run", kind: "switch", about: "say what would be done, and change nothing" },
       yes,
       detach,
+      timeout("how long to wait until its application serves again (5m)"),
     ],
     outputs: tableAndJson,
     load: () => import("./migrate.ts"),

@@ -23,7 +23,7 @@ export const run: Run = (call, shell) => {
   const { type: _type, id, ...body } = command;
   return withWorkloads(call, shell, async ({ api }) => {
     const { index } = await clientOf(api).workloads.createVolume(id, once({ body }));
-    const volume = await followVolume(api, call, shell, id, {
+    const volume = await followVolume(api, call, id, {
       what: body.from === undefined ? `${id} has its room on ${body.node}` : `${id} holds the snapshot's data`,
       withinMs: body.from === undefined ? 30_000 : 3_600_000,
       hint: `it goes on waiting; to give it up: aether volume remove ${id}`,

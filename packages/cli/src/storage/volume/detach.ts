@@ -13,7 +13,7 @@ export const run: Run = (call, shell) =>
     const force = call.switched("force");
     const { index } = await clientOf(api).workloads.detachVolume(id, once({ body: { force } }));
     const ways = force ? "restart the machine, or fence its node if that is dead" : "unmount it in the guest, or add --force";
-    const volume = await followVolume(api, call, shell, id, {
+    const volume = await followVolume(api, call, id, {
       what: `${id} is detached`,
       withinMs: 120_000,
       hint: `the order stands; ${ways}`,

@@ -2,7 +2,6 @@ import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Api } from "../../base/context/api.ts";
 import { requireVolume } from "../../base/placement/volumes.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 
 interface Goal {
@@ -17,14 +16,12 @@ const copyText = ({ standalone }: VolumeShown): string | undefined =>
     ? `the snapshot is being copied; see: aether volume job list ${standalone.origin.volume}`
     : undefined;
 
-/** Resolves with the volume when it has reached the goal, or at once with `--detach`. Each new reason for a delay is printed. */
-export function followVolume(api: Api, call: Invocation, shell: Shell, id: string, goal: Goal): Promise<VolumeShown> {
-  let told: string | undefined;
+/** Resolves with the volume when it has reached the goal, or at once with `--detach`. */
+export function followVolume(api: Api, call: Invocation, id: string, goal: Goal): Promise<VolumeShown> {
   return waitFor({ ...goal, withinMs: call.duration("timeout") ?? goal.withinMs, everyMs: 200 }, async () => {
     const volume = await requireVolume(api, id);
     if (call.switched("detach") || goal.isReached(volume)) return { ready: volume };
     const why = volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? copyText(volume);
-    if (why !== undefined && why !== told) shell.err(`waiting: ${(told = why)}\n`);
     return { waiting: why ?? "its node has not confirmed it" };
   });
 }

@@ -16,7 +16,7 @@ export const run: Run = (call, shell) => {
   if (!isStandalone(id)) throw usage(`${id} belongs to a workload`, "raise its size in the workload's file, and run that again");
   return withWorkloads(call, shell, async ({ api }) => {
     const { index } = await clientOf(api).workloads.growVolume(id, once({ body: { sizeBytes } }));
-    const volume = await followVolume(api, call, shell, id, {
+    const volume = await followVolume(api, call, id, {
       what: `${id} has ${bytesText(sizeBytes)}`,
       withinMs: 120_000,
       hint: "the order stands; to take it back, ask for the size that it has",

@@ -5,6 +5,7 @@ import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duratio
 import type { MovePlanShown, MoveShown } from "@aether/core/internal/migration/volume/routes";
 import { isSamePlace, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { prepareEnding } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -36,11 +37,15 @@ export const run: Run = async (call, shell) => {
       return printResult(call, shell, plan, [planText(plan), ...leftBehindLines(plan.leftBehind)].join("\n"));
     await confirmLeftBehind(shell, plan.leftBehind, call.switched("yes"));
     const id = randomBytes(4).toString("hex");
+    const awaitUsers = call.switched("detach")
+      ? undefined
+      : await prepareEnding(api, shell, { volumes: [volume] }, call.duration("timeout"));
     await volumeMigrations.start(id, once({ body: { volume, cold, ...goal, ...limits, ...(storage && { storage }) } }));
-    if (call.switched("detach"))
+    if (awaitUsers === undefined)
       return printResult(call, shell, { id }, `${volume} migrates; follow it: aether operation show ${id} --watch`);
     shell.err(`${planText(plan)}\n`);
     await (plan.mode === "disk" ? followDisk : follow)(api, id, volume, call, shell);
+    await awaitUsers("the volume has migrated");
   };
   await withConnection(call, shell, ({ api }) => migrate(api));
   return exit.done;

@@ -4,9 +4,7 @@ import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
-import { noteIfSlow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { readVolume, requireVolume, watchDeletion } from "../../base/placement/volumes.ts";
@@ -35,14 +33,13 @@ interface Removal {
   readonly isPending: () => Promise<boolean>;
 }
 
-/** A node that is away confirms only when it returns, so a longer wait names the node. */
-function awaitRemoval(call: Invocation, shell: Shell, { what, node, showCommand, isPending }: Removal): Promise<null> {
-  const hint = `the order stands; see: ${showCommand}`;
+/** A node that is away confirms only when it returns. */
+function awaitRemoval(call: Invocation, { what, node, showCommand, isPending }: Removal): Promise<null> {
+  const hint = `see: ${showCommand}`;
   const waiting = { what, withinMs: call.duration("timeout") ?? 120_000, everyMs: 200, hint };
-  const confirmed = waitFor(waiting, async () =>
-    (await isPending()) ? { waiting: `${node} has not confirmed it` } : { ready: null },
+  return waitFor(waiting, async () =>
+    (await isPending()) ? { waiting: `${node} has not confirmed it; the order stands if you stop waiting` } : { ready: null },
   );
-  return noteIfSlow(shell, `waiting for ${node} to confirm; the order stands if you stop waiting`, confirmed);
 }
 
 const removeCopy: Run = (call, shell) =>
@@ -55,7 +52,7 @@ const removeCopy: Run = (call, shell) =>
     await confirmByName(shell, `this removes the copy of ${id} on ${node} for good`, node, call.switched("yes"));
     const { index } = await clientOf(api).workloads.removeVolumeCopy(id, node, once());
     if (removed)
-      await awaitRemoval(call, shell, {
+      await awaitRemoval(call, {
         what: "the copy is removed",
         node,
         showCommand: `aether volume show ${id}`,
@@ -84,7 +81,7 @@ const removeKeptCopy: Run = (call, shell) =>
     const { index } = await clientOf(api).volumeMigrations.discardSource(migration, { query, ...once() });
     const failIfStuck = watchDeletion();
     if (deleted)
-      await awaitRemoval(call, shell, {
+      await awaitRemoval(call, {
         what: "the copy is deleted",
         node,
         showCommand: `aether node show ${node}`,
@@ -141,7 +138,7 @@ const removeVolume: Run = (call, shell) =>
     const deleted = !call.switched("detach");
     const failIfStuck = watchDeletion();
     if (deleted)
-      await awaitRemoval(call, shell, {
+      await awaitRemoval(call, {
         what: `${id} is deleted`,
         node,
         showCommand: `aether node show ${node}`,

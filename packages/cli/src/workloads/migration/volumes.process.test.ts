@@ -123,7 +123,7 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
     expect(copies()).toEqual(["a1", "a2"]);
     process.kill(agentOf(from).pid, "SIGSTOP");
     const removal = operator.begin(["volume", "remove", id, "--kept-copy", "--yes"]);
-    await removal.sees(`waiting for ${from} to confirm`).finally(() => process.kill(agentOf(from).pid, "SIGCONT"));
+    await removal.sees(`${from} has not confirmed it`).finally(() => process.kill(agentOf(from).pid, "SIGCONT"));
     expect(await removal.ended).toMatchObject({ code: exit.done });
     expect(copies()).toEqual([otherThan(from)]);
   });

@@ -4,6 +4,7 @@ import { parseLogin } from "@aether/core/internal/workloads/secret/registry-logi
 import type { SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { runWithApi } from "../../base/context/connection.ts";
+import { prepareEnding } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -25,6 +26,7 @@ export const set: Run = async (call, shell) => {
     throw usage("a registry's login is USER:PASSWORD", "write the user's name, a colon, and the password or token");
   return runWithApi(call, shell, async (api) => {
     const body = { base64: value.toString("base64"), ...(call.switched("force") && { force: true }) };
+    const awaitUsers = call.switched("detach") ? undefined : await prepareUsers(api, shell, name, call.duration("timeout"));
     const { index, changed } = await clientOf(api).secrets.set(name, once({ body }));
     const { revision, onChange, heldBy } = await clientOf(api).secrets.get(name);
     const lines = changed
@@ -33,8 +35,16 @@ export const set: Run = async (call, shell) => {
     printResult(call, shell, { name, index, changed, revision, onChange: changed ? onChange : {} }, lines.join("\n"));
     if (changed && heldBy !== undefined)
       shell.err(`note: if the data in ${some(heldBy)} holds the earlier value, as a database does, change it there too\n`);
+    if (changed) await awaitUsers?.("the secret is set");
   });
 };
+
+/** Undefined if nothing that runs takes a new value at once. */
+async function prepareUsers(api: Api, shell: Shell, name: string, withinMs: number | undefined) {
+  const { onChange = {} } = (await orNull(clientOf(api).secrets.get(name))) ?? {};
+  const workloads = Object.keys(onChange).filter((workload) => onChange[workload] !== "none");
+  return workloads.length === 0 ? undefined : prepareEnding(api, shell, { workloads }, withinMs);
+}
 
 export const remove: Run = (call, shell) =>
   runWithApi(call, shell, async (api) => {

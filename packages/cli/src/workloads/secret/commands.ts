@@ -1,6 +1,6 @@
 /** `aether secret …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, tableAndJson, text, yes } from "../../base/terminal/flags.ts";
+import { allOutputs, detach, tableAndJson, text, timeout, yes } from "../../base/terminal/flags.ts";
 
 const name = { name: "name", about: "its path: db/password, or tenants/shop/db/password", completion: "secret" } as const;
 const store = { name: "name", about: "the store's name" };
@@ -12,14 +12,19 @@ export const secretCommands: readonly CommandSpec[] = [
     path: ["secret", "set"],
     summary: "Set a secret, which workloads name as ${secrets:NAME}",
     about:
-      "The value is any bytes, up to 64 KiB. Running workloads that name it restart, or do what their on_secret_change says.",
+      "The value is any bytes, up to 64 KiB. Running workloads that name it restart, or do what their on_secret_change says. " +
+      "The command ends when they serve again.",
     examples: [
       { line: "aether secret set db/password -", about: "type it, or pipe it in" },
       { line: "aether secret set web/tls.key @tls.key", about: "" },
       { line: "aether secret set registries/ghcr.io -", about: "USER:PASSWORD, with which nodes pull images" },
     ],
     args: [name, source("the value")],
-    flags: [{ name: "force", kind: "switch", about: "also if it is the password of a database, which keeps its own" }],
+    flags: [
+      { name: "force", kind: "switch", about: "also if it is the password of a database, which keeps its own" },
+      detach,
+      timeout("how long to wait until its users serve (5m)"),
+    ],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./change.ts")).set }),
   },

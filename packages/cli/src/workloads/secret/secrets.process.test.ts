@@ -97,7 +97,7 @@ it("workloads get secrets as variables and as files in memory", long, async () =
 
 it("a change restarts one and signals the other, also when the agent was away", long, async () => {
   await killAgent();
-  expect(await set("db/password", "planted-2")).toBe(
+  expect(await set("db/password", "planted-2", "--detach")).toBe(
     "secret db/password is set (revision 2)\nnew files and SIGHUP: proxy\nrestarting: web\n",
   );
   await expect.poll(() => historyOf("secret/db/password"), patiently).toMatch(/SecretAnnounced[^]*SecretAnnounced/);

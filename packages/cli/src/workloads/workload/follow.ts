@@ -1,6 +1,5 @@
 /** Follows a workload until it is ready or has stopped. A change of leader on the way is waited out. */
 import { parseAddress } from "@aether/core/internal/kernel/address";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { isOutage } from "../../base/context/https-api.ts";
 import type { Api, Written } from "../../base/context/api.ts";
@@ -111,7 +110,6 @@ type Evaluate<A> = (workload: WorkloadShown, tell: (line: string) => void) => Pr
 
 export function watch<A>({ api, name, call, shell }: Watched, goal: string, evaluate: Evaluate<A>): Promise<A> {
   const progress = follow(shell);
-  const began = performance.now();
   let listPowerCuts: ReturnType<typeof watchPowerCuts> | undefined;
   const waiting = {
     what: `${name} is ${goal}`,
@@ -120,8 +118,6 @@ export function watch<A>({ api, name, call, shell }: Watched, goal: string, eval
     inform: (text: string) => progress.inform(text),
   };
   return waitFor(waiting, async () => {
-    // The polling interval grows with the elapsed time, up to 1 s.
-    await sleep(Math.min(1_000, (performance.now() - began) / 20));
     try {
       const workload = await readWorkload(api, name);
       listPowerCuts ??= watchPowerCuts(workload);

@@ -10,6 +10,7 @@
 import type { World } from "../../kernel/world.ts";
 import { listNeeded } from "../../scheduling/workload/trace.ts";
 import { scopeOfVolume } from "../../storage/backup/sets/scope.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { serviceIdOf, wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { mayHideVisitors } from "../ingress/balancer.ts";
@@ -50,7 +51,11 @@ const notImplemented = 501;
 
 /** `ids` are those of services and workloads, and `visits` has those of them that {@link listToVisit} names. */
 export function decideServing(world: World, ids: readonly string[], visits: ReadonlyMap<string, Visit>, now: number): Serving {
-  const outages = ids.flatMap((id) => findOutage(world, id, now) ?? findFailingRequests(world, id, visits.get(id)) ?? []);
+  const outages = ids.flatMap((id) => {
+    const outage = findOutage(world, id, now);
+    if (outage === undefined) return findFailingRequests(world, id, visits.get(id)) ?? [];
+    return outage.outlook === "blocked" ? outage : (findStoppedNeed(world, id) ?? outage);
+  });
   if (outages.some(({ outlook }) => outlook !== "starting")) return { state: "down", outages };
   if (outages.length > 0) return { state: "starting", outages };
   const isPaused = ids.length === 0 || ids.some((id) => isHeldBack(world, id));
@@ -95,6 +100,18 @@ function isStopped(world: World, id: string): boolean {
 
 const isHeldBack = (world: World, id: string): boolean =>
   isStopped(world, id) || world.get(routings, id)?.row.maintenance !== undefined;
+
+/** A service may not start before what it uses. So nobody waits for it while the operator keeps that stopped. */
+function findStoppedNeed(world: World, id: string): Outage | undefined {
+  const stopped = [...listNeeded(world, id)].find((needed) => needed !== id && isStopped(world, needed));
+  if (stopped === undefined) return undefined;
+  const name = fullNameOf(world, stopped);
+  return toOutage(world, id, {
+    why: `it uses ${name}, which is stopped`,
+    outlook: "lasting",
+    command: `aether app start ${name}`,
+  });
+}
 
 function findFailingRequests(world: World, id: string, visit: Visit | undefined): Outage | undefined {
   const why = visit && (describeVisitors(world, visit.visitors) ?? describeFrontPages(visit.frontPages));

@@ -8,7 +8,7 @@ import { visitService } from "../routing/visit.ts";
 import { serviceText, servingSite, type Site } from "./testing/site.ts";
 
 const database =
-  '[[services]]\nname = "db"\ncommand = ["db"]\ncpu = 0.1\nvolumes = [{ name = "data", path = "data", size = "1GiB" }]\n';
+  '[[services]]\nname = "db"\ncommand = ["db"]\ncpu = 0.1\nvolumes = [{ name = "data", path = "data", size = "1GiB" }]\nports = [{ name = "sql" }]\n';
 
 /** In each step of a watch, every client gets these many answers and errors. */
 type Clients = readonly (readonly [requests: number, errors: number])[];
@@ -44,7 +44,7 @@ async function decide({ world, clock }: Site, { clients = [], frontPage = 200, s
 }
 
 async function shop(): Promise<Site> {
-  const site = await servingSite(database + serviceText(1));
+  const site = await servingSite(database + serviceText(1, 'uses = ["db"]'));
   site.receipt("edge", "ReportEntrance", "edge", { phase: "serving", proxy: "builtin", host: "192.0.2.1", message: "" });
   return site;
 }
@@ -90,6 +90,13 @@ it("blames the database that is not ready, and not the errors that follow from i
   const site = await shop();
   site.report(site.deployment("db.1").workload, { health: "unhealthy" });
   expect((await decide(site, { clients: [[5, 5]] })).verdict).toMatch(/^\w+; shop\/db: [^/]*$/);
+});
+
+it("names the stopped database that keeps a service from being ready", async () => {
+  const site = await shop();
+  await site.order("StopService", "db");
+  site.report("web-r1", { health: "unhealthy" });
+  expect((await decide(site)).verdict).toBe("down; shop/web: it uses shop/db, which is stopped");
 });
 
 it("takes a volume or a release for its whole application, and an unknown name for nothing", async () => {

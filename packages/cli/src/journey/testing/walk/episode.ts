@@ -2,12 +2,14 @@
 import { join } from "node:path";
 import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
 import { Checks } from "./checks.ts";
+import { checkClaim } from "./claims.ts";
 import { Fault } from "./fault.ts";
 import { newModel, nextPeriod, type Model } from "./model.ts";
 import { whileNodeReturns, type Scene } from "./move.ts";
 import { Nodes } from "./nodes.ts";
 import type { Site } from "./site.ts";
 import { applyStep, formatStep, needsNodeBack, type Step } from "./steps.ts";
+import { Visitor } from "./visitor.ts";
 
 const repositoryPassword = "tuna";
 
@@ -20,11 +22,13 @@ export class Episode {
   isBroken = false;
   readonly #nodes: Nodes;
   readonly #checks: Checks;
+  readonly #claimsVisitor: Visitor;
 
   constructor(site: Site) {
     this.site = site;
     this.#nodes = new Nodes(site);
     this.#checks = new Checks(site, this.#nodes);
+    this.#claimsVisitor = new Visitor(site, this.#nodes);
   }
 
   async begin(): Promise<void> {
@@ -72,6 +76,7 @@ export class Episode {
 
   #run(step: Step, modelBefore: Model, model: Model): Promise<void> {
     const before = modelBefore.applications[step.slot];
+    const { terminal } = this.site;
     const scene: Scene = {
       site: this.site,
       nodes: this.#nodes,
@@ -80,7 +85,12 @@ export class Episode {
       after: model.applications[step.slot],
       modelBefore,
       model,
-      aether: (line, options) => this.site.terminal.run({ line, ...options }),
+      aether: async (line, options) => {
+        const command = { line, ...options };
+        const ended = await terminal.begin(command).ended;
+        terminal.accept(command, ended);
+        await checkClaim(this.#claimsVisitor, line, ended, model);
+      },
     };
     return needsNodeBack(step, modelBefore) ? whileNodeReturns(step.move, scene) : step.move.run(scene);
   }

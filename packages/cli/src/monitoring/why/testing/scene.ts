@@ -54,7 +54,7 @@ export class Scene {
     this.aether(`apply ${this.write(`live/${name}.toml`, text)} --detach --yes`);
 
   setSecret = (path: string, value: string): Promise<string> =>
-    this.aether(`secret set ${path} @${this.write(`secrets/${path}`, value)}`);
+    this.aether(`secret set ${path} @${this.write(`secrets/${path}`, value)} --detach`);
 
   repository(name: string): Upstream {
     const repository = this.#repositories.get(name) ?? new Upstream(join(this.folder, "repositories", name));
