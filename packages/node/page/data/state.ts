@@ -32,7 +32,7 @@ interface State {
     readonly text: string;
     readonly hint?: string;
     readonly command?: string;
-    readonly tone: "good" | "busy" | "bad";
+    readonly tone: "good" | "busy" | "warn" | "bad";
   } | null;
   readonly isDark: boolean | null;
   /** Times are shown in UTC, and not in the browser's zone. */

@@ -1,5 +1,5 @@
 /** A view's own data. It is read again when the stream says that it may have changed, never by a timer of its own. */
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { withQuery } from "../text/place.ts";
 import { call, problemOf } from "./api.ts";
 import { isPast, shown, type Problem } from "./state.ts";
@@ -21,6 +21,8 @@ interface Reading<T> {
   readonly restFactor?: number;
   /** Sent by POST. */
   readonly body?: unknown;
+  /** In place of the one request. The path then only names what is read. */
+  readonly request?: () => Promise<T>;
   /** For an answer that is dear: asks only for what is newer than it. */
   readonly renew?: (last: T) => Promise<T>;
 }
@@ -36,9 +38,16 @@ export const useWorld = <T>(path: string | null, nouns: readonly string[], maxAg
     restFactor,
   });
 
+/** A plan may depend on any row, and may cost a round of bids. So it follows every change, with long rests. */
+export function usePlan<T>(read: () => Promise<T>): Read<T> {
+  const newest = useRef(read);
+  newest.current = read;
+  return useRead("plan", { nouns: "all", restFactor: 2, request: () => newest.current() });
+}
+
 export function useRead<T>(
   path: string | null,
-  { nouns = [], maxAgeMs = Infinity, restFactor = 1, body, renew }: Reading<T> = {},
+  { nouns = [], maxAgeMs = Infinity, restFactor = 1, body, request, renew }: Reading<T> = {},
 ): Read<T> {
   const [read, setRead] = useState<Read<T> & { readonly of?: string }>({});
   // Another query of the same thing shows the old answer until the new one is there.
@@ -60,6 +69,7 @@ export function useRead<T>(
       askedAt = performance.now();
       try {
         last = await ((last === undefined ? undefined : renew?.(last)) ??
+          request?.() ??
           call<T>(path, body === undefined ? {} : { method: "POST", body }));
         if (!isOver) setRead({ of, value: last, again });
       } catch (error) {

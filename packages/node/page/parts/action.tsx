@@ -1,9 +1,13 @@
-/** A button that changes something, with the command that does the same. It is not drawn where a write would be refused. */
+/**
+ * A button that changes something, with the command that does the same. It is not drawn where a write would be refused. A change that is
+ * complete with its request ends in a notice. One that the cluster then carries out leads to its act (`act.tsx`).
+ */
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { problemOf, request } from "../data/api.ts";
-import { adjust } from "../data/navigation.ts";
+import { adjust, goTo } from "../data/navigation.ts";
 import { isPast, mayChange, state, update, type Problem } from "../data/state.ts";
+import { placeOfThing } from "../text/place.ts";
 import { hintText } from "../text/words.ts";
 import { Command, Failure, type Children } from "./basics.tsx";
 import { answersOf, CloseButton, Dialog, ProgressLine, type Answers, type Progress } from "./form.tsx";
@@ -20,7 +24,15 @@ export interface Running {
 
 type ByAnswers<T> = T | ((answers: Answers) => T);
 
-export interface ActionProps {
+export type Ending =
+  /** The notice when it is done. */
+  | { readonly done: ByAnswers<string> }
+  /** "noun/id" of the thing whose acts show how it goes on. */
+  | { readonly follow: ByAnswers<string> };
+
+export type ActionProps = Offer & Ending;
+
+export interface Offer {
   readonly label: string;
   /** Written with aether`…` of text/command.ts. Empty where no command does the same. */
   readonly command: ByAnswers<string>;
@@ -29,8 +41,6 @@ export interface ActionProps {
   readonly body?: (answers: Answers) => unknown;
   /** In place of the one request to `path`. What it returns stays in the dialog until that is closed, as a new token must. */
   readonly run?: (answers: Answers, running: Running) => Promise<ComponentChildren | void>;
-  /** The notice when it is done. */
-  readonly done: ByAnswers<string>;
   /** Asked first, with `children` below it. */
   readonly question?: string | undefined;
   readonly children?: ByAnswers<ComponentChildren>;
@@ -54,12 +64,23 @@ export function notifyOfFailure(label: string, { message, hint }: Problem): void
   update({ notice: { text: `${label}: ${message}.`, hint: hintText(hint), tone: "bad" } });
 }
 
-async function perform({ path, method = "POST", body, run, done, command }: ActionProps, answers: Answers, running: Running) {
+async function perform(props: ActionProps, answers: Answers, running: Running) {
+  const { path, method = "POST", body, run, command } = props;
   const send = async () => void (await request(given(path, answers), { method, body: body?.(answers) ?? {} }));
   const result = await (run ?? send)(answers, running);
   const line = given(command, answers);
-  update({ notice: { text: given(done, answers), ...(line !== "" && { command: line }), tone: "good" } });
+  if ("follow" in props) showActsOf(given(props.follow, answers));
+  else update({ notice: { text: given(props.done, answers), ...(line !== "" && { command: line }), tone: "good" } });
   return result;
+}
+
+/** Opens the thing's own page, unless this one has its acts. */
+function showActsOf(thing: string): void {
+  const acts = document.querySelector(`[data-acts-of="${CSS.escape(thing)}"]`);
+  if (acts === null) return goTo(placeOfThing(thing), null);
+  update({ notice: null });
+  // The dialog closes first, which takes the view back to its button.
+  setTimeout(() => acts.scrollIntoView({ block: "nearest" }), 100);
 }
 
 export function Action(props: ActionProps) {
@@ -125,7 +146,16 @@ function Question({ onClose, ...props }: ActionProps & { readonly onClose: () =>
   const form = useRef<HTMLFormElement>(null);
   const closed = useRef(new AbortController()).current;
   const isDrawn = useRef(true);
-  useLayoutEffect(() => () => void (isDrawn.current = false), []);
+  const isSent = useRef(false);
+  useLayoutEffect(
+    () => () => {
+      isDrawn.current = false;
+      // Neither the person nor their request has closed it, so its button has gone: somebody else has acted first.
+      const isOvertaken = !closed.signal.aborted && !isSent.current && state.session !== null;
+      if (isOvertaken) update({ notice: { text: `“${question}” no longer applies: the cluster has changed.`, tone: "warn" } });
+    },
+    [],
+  );
   const read = (): void => {
     const now = form.current === null ? answers : answersOf(form.current);
     if (JSON.stringify(now) !== JSON.stringify(answers)) setAnswers(now);
@@ -137,11 +167,13 @@ function Question({ onClose, ...props }: ActionProps & { readonly onClose: () =>
     if (progress !== undefined) return;
     const report = (next: Progress): void => setAttempt({ progress: next });
     report({ text: "Waiting for the cluster…" });
+    isSent.current = true;
     try {
       const shown = await perform(props, answersOf(form.current!), { form: form.current, signal: closed.signal, report });
       if (shown != null) setAttempt({ result: shown });
       else if (isDrawn.current) onClose();
     } catch (error) {
+      isSent.current = false;
       if (isDrawn.current) setAttempt({ problem: problemOfWrite(error) });
       else if (error !== closed.signal.reason) notifyOfFailure(label, problemOfWrite(error));
     }

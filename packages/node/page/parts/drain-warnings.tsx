@@ -10,7 +10,7 @@ import {
 import type { DrainFit } from "@aether/core/internal/sources/apply/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { call } from "../data/api.ts";
-import { useOnce } from "../data/use-once.ts";
+import { usePlan } from "../data/use-read.ts";
 import { counted } from "../text/words.ts";
 import { Callout, Loaded } from "./basics.tsx";
 
@@ -24,7 +24,7 @@ const reads: DrainReads = {
 };
 
 export function DrainWarnings({ nodes, keepsVolumes }: Pick<DrainScope, "nodes" | "keepsVolumes">) {
-  const read = useOnce(() => planSteps(reads, { nodes: nodes.slice(0, nodesMax), keepsVolumes }));
+  const read = usePlan(() => planSteps(reads, { nodes: nodes.slice(0, nodesMax), keepsVolumes }));
   return (
     <>
       <Loaded read={read}>

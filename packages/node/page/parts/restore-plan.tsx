@@ -1,52 +1,124 @@
-/** What a restore of the cluster's state would change. */
-import type { RestorePlan } from "@aether/core/internal/cluster/backup-job/shapes";
+/** The restore of the cluster's state: its plan, its button, and how the last one went. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { RestorationSummary } from "@aether/core/internal/cluster/backup-job/shapes";
+import { call, request } from "../data/api.ts";
+import { shown } from "../data/state.ts";
+import { useWorld } from "../data/use-read.ts";
+import { describeRestoration } from "../text/acts.ts";
+import { aether } from "../text/command.ts";
+import { describeChange, listEffects, type Plan } from "../text/restore-plan.ts";
 import { cut, valueText } from "../text/words.ts";
-import { Empty, Status } from "./basics.tsx";
-import { Table } from "./table.tsx";
+import { ActLine, Acts } from "./act.tsx";
+import { Callout, Empty, Status } from "./basics.tsx";
+import { PlannedAction } from "./planned-action.tsx";
+import { consentToAll, StakesList } from "./stakes.tsx";
 
-export type Plan = Omit<typeof RestorePlan.Type, "source">;
+interface Source {
+  readonly commit?: string;
+  readonly atIndex?: number;
+  readonly only?: readonly string[];
+}
 
-export const listEffects = (plan: Plan): readonly string[] => [
-  ...(plan.disrupted ?? []).map(({ name, effect }) => `${name} would be ${effect}`),
-  ...(plan.deployments ?? []).flatMap(({ service, rolledBack, returnsTo }) => [
-    ...(rolledBack === null ? [] : [`${rolledBack} would be rolled back`]),
-    ...(returnsTo === null ? [] : [`${service} would return to ${returnsTo}`]),
-  ]),
-  ...(plan.closedEntrances ?? []).map((node) => `the entrance ${node} would close`),
-  ...(plan.revertedSecrets ?? []).map(
-    ({ name, removed, usedBy }) =>
-      `the secret ${name} of ${usedBy.join(", ")} would ${removed ? "be removed" : "get its earlier value"}`,
-  ),
-  ...(plan.missingVolumes ?? []).map((volume) => `the volume ${volume} is gone`),
-  ...(plan.missingArtifacts ?? []).map(({ file }) => `the artifact ${file} is gone`),
-];
+const clusterState = "backup/cluster";
 
-const outcomes = { created: ["good", "comes back"], changed: ["busy", "changes"], removed: ["bad", "is removed"] } as const;
+export function RestoreCluster({
+  source,
+  ...words
+}: {
+  readonly source: Source;
+  readonly label: string;
+  readonly question: string;
+}) {
+  const command = aether`backup restore ${source.commit} --at-index ${source.atIndex} --only ${source.only}`;
+  const path = apiPaths.backups.restore;
+  return (
+    <PlannedAction
+      {...words}
+      command={command}
+      path={path}
+      read={() => call<Plan>(apiPaths.backups.plan, { method: "POST", body: source })}
+      terms={({ digest, stakes }) => [digest, consentToAll(stakes)]}
+      apply={({ digest, stakes }) =>
+        request(path, { method: "POST", body: { ...source, plan: digest, ...consentToAll(stakes) } })
+      }
+      follow={clusterState}
+    >
+      {(plan) => (
+        <>
+          <Changes plan={plan} command={`${command} --dry-run`} />
+          <StakesList stakes={plan.stakes} />
+        </>
+      )}
+    </PlannedAction>
+  );
+}
+
+export function LastRestoration() {
+  const read = useWorld<{ readonly restorations: readonly RestorationSummary[] }>(apiPaths.backups.restorations, ["restoration"]);
+  const last = read.value?.restorations[0];
+  return (
+    <Acts of={clusterState}>
+      {last && (
+        <ActLine key={last.id} of={describeRestoration(last, shown().now)} serves={{}}>
+          {last.before !== null && (
+            <RestoreCluster
+              label="Undo the restore"
+              question="Go back to before the restore?"
+              source={{ atIndex: last.before }}
+            />
+          )}
+        </ActLine>
+      )}
+    </Acts>
+  );
+}
+
+const tones = { created: "good", changed: "busy", removed: "bad" } as const;
+const thingsMax = 50;
+const fieldsMax = 20;
 
 /** `command` shows all of the plan. */
-export const Changes = ({ plan: { things, kept, truncated }, command }: { readonly plan: Plan; readonly command: string }) => (
-  <>
-    <Table
-      label="Changes"
-      rows={things}
-      empty={
-        <Empty>{kept.length === 0 ? "Nothing: the cluster is as this backup has it." : "Nothing, although these differ:"}</Empty>
-      }
-      columns={{
-        Thing: (thing) => `${thing.noun} ${thing.id}`,
-        Outcome: ({ kind }) => <Status of={outcomes[kind][1]} tone={outcomes[kind][0]} />,
-        "Now → after the restore": ({ kind, fields }) =>
-          kind === "changed" &&
-          fields.slice(0, 20).map(({ field, from, to }) => (
-            <div>
-              {field}: <del>{cut(valueText(from), 120)}</del> → <ins>{cut(valueText(to), 120)}</ins>
-            </div>
-          )),
-      }}
-    />
-    {kept.slice(0, 20).map((thing) => (
-      <p class="more">{`${thing.noun} ${thing.id} stays as it is: ${thing.why}`}</p>
-    ))}
-    {truncated && <Empty command={command}>There is more than this page shows:</Empty>}
-  </>
-);
+export function Changes({ plan, command }: { readonly plan: Plan; readonly command: string }) {
+  const { things, kept, truncated } = plan;
+  const effects = listEffects(plan);
+  return (
+    <>
+      {effects.length > 0 && <Callout tone="warn" text={cut(effects.join("; "), 1_000)} />}
+      {things.length === 0 && (
+        <Empty>{kept.length === 0 ? "Nothing: the cluster is as it was then." : "Nothing, although these differ:"}</Empty>
+      )}
+      <ul class="lines changes" aria-label="Changes">
+        {things.slice(0, thingsMax).map((thing) => {
+          const { kind, outcome, fields } = describeChange(thing);
+          return (
+            <li key={`${thing.noun}/${thing.id}`}>
+              <Status of={kind} tone={tones[kind]}>
+                <span>
+                  <b>{`${thing.noun} ${thing.id}`}</b> {outcome}
+                </span>
+              </Status>
+              {fields.slice(0, fieldsMax).map(({ field, from, to }) => (
+                <p>
+                  <span class="quiet">{field}:</span> <del>{cut(valueText(from), 120)}</del> →{" "}
+                  <ins>{cut(valueText(to), 120)}</ins>
+                </p>
+              ))}
+            </li>
+          );
+        })}
+        {kept.slice(0, thingsMax).map(({ noun, id, why }) => (
+          <li>
+            <Status of="kept" tone="idle">
+              <span>
+                <b>{`${noun} ${id}`}</b> stays as it is: {why}
+              </span>
+            </Status>
+          </li>
+        ))}
+      </ul>
+      {(truncated || Math.max(things.length, kept.length) > thingsMax) && (
+        <Empty command={command}>There is more than this page shows:</Empty>
+      )}
+    </>
+  );
+}

@@ -2,19 +2,20 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Link, Why } from "@aether/core/internal/monitoring/why/shapes";
 import { isPast } from "../data/state.ts";
-import { useWorld } from "../data/use-read.ts";
+import { useRead } from "../data/use-read.ts";
 import { withQuery } from "../text/place.ts";
 import { Card, Time } from "./basics.tsx";
 import { RemedyLine } from "./remedies/line.tsx";
 
-const nouns = ["agent", "alert", "app-service", "auction", "deployment", "node", "placement", "routing", "volume", "workload"];
 const maxAgeMs = 30_000;
 /** A member reads its log for each answer, so the page asks less often than for rows. */
-const restFactor = 6;
+const restFactor = 2;
 
 /** `thing` is KIND/NAME. The card is absent while nothing is wrong, and in the past. */
 export function WhyCard({ thing }: { readonly thing: string }) {
-  const { value: why } = useWorld<Why>(isPast() ? null : withQuery(apiPaths.why.explain, { thing }), nouns, maxAgeMs, restFactor);
+  const path = withQuery(apiPaths.why.explain, { thing, consistency: "stale" });
+  // What mends a cause may be of any noun: a secret, a setting, an entrance.
+  const { value: why } = useRead<Why>(isPast() ? null : path, { nouns: "all", maxAgeMs, restFactor });
   if (why === undefined || why.cause === "none") return null;
   return (
     <Card title="Why">

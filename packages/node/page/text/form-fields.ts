@@ -114,7 +114,34 @@ export function volumeFields(tree: Table, base: Path): readonly FormField[] {
     placeholder: formatValue(defaultsIn(tree)["path"]),
     isShown: (edited) => tablesAt(edited, listPath).length >= volumesNeeded,
   });
-  return [size, path];
+  return [size, path, ...backupFields(tree, base)];
+}
+
+/** The `[backup]` of the workload or service at `base`, while it has a volume. A service's keys are laid over those of its blueprint. */
+function backupFields(tree: Table, base: Path): readonly FormField[] {
+  const ownField = fieldMaker(tree, [...base, "backup"]);
+  const inherited = (key: string): string => (base.length === 0 ? "" : formatValue(valueAt(tree, ["backup", key])));
+  const field = (label: string, key: string, options: FieldOptions): FormField =>
+    ownField(label, [key], { ...options, ...(inherited(key) !== "" && { placeholder: inherited(key) }) });
+  const hasVolume = (edited: Table): boolean => tablesAt(edited, [...base, "volumes"]).length > 0;
+  const hasRepository = (start: string) => (edited: Table) => {
+    const repository = formatValue(valueAt(edited, [...base, "backup", "repository"])) || inherited("repository");
+    return hasVolume(edited) && repository !== "" && repository.startsWith(start);
+  };
+  const secret = (label: string, key: string, start: string): FormField =>
+    field(label, key, { placeholder: `\${secrets:backup/${key.replace("_", "-")}}`, isShown: hasRepository(start) });
+  return [
+    field("Backup repository", "repository", {
+      hint: "/FOLDER, s3:https://HOST/BUCKET or sftp:USER@HOST:PATH. Empty: the cluster's, if it has one.",
+      isShown: hasVolume,
+    }),
+    { ...secret("Backup password", "password", ""), hint: "A secret. Keep a copy of it outside the cluster." },
+    secret("S3 access key", "access_key", "s3:"),
+    secret("S3 secret key", "secret_key", "s3:"),
+    secret("SSH key", "ssh_key", "sftp:"),
+    field("SSH host key", "host_key", { placeholder: "ssh-ed25519 AAAA…", isShown: hasRepository("sftp:") }),
+    field("Backup schedule", "schedule", { hint: "Such as @hourly or 30 2 * * *. Empty: the cluster's.", isShown: hasVolume }),
+  ];
 }
 
 /** The size of a machine's root disk, which is its volume with the path "/". A new root disk is added after the other volumes. */

@@ -28,7 +28,7 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
     { title: "Volumes", group: "Data", needs: apiPaths.workloads.volumes, nouns: ["volume", "volume-backup", "volume-job"] },
   ],
   ["secrets", { title: "Secrets", group: "Data", needs: apiPaths.secrets.list, nouns: ["secret"] }],
-  ["backups", { title: "Backups", group: "Data", needs: apiPaths.backups.list }],
+  ["backups", { title: "Backups", group: "Data", needs: apiPaths.volumeBackups.list }],
   ["artifacts", { title: "Artifacts", group: "Data", needs: apiPaths.artifacts.list }],
 
   // Fleet

@@ -1,9 +1,10 @@
 /** Volumes and their jobs in words. */
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { keptSnapshotPattern } from "@aether/core/internal/storage/job/limits";
 import type { Consistency, JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Tone } from "./tones.ts";
-import { durationText, sizeText } from "./words.ts";
+import { durationText, momentText, sizeText } from "./words.ts";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 
 /** What is gone for good if the disk of the volume's node fails now. */
@@ -78,8 +79,9 @@ export function taskText(task: JobTask): string {
     case "remove-snapshot":
       return `Removal of snapshot ${task.name}`;
     case "rollback":
-      return `Restore of snapshot ${task.name}`;
+      return keptSnapshotPattern.test(task.name) ? "Undo of a restore" : `Restore of snapshot ${task.name}`;
     case "restore":
+      if (task.replay?.kind === "time") return `Restore to ${momentText(task.replay.at)} UTC`;
       return `Restore of ${task.path === undefined ? "" : `${[task.path, ...(task.morePaths ?? [])].join(", ")} from `}backup ${task.backup}`;
     case "reclaim":
       return `Restore of the data that ${task.node} has set aside`;
@@ -92,6 +94,29 @@ export function taskText(task: JobTask): string {
     default:
       return { backup: "Backup", verify: "Verification", list: "Listing of the repository", empty: "Emptying" }[task.kind];
   }
+}
+
+/** A full name begins with the application's. */
+export const applicationOfVolume = ({ fullName }: VolumeShown): string | undefined => /^[^/]+(?=\/)/.exec(fullName ?? "")?.[0];
+
+/** A job's name is its volume's, with one more part. */
+export const volumeNameOf = ({ id, fullName = id }: JobShown): string => fullName.replace(/\.[^.]*$/, "");
+
+/** A job names a backup by the id of its volume's part. `shownIds` has the id that people see for each. */
+export function withShownBackupIds(job: JobShown, shownIds: ReadonlyMap<string, string>): JobShown {
+  const { task, outcome } = job;
+  const shown = (id: string): string => shownIds.get(id) ?? id;
+  return {
+    ...job,
+    ...("backup" in task && task.backup !== undefined && { task: { ...task, backup: shown(task.backup) } }),
+    ...(outcome.backup && { outcome: { ...outcome, backup: { ...outcome.backup, id: shown(outcome.backup.id) } } }),
+  };
+}
+
+/** Why no backup would bring the volume's data back as it is now, or null if one would. */
+export function explainUnprotected(catalog: CatalogShown | undefined): string | null {
+  if (catalog?.repository == null) return "it has no backup, and its file asks for none";
+  return catalog.problems[0] ?? (catalog.backups.length === 0 ? "its first backup has not been made" : null);
 }
 
 /** What an open job does, or what one has come to. */

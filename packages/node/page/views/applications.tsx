@@ -6,6 +6,7 @@ import { call } from "../data/api.ts";
 import { isPast } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
+import { ApplicationActs } from "../parts/application/acts.tsx";
 import { ApplicationBackups } from "../parts/application/backups.tsx";
 import { Graph } from "../parts/application/graph.tsx";
 import { Jobs } from "../parts/application/jobs.tsx";
@@ -122,6 +123,7 @@ function Details({ application }: { readonly application: Application }) {
   ];
   return (
     <>
+      <ApplicationActs application={application} />
       <FindingsAbout things={things} />
       <WhyCard thing={`app/${name}`} />
       {services
@@ -154,7 +156,7 @@ function Details({ application }: { readonly application: Application }) {
       <Services services={services} />
       <Graph application={application} />
       {jobs.length > 0 && <Jobs jobs={jobs} />}
-      <ApplicationBackups name={name} />
+      {expiresAt === undefined && <ApplicationBackups name={name} />}
       <Slot name="application.cards" of={{ name, services }} />
       <Releases application={application} />
     </>

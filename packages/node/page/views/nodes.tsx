@@ -16,6 +16,7 @@ import { Action, Field } from "../parts/action.tsx";
 import { Check } from "../parts/form.tsx";
 import { Bar, Callout, Card, Choice, Empty, Facts, Heading, Loaded, Status, ThingLink } from "../parts/basics.tsx";
 import { Charts } from "../parts/charts.tsx";
+import { DrainAct } from "../parts/drain.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { groupings, groupOf, roleOf } from "../parts/fleet-map.tsx";
 import { Instances, resourcesText } from "../parts/instances.tsx";
@@ -121,6 +122,7 @@ function Node({ id }: { readonly id: string }) {
         {read.value && <Slot name="node.tools" of={{ node: read.value }} />}
         {read.value && <Duty node={read.value} />}
       </Heading>
+      {read.value && <DrainAct node={read.value} />}
       <FindingsAbout things={things} />
       <WhyCard thing={`node/${id}`} />
       {read.value?.agent && <Fence node={id} />}
@@ -131,7 +133,6 @@ function Node({ id }: { readonly id: string }) {
               of={{
                 Role: [roleOf(id), ...(roles.length > 1 ? ["agent"] : [])].join(", "),
                 Duty: duty.replace("-", " "),
-                "Drain waits": agent?.drainWaits,
                 Contact: contact,
                 Reason: reason,
                 Address: address,
@@ -175,7 +176,7 @@ function Duty({ node: { name, duty, left, member } }: { readonly node: NodeAnswe
       body={({ reason, keeps }) => ({ reason, ...(keeps !== undefined && { keepVolumes: true }) })}
       question={`Drain ${name}?`}
       kind="danger"
-      done={`${name} is being drained.`}
+      follow={`node/${name}`}
     >
       <p>
         Its instances move to other nodes with their volumes, or stop, and it gets no new ones.

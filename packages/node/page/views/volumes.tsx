@@ -1,5 +1,6 @@
 /** The list of volumes with what each could lose, and one with its snapshots, backups, replicas and jobs. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { call } from "../data/api.ts";
@@ -7,21 +8,22 @@ import { href } from "../data/navigation.ts";
 import { shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { Slots, View } from "../data/views.ts";
+import { Acts } from "../parts/act.tsx";
 import { Callout, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { NodeLink } from "../parts/instances.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
-import { VolumeTools } from "../parts/volumes/actions.tsx";
+import { UndoRestore, VolumeTools } from "../parts/volumes/actions.tsx";
 import { Backups, Replicas, Snapshots } from "../parts/volumes/copies.tsx";
-import { JobHistory, OpenJobs, useJobs } from "../parts/volumes/jobs.tsx";
+import { JobActs, JobHistory, useJobs } from "../parts/volumes/jobs.tsx";
 import { CouldLose, lossAgeMs } from "../parts/volumes/loss.tsx";
 import { MachineBackups } from "../parts/volumes/machine-backups.tsx";
 import { MachineSnapshots } from "../parts/volumes/machine-snapshots.tsx";
 import { WhyCard } from "../parts/why.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
-import { estimateLoss, usageText, volumeState, diskText } from "../text/volumes.ts";
+import { applicationOfVolume, estimateLoss, usageText, volumeState, diskText } from "../text/volumes.ts";
 import { sentenceCase, sizeText } from "../text/words.ts";
-import { nameCell, shownName } from "@aether/core/internal/workloads/names/words";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { toneOf } from "../text/tones.ts";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
@@ -40,19 +42,26 @@ export const view: View = {
 };
 
 function MachineCards({ workload }: Slots["workload.cards"]) {
-  return (
+  return workload.kind !== "vm" ? null : (
     <>
+      <MachineActs name={workload.name} />
       <MachineSnapshots workload={workload} />
       <MachineBackups workload={workload} />
     </>
   );
 }
 
+const MachineActs = ({ name }: { readonly name: string }) => (
+  <Acts of={`workload/${name}`}>
+    <JobActs jobs={useJobs({ prefix: `${name}.` })} />
+  </Acts>
+);
+
 async function findVolumes(): Promise<readonly Hit[]> {
   const { volumes } = await call<List<VolumeShown>>(`${apiPaths.workloads.volumes}?consistency=stale`);
   return volumes.map(({ id, fullName, node, standalone }) => ({
     kind: "Volume",
-    name: shownName(id, fullName),
+    name: shownVolumeName({ id, fullName }),
     to: { view: "volumes", id },
     detail: node,
     actions: ["Take a snapshot", "Back up now", "Restore", "Migrate", ...(standalone ? ["Grow", "Delete"] : [])],
@@ -66,7 +75,7 @@ async function findCopies(): Promise<readonly Hit[]> {
     const row = { detail: `of ${id}`, to: { view: "volumes", id }, isRow: true, actions: ["Restore"] };
     return [
       ...snapshots.map(({ name }) => ({ ...row, kind: "Snapshot", name })),
-      ...backups.map((backup) => ({ ...row, kind: "Volume backup", name: backup.id })),
+      ...backups.map((backup) => ({ ...row, kind: "Volume backup", name: shownBackupId(backup) })),
     ];
   });
 }
@@ -103,7 +112,6 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
     ...catalogs.flatMap((catalog) => (present.has(catalog.volume) || !catalog.backups[0] ? [] : { id: catalog.volume, catalog })),
   ];
   const faultOf = ({ volume, catalog }: (typeof rows)[number]) => volume?.replication?.fault ?? catalog?.problems[0];
-  const nameOf = nameCell(volumes, ({ id }) => id);
   const found = matching(rows, ({ id, volume }) => [
     id,
     volume?.fullName,
@@ -119,7 +127,7 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
       keyOf={({ id }) => id}
       empty={rows.length === 0 ? <Empty>There are no volumes. A workload declares its own in its file.</Empty> : null}
       columns={{
-        Volume: ({ id, volume }) => <ThingLink thing={`volume/${id}`}>{volume && nameOf(volume)}</ThingLink>,
+        Volume: ({ id, volume }) => <ThingLink thing={`volume/${id}`}>{volume && shownVolumeName(volume)}</ThingLink>,
         "Could lose": ({ volume, catalog }) => volume && <CouldLose volume={volume} catalog={catalog} />,
         State: ({ volume }) => <VolumeStatus of={volume} />,
         Node: ({ volume }) => volume?.node,
@@ -143,17 +151,25 @@ function Volume({ id: address }: { readonly id: string }) {
   const catalogRead = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), catalogNouns);
   const volume = read.value;
   const catalog = catalogRead.value;
-  const jobs = useJobs((job) => job.volume === id, id);
+  const shownIds = new Map(catalog?.backups.map((backup) => [backup.id, shownBackupId(backup)]));
+  const jobs = useJobs({ prefix: `${id}.` }, shownIds).filter((job) => job.volume === id);
+  const name = shownVolumeName(volume ?? { id });
   const isGone = read.problem?.reason === "not_found";
   return (
     <>
-      <Heading title={shownName(id, volume?.fullName)} status={(volume ?? (isGone && catalog)) && <VolumeStatus of={volume} />}>
+      <Heading title={name} status={(volume ?? (isGone && catalog)) && <VolumeStatus of={volume} />}>
         {catalog && (volume ?? isGone) && <VolumeTools volume={volume} catalog={catalog} />}
       </Heading>
       <Loaded read={catalogRead}>
         {(all) => (
           <>
-            <OpenJobs jobs={jobs} />
+            <Acts of={`volume/${id}`}>
+              <JobActs
+                jobs={jobs}
+                application={volume && applicationOfVolume(volume)}
+                undo={all.undo && { id: all.undo.id, button: <UndoRestore volume={volume} catalog={all} /> }}
+              />
+            </Acts>
             {!isGone && <WhyCard thing={`volume/${id}`} />}
             {all.problems.map((problem) => (
               <Callout key={problem} tone="warn" text={sentenceCase(problem)} />
@@ -178,7 +194,7 @@ function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly c
     <>
       {rival !== undefined && (
         <Callout tone="bad" text={`${rival} may have newer data than ${node}. Say which node's data counts:`}>
-          <Command text={aether`volume choose ${id} ${rival}`} />
+          <Command text={aether`volume choose ${shownVolumeName(volume)} ${rival}`} />
         </Callout>
       )}
       {waits != null && <Callout tone="busy" text={`It waits: ${waits}`} />}

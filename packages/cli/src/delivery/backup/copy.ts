@@ -1,5 +1,6 @@
 /** `aether app restore NAME --as COPY`. The cluster does the work, so it goes on without this command. */
 import type { CopyRequest, Mask } from "@aether/core/internal/delivery/app-copy/commands";
+import { formatSource } from "@aether/core/internal/delivery/app-copy/plan-text";
 import type { AppCopyPlan, AppCopyShown } from "@aether/core/internal/delivery/app-copy/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
 import { nullIfNotFound } from "../../base/placement/read.ts";
@@ -12,7 +13,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { checkedSnapshot, pollPatiently } from "../../storage/backup/api.ts";
 import { progressText } from "../../storage/backup/text.ts";
 import { chooseReplay, chooseSet } from "./choose.ts";
-import { formatCopyPlan, formatNextSteps, formatPhase, formatSource } from "./copy-text.ts";
+import { formatCopyPlan, formatNextSteps, formatPhase } from "./copy-text.ts";
 import { readSets, type Target } from "./target.ts";
 
 type Request = Omit<CopyRequest, "type" | "id">;

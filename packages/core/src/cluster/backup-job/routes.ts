@@ -1,7 +1,7 @@
 /** The routes of backups and restores. */
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
-import { wholeNumber, writeHeaders, Written } from "../../kernel/route-shapes.ts";
+import { consistency, named, wholeNumber, writeHeaders, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { restorations } from "../restoration/state.ts";
 import { RecordDrill } from "./commands.ts";
@@ -51,6 +51,14 @@ export const backupRoutes = routeGroup("backups", "Backups in git, and restores 
     query: diffQuery,
     success: shapes.BackupPlan,
   }),
+  preview: route({
+    method: "GET",
+    path: "/v1/backups/{commit}/plan",
+    roles: readers,
+    summary: "What a restore of this commit would change now",
+    params: commitParams,
+    success: shapes.RestorePlan,
+  }),
   verify: route({
     method: "POST",
     path: "/v1/backups/verify",
@@ -95,6 +103,28 @@ export const backupRoutes = routeGroup("backups", "Backups in git, and restores 
     payload: shapes.DrillRequest,
     success: Written,
     command: (_world, { clusterName, payload }) => RecordDrill.unparsed(clusterName, payload),
+  }),
+  restorations: route({
+    method: "GET",
+    path: "/v1/restorations",
+    roles: readers,
+    summary: "The newest twenty restores, the newest first",
+    query: consistency,
+    success: named("Restorations", Schema.Struct({ restorations: Schema.Array(shapes.RestorationSummary) })),
+    read: (world) => ({
+      restorations: [...world.all(restorations)]
+        .toSorted((a, b) => b.index - a.index)
+        .map(({ id, at, row: { state, source, things, parts, staged, appliedAt } }) => ({
+          id,
+          at,
+          state,
+          source,
+          things,
+          parts,
+          stagedParts: staged.length,
+          before: appliedAt === null ? null : appliedAt - 1,
+        })),
+    }),
   }),
   restoration: route({
     method: "GET",

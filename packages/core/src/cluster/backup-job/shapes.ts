@@ -252,6 +252,19 @@ export const RepositoryListing = named(
     writes: Schema.Boolean,
   }),
 );
+export const RestorationSummary = Schema.Struct({
+  id: Text,
+  /** When it last made a step. */
+  at: Count,
+  state: Schema.Literals(["staging", "applied", "dropped"]),
+  source: Schema.Struct({ commit: Schema.NullOr(Text), index: Count, at: Count }),
+  things: Count,
+  parts: Count,
+  stagedParts: Count,
+  /** Once it is applied, a restore with this as its `atIndex` undoes it. */
+  before: Schema.NullOr(Count),
+});
+export type RestorationSummary = typeof RestorationSummary.Type;
 export const RestorationAnswer = named("Restoration", Schema.Record(Text, PublicJson));
 
 // ---------------------------------------------------------------------------------------------------- requests

@@ -268,11 +268,13 @@ function findFollowUp(world: World, { noun, id: service, wanted, events }: Plann
   const { release = null, removing = isMissingInBackup } = (wanted ?? {}) as Partial<Wanted>;
   // A release with the stable one's template and `inPlace` runs on the same instances, and so needs no deployment.
   const needsDeployment = !removing && release !== null && (row.stable === null || !runsTheSame(release, row.stable));
-  const returnsTo = needsDeployment ? releaseName(release) : null;
+  const returnsTo = needsDeployment ? releaseName(release, row.stable) : null;
   const endsDeployment = removing || needsDeployment || events.some((event) => "interrupts" in event);
   const rolledBack = endsDeployment ? (findDeploymentUnderWay(world, service) ?? null) : null;
   if (returnsTo === null && rolledBack === null) return undefined;
   return { service, rolledBack, returnsTo };
 }
 
-const releaseName = ({ version, number }: ServiceRelease): string => version || `release ${number}`;
+/** Two releases may state the same version, which then tells them apart no more than an empty one. */
+const releaseName = ({ version, number }: ServiceRelease, stable: ServiceRelease | null): string =>
+  version === "" || version === stable?.version ? `release ${number}` : version;

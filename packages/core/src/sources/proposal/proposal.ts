@@ -6,25 +6,38 @@ import { objectText } from "../object/object.ts";
 import { ExpireProposal } from "./commands.ts";
 import { proposalRules } from "./decide.ts";
 import { proposalEvents } from "./events.ts";
+import { isStale } from "./review.ts";
 import { proposalRoutes } from "./routes.ts";
 import { evolveProposal, proposals, type ProposalRow } from "./state.ts";
 
-const waiting: Condition<ProposalRow> = {
+/** A plan takes about as long as so many checks of one row. */
+const planCost = 50;
+
+const waiting = (registry: () => Registry): Condition<ProposalRow> => ({
   name: "proposal-waiting",
   about: "a proposal waits for approval",
   severity: "warning",
   forMs: 0,
-  check({ state, author, changes: [first, ...others] }, id) {
-    if (state !== "open" || first === undefined) return null;
+  cost: (world, id) => (world.get(proposals, id)?.row.state === "open" ? planCost : 1),
+  check(row, id, world, now) {
+    const [first, ...others] = row.changes;
+    if (row.state !== "open" || first === undefined) return null;
     const objects = objectText(first) + (others.length > 0 ? ` and ${others.length} more` : "");
     // The author's reason is left out, because a notification speaks with the cluster's voice.
+    const subject = `proposal ${id} of ${row.author} for ${objects}`;
+    if (isStale(registry(), world, id, row, now))
+      return {
+        summary: `${subject} is stale, and can no longer be approved`,
+        next: { when: "to end it, and let its author propose again", command: `aether proposal reject ${id}` },
+        needsPerson: true,
+      };
     return {
-      summary: `proposal ${id} of ${author} for ${objects} waits for approval`,
+      summary: `${subject} waits for approval`,
       next: { when: "to see its plan, and approve it", command: `aether proposal approve ${id}` },
       needsPerson: true,
     };
   },
-};
+});
 
 const controller: Controller = {
   name: "proposal-expiry",
@@ -39,6 +52,6 @@ export const proposalNoun = (registry: () => Registry): Noun =>
     commands: proposalRules(registry),
     evolve: evolveProposal,
     routes: [proposalRoutes],
-    conditions: [waiting],
+    conditions: [waiting(registry)],
     controller,
   });

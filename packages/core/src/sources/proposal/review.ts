@@ -62,6 +62,13 @@ export function planRefusal(id: string, { revision }: ProposalRow, plan: Plan): 
   return stale(id, fault?.message ?? "its objects have changed since it was made");
 }
 
+/** Whether its plan has changed, for an approver with all rights. */
+export function isStale(registry: Registry, world: World, id: string, row: OpenProposal, at: number): boolean {
+  const context = { actor: { name: "", role: "operator" }, at, bits: "0".repeat(32), authorScope: row.scope } as const;
+  const planned = planProposal(registry, world, row.request, context);
+  return !("rejected" in planned) && planRefusal(id, row, planned.plan)?.reason === "stale";
+}
+
 /**
  * A secret, host or volume may have become another application's since the submission, with no change to the plan. The author's login may
  * have ended, so a stand-in with the same scope plans on a draft.

@@ -11,6 +11,7 @@ import { offerTime, planTime } from "./point-in-time/plan.ts";
 import { timeQuery } from "./point-in-time/shapes.ts";
 import { listUsableBackups, showLog } from "./point-in-time/window.ts";
 import { planRestore } from "./replaced-data.ts";
+import { scopeOfVolume } from "./sets/scope.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
 import { showBackup, showCatalog, showJob } from "./show.ts";
 import { catalogOf, catalogs } from "./state.ts";
@@ -96,14 +97,17 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     ...read,
     path: "/v1/volume-jobs",
     summary: "The jobs on volumes that are open, and the last that have ended",
-    query: listQuery,
+    description: "With `application`, only those on its volumes.",
+    query: { ...listQuery, application: Schema.optionalKey(Schema.String) },
     success: named("VolumeJobs", Schema.Struct({ index: Count, jobs: Schema.Array(JobShown), ...nextPage })),
     list: {
       name: "jobs",
       tables: [volumeJobs],
-      show: (rows, id, { caller }, world): JobShown | undefined => {
+      show: (rows, id, { caller, query: { application } }, world): JobShown | undefined => {
         const job = rows.get(volumeJobs, id);
-        return job !== undefined && sees(caller, job.row.tenant) ? showJob(world, job) : undefined;
+        if (job === undefined || !sees(caller, job.row.tenant)) return undefined;
+        const isAskedFor = application === undefined || scopeOfVolume(world, job.row.volume)?.application === application;
+        return isAskedFor ? showJob(world, job) : undefined;
       },
     },
   }),

@@ -53,10 +53,11 @@ export function RestoreApplication(props: Props) {
       command={aether`app restore ${name} --backup ${backup} --at ${at && momentText(at)} --undo?${undo}`}
       path={path}
       read={() => readPlan(props)}
+      terms={({ sets, body, restored }) => [body, repeatPlan(sets.volumes, restored)]}
       apply={({ sets, body, restored }) =>
         request(path, { method: "POST", body: { ...body, ...repeatPlan(sets.volumes, restored) } })
       }
-      done="The restore has begun."
+      follow={`application/${name}`}
     >
       {({ sets, source, plan }) => (
         <>

@@ -285,7 +285,13 @@ export function ScaleService({ name, total }: { readonly name: string; readonly 
   );
 }
 
-export function GoBack({ name, previous }: { readonly name: string; readonly previous: number }) {
+interface GoBackProps {
+  readonly name: string;
+  readonly previous: number;
+  readonly label?: string;
+}
+
+export function GoBack({ name, previous, label = "Go back" }: GoBackProps) {
   const reverting = ({ to }: Answers) => [{ type: "RevertService", id: name, to: Number(to ?? previous) }];
   const run = async (answers: Answers): Promise<void> => {
     const consent = await requireConsent(reverting(answers), answers);
@@ -293,7 +299,7 @@ export function GoBack({ name, previous }: { readonly name: string; readonly pre
   };
   return (
     <Action
-      label="Go back"
+      label={label}
       command={({ to, agreed }) => aether`app rollback ${name} --to ${to} --confirm-volume ${agreed}`}
       path={apiPaths.applications.revert(name)}
       run={run}

@@ -17,6 +17,7 @@ export function ChooseCopy({ id, name, second: node }: Call) {
       command={aether`volume choose ${name} ${node}`}
       path={path}
       read={() => call<VolumeShown>(apiPaths.workloads.volume(id))}
+      terms={(volume) => describeChoice(volume, node)}
       apply={() => request(path, { method: "POST", body: { node } })}
       done={`${name} goes on with the data on ${node}.`}
     >
@@ -34,6 +35,7 @@ export function ResyncCopy({ id, name, second: node }: Call) {
       command={aether`volume resync ${name} ${node}`}
       path={path}
       read={() => call<VolumeShown>(apiPaths.workloads.volume(id))}
+      terms={(volume) => describeResync(volume, node)}
       apply={() => request(path, { method: "POST", body: {} })}
       done={`The copy on ${node} is filled again.`}
     >

@@ -1,20 +1,16 @@
 /** The remedies whose command has a plan, or must first read its subject. Most use the dialog of that subject's own page. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
-import { findNewest } from "@aether/core/internal/storage/backup/newest";
+import { findNewest, shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import type { FunctionComponent } from "preact";
-import { call, request } from "../../data/api.ts";
 import { useWorld } from "../../data/use-read.ts";
-import { aether } from "../../text/command.ts";
 import type { Call, plannedCommands } from "../../text/remedies.ts";
 import { RestoreApplication } from "../application/restore.tsx";
 import { GoBack, ScaleService, ScaleWorkload } from "../edit/tools.tsx";
-import { PlanLines, PlannedAction } from "../planned-action.tsx";
-import { Changes, listEffects, type Plan } from "../restore-plan.tsx";
-import { consentToAll, StakesList } from "../stakes.tsx";
+import { RestoreCluster } from "../restore-plan.tsx";
 import { Steering } from "../steering.tsx";
 import { Restore, UndoRestore } from "../volumes/actions.tsx";
 import { Promote } from "../volumes/copies.tsx";
@@ -85,19 +81,19 @@ function RestoreAllVolumes({ name, flags }: Call) {
 }
 
 function PromoteVolume({ id }: Call) {
-  const replication = useVolume(id)?.replication;
+  const volume = useVolume(id);
   // The volume's own page has this button beside its replica.
   if (state.place.view === "volumes") return null;
-  return replication && <Promote id={id} replication={replication} />;
+  return volume?.replication && <Promote volume={volume} replication={volume.replication} />;
 }
 
 function RestoreVolume({ id, flags }: Call) {
   const volume = useVolume(id);
   const catalog = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), ["volume-backup", "volume"]).value;
   if (catalog === undefined) return null;
-  if (flags.has("undo")) return <UndoRestore catalog={catalog} />;
+  if (flags.has("undo")) return <UndoRestore volume={volume} catalog={catalog} />;
   const newest = findNewest(catalog.backups);
-  return newest && <Restore volume={volume} catalog={catalog} source={`backup ${newest.id}`} />;
+  return newest && <Restore volume={volume} catalog={catalog} source={`backup ${shownBackupId(newest)}`} />;
 }
 
 /** Takes one thing back to how it was at an entry of the log. */
@@ -105,27 +101,5 @@ function RestoreThing({ flags }: Call) {
   const atIndex = numberIn(flags.get("at-index"));
   const thing = flags.get("only");
   if (atIndex === undefined || thing === undefined) return null;
-  const body = { atIndex, only: [thing] };
-  const command = aether`backup restore --at-index ${atIndex} --only ${thing}`;
-  return (
-    <PlannedAction
-      label="Undo"
-      question={`Take ${thing} back to entry ${atIndex}?`}
-      command={command}
-      path={apiPaths.backups.restore}
-      read={() => call<Plan>(apiPaths.backups.plan, { method: "POST", body })}
-      apply={({ digest, stakes }) =>
-        request(apiPaths.backups.restore, { method: "POST", body: { ...body, plan: digest, ...consentToAll(stakes) } })
-      }
-      done={`${thing} is as it was.`}
-    >
-      {(plan) => (
-        <>
-          <Changes plan={plan} command={`${command} --dry-run`} />
-          <PlanLines lines={listEffects(plan)} />
-          <StakesList stakes={plan.stakes} />
-        </>
-      )}
-    </PlannedAction>
-  );
+  return <RestoreCluster label="Undo" question={`Take ${thing} back to entry ${atIndex}?`} source={{ atIndex, only: [thing] }} />;
 }

@@ -6,7 +6,6 @@ import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/se
 import { call, request } from "../../data/api.ts";
 import { aether } from "../../text/command.ts";
 import { Field } from "../action.tsx";
-import { answersOf } from "../form.tsx";
 import { PlannedAction } from "../planned-action.tsx";
 
 export function OpenEntrance({ node }: { readonly node: string }) {
@@ -20,10 +19,9 @@ export function OpenEntrance({ node }: { readonly node: string }) {
       method="PUT"
       kind="primary"
       read={() => readSettings(node)}
-      apply={(settings, { form }) => {
-        const { httpPort, httpsPort } = answersOf(form!);
-        return request(path, { method: "PUT", body: { ...settings, httpPort: Number(httpPort), httpsPort: Number(httpsPort) } });
-      }}
+      apply={(settings, _running, { httpPort, httpsPort }) =>
+        request(path, { method: "PUT", body: { ...settings, httpPort: Number(httpPort), httpsPort: Number(httpsPort) } })
+      }
       done={`The entrance on ${node} starts.`}
     >
       {({ address, httpPort, httpsPort }) => (

@@ -32,6 +32,7 @@ export const RecoverNode = ({ node }: { readonly node: string }) => (
     command={aether`node recover ${node}`}
     path={apiPaths.fences.confirm(node)}
     read={() => readPlan(node)}
+    terms={(plan) => plan.map((volume) => formatRecovery(volume, 0))}
     apply={(plan, running) => recover(node, plan, running)}
     done={`The volumes of ${node} are back, and their instances start.`}
   >

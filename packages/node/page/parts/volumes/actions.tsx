@@ -2,11 +2,12 @@
 import { formatUsers } from "@aether/core/internal/migration/volume/users-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MovePlanShown } from "@aether/core/internal/migration/volume/routes";
-import { findNewest } from "@aether/core/internal/storage/backup/newest";
+import { findNewest, shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { isLost } from "@aether/core/internal/storage/backup/restore-consent";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { request } from "../../data/api.ts";
 import { href } from "../../data/navigation.ts";
 import { shown } from "../../data/state.ts";
@@ -31,24 +32,27 @@ export interface VolumeProps {
   readonly catalog: CatalogShown;
 }
 
-/** The request of an action that starts a job. */
+export const nameOf = ({ volume, catalog }: VolumeProps): string => shownVolumeName(volume ?? { id: catalog.volume });
+
+/** The request of an action that starts a job, and where that is followed. */
 export const jobOf = (id: string, task: (answers: Answers) => JobTask) => ({
   path: apiPaths.volumeBackups.request(id),
   body: (answers: Answers) => ({ task: task(answers), ...lossConsentIn(answers) }),
+  follow: `volume/${id}`,
 });
 
 export function VolumeTools({ volume, catalog }: VolumeProps) {
   const { volume: id, repository } = catalog;
+  const volumeName = nameOf({ volume, catalog });
   if (volume?.deleting === true) return null;
   if (volume === undefined) return <Restore volume={volume} catalog={catalog} />;
   return (
     <>
       <Action
         label="Take a snapshot"
-        question={`Take a snapshot of ${id}?`}
-        command={({ name }) => aether`volume snapshot create ${id} --name ${name}`}
+        question={`Take a snapshot of ${volumeName}?`}
+        command={({ name }) => aether`volume snapshot create ${volumeName} --name ${name}`}
         {...jobOf(id, ({ name }) => ({ kind: "snapshot", ...(name && { name }) }))}
-        done="The snapshot is being taken."
       >
         <Field
           label="Name"
@@ -60,15 +64,14 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
       {repository !== null && (
         <Action
           label="Back up now"
-          command={aether`volume backup create ${id}`}
+          command={aether`volume backup create ${volumeName}`}
           {...jobOf(id, () => ({ kind: "backup" }))}
-          done="The backup has begun."
         />
       )}
       <Restore volume={volume} catalog={catalog} />
       <Migrate volume={volume} />
       {volume.standalone && <Grow volume={volume} />}
-      {!volume.inUse && volume.standalone?.attachment == null && <Delete catalog={catalog} />}
+      {!volume.inUse && volume.standalone?.attachment == null && <Delete volume={volume} catalog={catalog} />}
     </>
   );
 }
@@ -76,34 +79,35 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
 /** `source` is "snapshot NAME", "backup ID" or "log", which is offered for a database whose data is lost. Without it the person chooses one. */
 export function Restore({ volume, catalog, source }: VolumeProps & { readonly source?: string }) {
   const { volume: id, snapshots, backups } = catalog;
+  const volumeName = nameOf({ volume, catalog });
   // The first is the default. That is neither a backup with a wrong date, nor what a restore has replaced or left behind.
   const newestAt = findNewest(backups)?.at ?? 0;
   const recovery = isLost(catalog) ? catalog.log?.recovery : undefined;
   const sources = [
     ...(recovery === undefined ? [] : [["log", recovery.at, Infinity] as const]),
     ...snapshots.map(({ name, at, keptUntil }) => [`snapshot ${name}`, at, keptUntil === undefined ? at : 0] as const),
-    ...backups.map(({ id: backup, at }) => [`backup ${backup}`, at, at > newestAt ? 0 : at] as const),
+    ...backups.map((one) => [`backup ${shownBackupId(one)}`, one.at, one.at > newestAt ? 0 : one.at] as const),
   ].toSorted((a, b) => b[2] - a[2]);
   if (sources.length === 0) return null;
   const chosen = (answers: Answers) => (source ?? answers["source"] ?? "").split(" ") as [kind: string, name: string];
   return (
     <Action
       label="Restore"
-      question={source === undefined ? `Restore ${id}?` : `Restore ${id} from ${source}?`}
+      question={source === undefined ? `Restore ${volumeName}?` : `Restore ${volumeName} from ${source}?`}
       kind="danger"
       command={(answers) => {
         const [kind, name] = chosen(answers);
-        if (kind === "log") return aether`volume restore ${id}`;
+        if (kind === "log") return aether`volume restore ${volumeName}`;
         return kind === "backup"
-          ? aether`volume restore ${id} --backup ${name}`
-          : aether`volume restore ${id} --snapshot ${name}`;
+          ? aether`volume restore ${volumeName} --backup ${name}`
+          : aether`volume restore ${volumeName} --snapshot ${name}`;
       }}
       {...jobOf(id, (answers) => {
         const [kind, name] = chosen(answers);
         if (kind === "log" && recovery) return { kind: "restore", from: id, backup: recovery.backup, replay: recovery.replay };
-        return kind === "backup" ? { kind: "restore", from: id, backup: name } : { kind: "rollback", name };
+        if (kind !== "backup") return { kind: "rollback", name };
+        return { kind: "restore", from: id, backup: backups.find((one) => shownBackupId(one) === name)?.id ?? name };
       })}
-      done="The restore has begun."
     >
       {source === undefined && (
         <Select
@@ -121,28 +125,28 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
           ` ${volume.users ? "Each of its users" : "Its instance"} stops for the swap, and starts again.`}
       </p>
       <SeenAsLost catalog={catalog} />
-      <TypedName name={id} />
+      <TypedName name={volumeName} />
     </Action>
   );
 }
 
-export function UndoRestore({ catalog }: Pick<VolumeProps, "catalog">) {
+export function UndoRestore({ volume, catalog }: VolumeProps) {
   const { volume: id, undo } = catalog;
+  const volumeName = nameOf({ volume, catalog });
   if (undo === undefined) return null;
   return (
     <Action
       label="Undo"
-      question={`Give ${id} its earlier data back?`}
+      question={`Give ${volumeName} its earlier data back?`}
       kind="danger"
-      command={aether`volume restore ${id} --undo`}
+      command={aether`volume restore ${volumeName} --undo`}
       {...jobOf(id, () => undo.task)}
-      done="The restore has begun."
     >
       <p>
         It gets what it held until <Time at={undo.at} exact />, and its users restart. {replacedText(catalog)}
       </p>
       <SeenAsLost catalog={catalog} />
-      <TypedName name={id} />
+      <TypedName name={volumeName} />
     </Action>
   );
 }
@@ -158,7 +162,9 @@ export function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
   return `This replaces the present data (${replaces}). ${whereabouts} ${sentenceCase(formatPlannedSecrets([restorePlan]))}`.trim();
 }
 
-function Migrate({ volume: { id, node } }: { readonly volume: VolumeShown }) {
+function Migrate({ volume }: { readonly volume: VolumeShown }) {
+  const { id, node } = volume;
+  const volumeName = shownVolumeName(volume);
   const start = async ({ to }: Answers): Promise<void> => {
     const operation = randomHex(4);
     await request(apiPaths.volumeMigrations.start(operation), { method: "PUT", body: { volume: id, ...(to && { to }) } });
@@ -167,12 +173,12 @@ function Migrate({ volume: { id, node } }: { readonly volume: VolumeShown }) {
   return node === "" ? null : (
     <Action
       label="Migrate"
-      question={`Move ${id} to another node?`}
-      command={({ to }) => aether`volume migrate ${id} --to ${to}`}
+      question={`Move ${volumeName} to another node?`}
+      command={({ to }) => aether`volume migrate ${volumeName} --to ${to}`}
       path={apiPaths.volumeMigrations.start("new")}
       method="PUT"
       run={start}
-      done={`${id} migrates.`}
+      done={`${volumeName} migrates.`}
     >
       {({ to = "" }) => {
         const others = shown().nodes.flatMap(([name, pool]) => (name === node || pool === "" ? [] : name));
@@ -215,16 +221,18 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
 
 const inGiB = (size: string | number): string => `${size}GiB`;
 
-function Grow({ volume: { id, sizeBytes } }: { readonly volume: VolumeShown }) {
+function Grow({ volume }: { readonly volume: VolumeShown }) {
+  const { id, sizeBytes } = volume;
+  const volumeName = shownVolumeName(volume);
   const least = Math.floor(sizeBytes / 2 ** 30) + 1;
   return (
     <Action
       label="Grow"
-      question={`Make ${id} larger?`}
-      command={({ size = least }) => aether`volume grow ${id} --size ${inGiB(size)}`}
+      question={`Make ${volumeName} larger?`}
+      command={({ size = least }) => aether`volume grow ${volumeName} --size ${inGiB(size)}`}
       path={apiPaths.workloads.growVolume(id)}
       body={({ size }) => ({ sizeBytes: Number(size) * 2 ** 30 })}
-      done={`${id} grows.`}
+      done={`${volumeName} grows.`}
     >
       <Field
         label="New size, in GiB"
@@ -239,21 +247,25 @@ function Grow({ volume: { id, sizeBytes } }: { readonly volume: VolumeShown }) {
   );
 }
 
-const Delete = ({ catalog: { volume: id, snapshots, backups } }: Pick<VolumeProps, "catalog">) => (
-  <Action
-    label="Delete"
-    question={`Delete ${id} and its data?`}
-    kind="danger"
-    command={aether`volume remove ${id}`}
-    path={apiPaths.workloads.deleteVolume(id)}
-    method="DELETE"
-    done={`${id} is being deleted.`}
-  >
-    <p>
-      {snapshots.length > 0 && `It goes with its ${counted(snapshots.length, "snapshot")}. `}
-      {backups.length === 0 ? "No backup of it is known." : "Its backups stay."}
-    </p>
-    <StakesOf commands={[{ type: "DeleteVolume", id }]} />
-    <TypedName name={id} />
-  </Action>
-);
+function Delete({ volume, catalog }: VolumeProps) {
+  const { volume: id, snapshots, backups } = catalog;
+  const volumeName = nameOf({ volume, catalog });
+  return (
+    <Action
+      label="Delete"
+      question={`Delete ${volumeName} and its data?`}
+      kind="danger"
+      command={aether`volume remove ${volumeName}`}
+      path={apiPaths.workloads.deleteVolume(id)}
+      method="DELETE"
+      done={`${volumeName} is being deleted.`}
+    >
+      <p>
+        {snapshots.length > 0 && `It goes with its ${counted(snapshots.length, "snapshot")}. `}
+        {backups.length === 0 ? "No backup of it is known." : "Its backups stay."}
+      </p>
+      <StakesOf commands={[{ type: "DeleteVolume", id }]} />
+      <TypedName name={volumeName} />
+    </Action>
+  );
+}

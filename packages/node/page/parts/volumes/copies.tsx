@@ -1,9 +1,11 @@
 /** What a volume could be brought back from: its snapshots, its backups and its replicas. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
 import { call } from "../../data/api.ts";
-import { useOnce } from "../../data/use-once.ts";
+import { usePlan } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
 import { consistencyText } from "../../text/volumes.ts";
 import { durationText, sentenceCase, sizeText } from "../../text/words.ts";
@@ -11,7 +13,7 @@ import { Action } from "../action.tsx";
 import { Callout, Card, Command, Empty, Facts, Status, Time } from "../basics.tsx";
 import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
-import { jobOf, Restore, type VolumeProps } from "./actions.tsx";
+import { jobOf, nameOf, Restore, type VolumeProps } from "./actions.tsx";
 import type { StandbyShown } from "@aether/core/internal/storage/failover/standby-shape";
 import { standbyText } from "@aether/core/internal/storage/failover/standby-text";
 
@@ -24,6 +26,7 @@ const Next = ({ at }: { readonly at: number | null }) =>
 
 export function Snapshots({ volume, catalog }: VolumeProps) {
   const { volume: id, snapshots, nextSnapshotAt } = catalog;
+  const volumeName = nameOf({ volume, catalog });
   return volume === undefined ? null : (
     <Card title="Snapshots" tools={<Next at={nextSnapshotAt} />}>
       <Table
@@ -47,9 +50,8 @@ export function Snapshots({ volume, catalog }: VolumeProps) {
                   label="Remove"
                   question={`Remove snapshot ${name}?`}
                   kind="danger"
-                  command={aether`volume snapshot remove ${id} ${name}`}
+                  command={aether`volume snapshot remove ${volumeName} ${name}`}
                   {...jobOf(id, () => ({ kind: "remove-snapshot", name }))}
-                  done={`Snapshot ${name} is being removed.`}
                 >
                   <p>The volume's present data stays as it is.</p>
                 </Action>
@@ -63,22 +65,17 @@ export function Snapshots({ volume, catalog }: VolumeProps) {
 
 export function Backups({ volume, catalog }: VolumeProps) {
   const { volume: id, backups, repository, verified, nextBackupAt } = catalog;
+  const volumeName = nameOf({ volume, catalog });
   const tools = repository !== null && (
     <>
       <Next at={nextBackupAt} />
       <Action
         label="Read the repository"
-        command={aether`volume backup list ${id} --refresh`}
+        command={aether`volume backup list ${volumeName} --refresh`}
         {...jobOf(id, () => ({ kind: "list", from: id }))}
-        done="A node lists the backups in the repository."
       />
       {backups.length > 0 && (
-        <Action
-          label="Verify"
-          command={aether`volume backup verify ${id}`}
-          {...jobOf(id, () => ({ kind: "verify" }))}
-          done="The whole repository is being read back."
-        />
+        <Action label="Verify" command={aether`volume backup verify ${volumeName}`} {...jobOf(id, () => ({ kind: "verify" }))} />
       )}
     </>
   );
@@ -98,11 +95,11 @@ export function Backups({ volume, catalog }: VolumeProps) {
         keyOf={(backup) => backup.id}
         empty={<Empty>{repository === null ? "Its workload's file has no [backup] section." : "No backup is known yet."}</Empty>}
         columns={{
-          Backup: (backup) => <code>{backup.id}</code>,
+          Backup: (backup) => <code>{shownBackupId(backup)}</code>,
           Made: ({ at }) => <Time at={at} />,
           Size: ({ bytes }) => bytes !== null && sizeText(bytes),
           Holds: ({ consistency }) => consistencyText[consistency],
-          Actions: (backup) => rowTools(<Restore volume={volume} catalog={catalog} source={`backup ${backup.id}`} />),
+          Actions: (backup) => rowTools(<Restore volume={volume} catalog={catalog} source={`backup ${shownBackupId(backup)}`} />),
         }}
       />
     </Card>
@@ -115,7 +112,8 @@ function roleOfCopy(copyNode: string, { node, handover }: VolumeShown): string {
 }
 
 export function Replicas({ volume }: { readonly volume: VolumeShown }) {
-  const { id, node, replication, copies } = volume;
+  const { node, replication, copies } = volume;
+  const volumeName = shownVolumeName(volume);
   if (replication === null && copies === undefined) return null;
   const diverged = copies?.find(
     (copy) => copy.node !== node && !copy.onTrial && (copy.state === "diverged" || copy.link === "differs"),
@@ -123,17 +121,17 @@ export function Replicas({ volume }: { readonly volume: VolumeShown }) {
   return (
     <Card
       title="Replicas"
-      tools={replication?.promotable && !replication.promoting && <Promote id={id} replication={replication} />}
+      tools={replication?.promotable && !replication.promoting && <Promote volume={volume} replication={replication} />}
     >
       {replication?.fault != null && replication.standby?.node !== null && (
         <Callout tone="warn" text={`The last copy failed: ${replication.fault}`} />
       )}
       {diverged && (
         <Callout tone="bad" text={`The copy on ${diverged.node} differs. To discard it and fill it again:`}>
-          <Command text={aether`volume resync ${id} ${diverged.node}`} />
+          <Command text={aether`volume resync ${volumeName} ${diverged.node}`} />
         </Callout>
       )}
-      {replication?.standby && <Standby id={id} standby={replication.standby} />}
+      {replication?.standby && <Standby volume={volume} standby={replication.standby} />}
       {replication !== null && replication.standby === undefined && (
         <Facts
           of={{
@@ -170,7 +168,7 @@ export function Replicas({ volume }: { readonly volume: VolumeShown }) {
   );
 }
 
-function Standby({ id, standby }: { readonly id: string; readonly standby: StandbyShown }) {
+function Standby({ volume, standby }: { readonly volume: VolumeShown; readonly standby: StandbyShown }) {
   if (standby.why !== null) return <Callout tone="warn" text={sentenceCase(standbyText(standby))} />;
   return (
     <>
@@ -178,8 +176,8 @@ function Standby({ id, standby }: { readonly id: string; readonly standby: Stand
       <Action
         label="Switch over"
         question={`Go on with the standby on ${standby.node}?`}
-        command={aether`volume promote ${id}`}
-        path={apiPaths.standbys.switchOver(id)}
+        command={aether`volume promote ${shownVolumeName(volume)}`}
+        path={apiPaths.standbys.switchOver(volume.id)}
         done={`${standby.node} takes over.`}
       >
         <p>The database stops for a few seconds, and loses no row. Its present node becomes the standby.</p>
@@ -190,29 +188,29 @@ function Standby({ id, standby }: { readonly id: string; readonly standby: Stand
 
 /** The request names the loss that was shown, so that the leader refuses a greater one. */
 export const Promote = ({
-  id,
+  volume,
   replication,
 }: {
-  readonly id: string;
+  readonly volume: VolumeShown;
   readonly replication: NonNullable<VolumeShown["replication"]>;
 }) => (
   <Action
     label="Promote"
     question={`Go on with the replica on ${replication.node}?`}
     kind="danger"
-    command={aether`volume promote ${id}`}
-    path={apiPaths.workloads.promoteVolume(id)}
+    command={aether`volume promote ${shownVolumeName(volume)}`}
+    path={apiPaths.workloads.promoteVolume(volume.id)}
     body={() => ({ maxLossMs: replication.lossMs ?? 0 })}
     done={`${replication.node} unpacks and verifies its copy.`}
   >
     <p>Up to {durationText(replication.lossMs ?? 0)} of writes are lost. If the old node returns, it sets its data aside.</p>
-    <EarlierSecrets id={id} asOf={replication.asOf} />
-    <TypedName name={id} />
+    <EarlierSecrets id={volume.id} asOf={replication.asOf} />
+    <TypedName name={shownVolumeName(volume)} />
   </Action>
 );
 
 function EarlierSecrets({ id, asOf }: { readonly id: string; readonly asOf: number | null }) {
-  const { value } = useOnce(() => call<VolumeProps["catalog"]>(apiPaths.volumeBackups.get(id)));
+  const { value } = usePlan(() => call<VolumeProps["catalog"]>(apiPaths.volumeBackups.get(id)));
   const text = formatPlannedSecrets([value?.restorePlan], asOf ?? undefined);
   return text === "" ? null : <p>{sentenceCase(text)}</p>;
 }

@@ -1,13 +1,16 @@
 /** Snapshots, backups and restores that run or have ended. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { ComponentChildren } from "preact";
 import { useWorld } from "../../data/use-read.ts";
+import { chooseJobActs, listJobActs } from "../../text/acts.ts";
 import { aether } from "../../text/command.ts";
 import { withQuery } from "../../text/place.ts";
 import { toneOf } from "../../text/tones.ts";
-import { activityText, taskText } from "../../text/volumes.ts";
+import { activityText, taskText, withShownBackupIds } from "../../text/volumes.ts";
+import { ActLine } from "../act.tsx";
 import { Action } from "../action.tsx";
-import { Bar, Callout, Card, Status, Time } from "../basics.tsx";
+import { Card, Status, Time } from "../basics.tsx";
 import { Table } from "../table.tsx";
 
 interface Jobs {
@@ -15,39 +18,55 @@ interface Jobs {
   readonly jobs: readonly JobShown[];
 }
 
-/** `owner` is a volume or a workload: a job's id begins with it. */
-export function useJobs(isWanted: (job: JobShown) => boolean, owner: string): Jobs["jobs"] {
-  const read = useWorld<Jobs>(withQuery(apiPaths.volumeBackups.jobs, { prefix: `${owner}.` }), ["volume-job", "agent"]);
-  return (read.value?.jobs ?? []).filter(isWanted).toSorted((a, b) => b.requestedAt - a.requestedAt);
+/** A job's id begins with that of its volume, and so with that of its workload. `shownIds` has the one id of each part of a backup. */
+export function useJobs(
+  filter: { readonly prefix: string } | { readonly application: string },
+  shownIds: ReadonlyMap<string, string> = new Map(),
+): Jobs["jobs"] {
+  const read = useWorld<Jobs>(withQuery(apiPaths.volumeBackups.jobs, filter), ["volume-job", "agent"]);
+  const jobs = (read.value?.jobs ?? []).map((job) => withShownBackupIds(job, shownIds));
+  return jobs.toSorted((a, b) => b.requestedAt - a.requestedAt);
 }
 
-/** Those that run, with their progress. A failure that the catalog does not report stays here until the next job. */
-export function OpenJobs({ jobs }: Jobs) {
-  const [last] = jobs;
-  const hasFailed = last?.state === "failed" && !["backup", "verify", "drill"].includes(last.task.kind);
+interface JobActsProps extends Jobs {
+  /** It should serve after a restore. */
+  readonly application?: string | undefined;
+  /** The restore that can be undone, and the button for that. */
+  readonly undo?: { readonly id: string; readonly button: ComponentChildren } | null | undefined;
+}
+
+export function JobActs({ jobs, application, undo }: JobActsProps) {
+  const all = listJobActs(jobs);
+  const chosen = chooseJobActs(all);
   return (
-    <div role="status">
-      {hasFailed && <Callout tone="bad" text={`${taskText(last.task)} has failed: ${activityText(last)}`} />}
-      {jobs
-        .filter(({ endedAt }) => endedAt === null)
-        .map((job) => {
-          const { id, task, state, progress, cancelling } = job;
-          const text = [<b>{taskText(task)}</b>, ` is ${state}`, <span aria-live="off"> {activityText(job)}</span>];
+    <>
+      {all
+        .filter((act) => chosen.includes(act) || act.id === undo?.id)
+        .map((act) => {
+          const isUndoable = act.id === undo?.id && act.state !== "running";
+          const serves = act.replacesData && application !== undefined ? { application } : undefined;
           return (
-            <Callout key={id} tone="busy" text={text}>
-              {progress?.totalBytes ? <Bar part={(progress.doneBytes ?? 0) / progress.totalBytes} /> : null}
-              {!cancelling && state !== "swapping" && (
-                <Action
-                  label="Cancel"
-                  command={aether`volume job cancel ${id}`}
-                  path={apiPaths.volumeBackups.cancel(id)}
-                  done="The job is being cancelled."
-                />
-              )}
-            </Callout>
+            <ActLine key={act.id} of={act} serves={serves} stays={isUndoable}>
+              <Cancel jobs={act.jobs} />
+              {isUndoable && undo.button}
+            </ActLine>
           );
         })}
-    </div>
+    </>
+  );
+}
+
+/** Data that is being swapped can no longer stay as it was. */
+function Cancel({ jobs }: Jobs) {
+  const first = jobs.find(({ endedAt, cancelling }) => endedAt === null && !cancelling);
+  if (first === undefined || jobs.some(({ state }) => state === "swapping")) return null;
+  return (
+    <Action
+      label="Cancel"
+      command={aether`volume job cancel ${first.fullName ?? first.id}`}
+      path={apiPaths.volumeBackups.cancel(first.id)}
+      done="The job is being cancelled."
+    />
   );
 }
 

@@ -12,7 +12,6 @@ import { Callout, Card, Empty, Loaded, Time } from "../basics.tsx";
 import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
 import { replacedText } from "./actions.tsx";
-import { OpenJobs, useJobs } from "./jobs.tsx";
 import { lossConsentIn, SeenAsLost } from "./seen-as-lost.tsx";
 
 type Props = Slots["workload.cards"];
@@ -38,18 +37,16 @@ export function MachineBackups({ workload }: Props) {
 
 function BackupCard({ workload, instance, title }: Props & { readonly instance: string; readonly title: string }) {
   const read = useWorld<VmBackupsShown>(apiPaths.vmBackups.get(instance), ["volume-backup", "volume-job", "workload"]);
-  const jobs = useJobs(({ task }) => ["backup", "restore", "drill"].includes(task.kind), instance);
   const backUp = (
     <Action
       label="Back up now"
       command={aether`workload backup create ${instance}`}
       path={apiPaths.vmBackups.create(instance)}
-      done="The backup has begun."
+      follow={`workload/${workload.name}`}
     />
   );
   return (
     <Card title={title} tools={backUp}>
-      <OpenJobs jobs={jobs} />
       <Loaded read={read}>
         {({ backups, disks, problems, lastDrill }) => (
           <>
@@ -97,7 +94,7 @@ const BackupTools = ({ workload, instance, disks, backup }: ToolsProps) => (
         command={aether`workload backup verify ${instance} --backup ${backup}`}
         path={apiPaths.vmBackups.drill(instance)}
         body={() => ({ backup })}
-        done="The drill has begun."
+        follow={`workload/${workload.name}`}
       >
         <p>The copy has no network, and is deleted afterwards. {instance} is not touched.</p>
       </Action>
@@ -109,7 +106,7 @@ const BackupTools = ({ workload, instance, disks, backup }: ToolsProps) => (
       command={aether`workload restore ${instance} --backup ${backup} --keep-definition`}
       path={apiPaths.vmBackups.restore(instance)}
       body={(answers) => ({ backup, ...lossConsentIn(answers) })}
-      done="The restore has begun."
+      follow={`workload/${workload.name}`}
     >
       <p>
         The machine runs on until all disks are ready. Then it stops, and gets them. Its definition and its attached volumes stay

@@ -11,7 +11,6 @@ import { Check, Field, Select, type Answers } from "../form.tsx";
 import { rowTools, TypedName } from "../guards.tsx";
 import { Table } from "../table.tsx";
 import { CloneMachine } from "./clone-machine.tsx";
-import { OpenJobs, useJobs } from "./jobs.tsx";
 
 type Props = Slots["workload.cards"];
 
@@ -26,7 +25,6 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
     "volume-backup",
     "workload",
   ]);
-  const jobs = useJobs(({ task }) => "name" in task, name);
   const instances = instancesWithDisks(volumes);
   const instanceOf = (answers: Answers): string => answers["instance"] ?? instances[0] ?? name;
   const take = (
@@ -36,7 +34,7 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
       command={(answers) => aether`workload snapshot create ${instanceOf(answers)} --name ${answers["name"]}`}
       path={(answers) => apiPaths.vmSnapshots.take(`${instanceOf(answers)}.${answers["name"]}`)}
       method="PUT"
-      done="The snapshot is being taken."
+      follow={`workload/${name}`}
     >
       {instances.length > 1 && <Select label="Instance" name="instance" options={instances} />}
       <Field label="Name" name="name" value={timeName(Date.now())} pattern={snapshotNamePattern} required />
@@ -48,7 +46,6 @@ function SnapshotCard({ workload: { name, volumes, attachedVolumes = [] } }: Pro
   );
   return (
     <Card title="Snapshots" tools={[take, <CloneMachine name={name} instances={instances} />]}>
-      <OpenJobs jobs={jobs} />
       <Loaded read={read}>
         {({ snapshots }) => (
           <Table
@@ -85,7 +82,7 @@ function SnapshotTools({ workload, snapshot }: { readonly workload: string; read
             command={({ keep }) => aether`workload revert ${instance} ${name} --keep-definition?${keep !== undefined}`}
             path={apiPaths.vmSnapshots.revert(id)}
             body={({ keep }) => ({ keepDefinition: keep !== undefined })}
-            done={`${instance} goes back to ${name}.`}
+            follow={`workload/${workload}`}
           >
             <p>The machine stops, and all that it has written since then is lost. Attached volumes keep their data.</p>
             {changes.length > 0 && <Check label={`Keep its present ${changes.join(", ")}`} name="keep" />}
@@ -97,7 +94,7 @@ function SnapshotTools({ workload, snapshot }: { readonly workload: string; read
             command={({ clone }) => aether`workload clone ${instance} ${clone || "NAME"} --snapshot ${name}`}
             path={apiPaths.vmSnapshots.clone(id)}
             body={({ clone }) => ({ workload: clone })}
-            done={({ clone }) => `${clone} is being made.`}
+            follow={`workload/${workload}`}
           >
             <Field label="Name of the new workload" name="clone" required hint="It gets its own disks, addresses and identity." />
           </Action>
@@ -110,7 +107,7 @@ function SnapshotTools({ workload, snapshot }: { readonly workload: string; read
         command={aether`workload snapshot remove ${instance} ${name}`}
         path={apiPaths.vmSnapshots.remove(id)}
         method="DELETE"
-        done={`Snapshot ${name} is being removed.`}
+        follow={`workload/${workload}`}
       >
         <p>The machine's present disks stay as they are.</p>
       </Action>

@@ -23,6 +23,7 @@ export function backupHandlers(): Handler<BackupDeps>[] {
     handle(routes.trigger, (d, request) => triggerBackup(d, request, request.payload.cause ?? defaultCause)),
     handle(routes.show, (d, { params }) => showBackup(d, params.commit)),
     handleLong(routes.diff, async (d, { params, query }) => withLong("things", await diffBackup(d, params.commit, query))),
+    handleLong(routes.preview, async (d, { params }) => withLong("things", await planRestoration(d, params))),
     handle(routes.verify, (d, { payload }) => verifyBackup(d, payload.commit)),
     handleLong(routes.plan, async (d, { payload }) => withLong("things", await planRestoration(d, payload))),
     handle(routes.restore, (d, request) => restoreBackup(d, request, request.payload)),

@@ -25,7 +25,8 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   agentTokens: ["create", "revoke"],
   alerts: ["acknowledge", "silence", "unsilence"],
   applicationBackups: ["create", "restore"],
-  applications: ["deploy", "scale", "revert", "remove"],
+  applicationCopies: ["create"],
+  applications: ["deploy", "scale", "revert", "remove", "expire"],
   artifacts: ["upload", "append", "remove"],
   backups: ["trigger", "push", "plan", "restore"],
   // The log's time goes back only to the members' own clock, whatever the request says.
