@@ -28,11 +28,13 @@ export const clientRoutes = {
     trigger: "POST /v1/backups",
     show: "GET /v1/backups/{commit}",
     diff: "GET /v1/backups/{commit}/diff",
+    preview: "GET /v1/backups/{commit}/plan",
     verify: "POST /v1/backups/verify",
     plan: "POST /v1/backups/plan",
     restore: "POST /v1/backups/restore",
     push: "POST /v1/backups/push",
     drill: "POST /v1/backups/drills",
+    restorations: "GET /v1/restorations",
     restoration: "GET /v1/restorations/{id}",
   },
   repository: {
@@ -527,6 +529,7 @@ export const clientRoutes = {
   proposals: {
     list: "GET /v1/proposals",
     get: "GET /v1/proposals/{id}",
+    submitted: "GET /v1/proposals/{id}/changes",
     plan: "POST /v1/proposal-plan",
     submit: "POST /v1/proposals",
     approve: "POST /v1/proposals/{id}/approve",

@@ -9,10 +9,15 @@ import { call } from "../data/api.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
+import { ReleaseLine } from "../parts/application/acts.tsx";
+import type { ServiceList } from "../parts/applications.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { Acts } from "../parts/act.tsx";
 import { FitWarnings } from "../parts/fit-warnings.tsx";
 import { consentToAll, StakesList } from "../parts/stakes.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
+import { listReleaseActs } from "../text/acts.ts";
+import { withQuery } from "../text/place.ts";
 import { aether } from "../text/command.ts";
 import type { Tone } from "../text/tones.ts";
 import { openingCase, sentenceCase } from "../text/words.ts";
@@ -29,7 +34,8 @@ const tones: Readonly<Record<ProposalSummary["state"], Tone>> = {
 };
 const verbs: Readonly<Record<string, string>> = { add: "Adds", remove: "Removes" };
 
-const State = ({ of: { state } }: { readonly of: ProposalSummary }) => <Status of={state} tone={tones[state]} />;
+const State = ({ of: { state, refusal } }: { readonly of: ProposalSummary & Partial<Pick<ProposalShown, "refusal">> }) =>
+  refusal?.reason === "stale" ? <Status of="stale" tone="idle" /> : <Status of={state} tone={tones[state]} />;
 const listObjects = ({ changes }: ProposalSummary): string => changes.map(({ kind, name }) => `${kind} ${name}`).join(", ");
 
 /** An author could disguise a value with characters that are invisible, or that turn the direction of writing. */
@@ -83,12 +89,13 @@ function OneProposal({ id }: { readonly id: string }) {
 }
 
 function Details({ proposal }: { readonly proposal: ProposalShown }) {
-  const { state, author, reason, createdAt, expires, changes, ended, plan, refusal } = proposal;
+  const { state, author, reason, createdAt, expires, ended, plan, refusal } = proposal;
   return (
     <>
+      <Acts>{ended !== null && <Outcome of={proposal} ended={ended} />}</Acts>
       {refusal !== null && <Callout tone={plan === null ? "warn" : "idle"} text={`${openingCase(refusal.message)}.`} />}
       <Card title="The cluster's plan">
-        <div class="proposed">{plan === null ? changes.map((change) => <Title of={change} />) : <Plan of={plan} />}</div>
+        <div class="proposed">{plan === null ? <Submitted of={proposal} /> : <Plan of={plan} />}</div>
       </Card>
       <div class="card">
         <Facts
@@ -106,6 +113,26 @@ function Details({ proposal }: { readonly proposal: ProposalShown }) {
       </Card>
     </>
   );
+}
+
+/** The releases that an approval has begun. */
+function Outcome({ of, ended }: { readonly of: ProposalShown; readonly ended: NonNullable<ProposalShown["ended"]> }) {
+  if (of.state !== "approved") return null;
+  const applications = of.changes.filter(({ kind, action }) => kind === "application" && action !== "remove");
+  return applications.map(({ name }) => <Release key={name} application={name} approvedAt={ended.at} />);
+}
+
+function Release({ application, approvedAt }: { readonly application: string; readonly approvedAt: number }) {
+  const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { application }), ["app-service", "deployment"]);
+  // The entry of the approval requests the deployments.
+  const [act] = listReleaseActs((read.value?.services ?? []).filter(({ deployment }) => deployment?.requestedAt === approvedAt));
+  return act === undefined ? null : <ReleaseLine of={act} application={application} />;
+}
+
+/** Where the member's log no longer has the submission, only the titles are left. */
+function Submitted({ of: { id, changes } }: { readonly of: ProposalShown }) {
+  const { value } = useRead<{ readonly changes: readonly FileChange[] }>(apiPaths.proposals.submitted(id));
+  return value?.changes.map((change) => <Change of={change} />) ?? changes.map((change) => <Title of={change} />);
 }
 
 const Title = ({ of: { kind, name, action } }: { readonly of: ProposedChange }) => (
@@ -166,7 +193,7 @@ function Decision({ proposal }: { readonly proposal: ProposalShown }) {
           path={apiPaths.proposals.approve(id)}
           body={() => consent}
           question={`Apply the proposal of ${author}?`}
-          done="The proposal is applied."
+          done="The proposal is approved."
         >
           <p>The cluster changes {listObjects(proposal)} in your name, exactly as the plan says.</p>
           <Warnings of={plan} />

@@ -3,6 +3,7 @@ import { proposalRoutes } from "@aether/core/internal/sources/proposal/routes";
 import { proposerRefusal } from "@aether/core/internal/sources/proposal/submit";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
+import type { Past } from "../monitoring/history/past.ts";
 import { planWithinShare } from "./file-handlers.ts";
 import type { FilePlanParts } from "./plan-file.ts";
 
@@ -19,3 +20,13 @@ export const proposalHandlers: readonly Handler<FilePlanParts>[] = [
     return proposerRefusal(parts.store.world, caller) ?? planWithinShare(parts, payload, caller);
   }),
 ];
+
+export const submittedChangesHandler: Handler<FilePlanParts & { readonly past: Pick<Past, "worldAt"> }> = handle(
+  routes.submitted,
+  async (parts, { params, caller, res }) => {
+    const { showSubmittedChanges } = await import("./show-proposal.ts");
+    const indexOrRefusal = await readPoint(parts, "linearizable");
+    if (typeof indexOrRefusal !== "number") return indexOrRefusal;
+    return showSubmittedChanges(parts, (index) => parts.past.worldAt(index, () => !res.destroyed), params.id, caller);
+  },
+);

@@ -1,7 +1,7 @@
 /** A proposal as its reviewer sees it. The plan is made now, so the data at stake and the room on the nodes are those of this moment. */
 import { operatorOf } from "@aether/core/internal/cluster/cluster/access";
 import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
-import type { DecideContext, Rejection } from "@aether/core/internal/kernel/command";
+import { reject, type DecideContext, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { mayReadValues } from "@aether/core/internal/kernel/private-fields";
 import type { World } from "@aether/core/internal/kernel/world";
@@ -10,6 +10,7 @@ import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands"
 import type { Planned } from "@aether/core/internal/sources/apply/plan";
 import type { Change } from "@aether/core/internal/sources/apply/shapes";
 import { planForViewer } from "@aether/core/internal/sources/apply/viewer-plan";
+import type { FileChange } from "@aether/core/internal/sources/file/routes";
 import { hideChange } from "@aether/core/internal/sources/object/hidden-values";
 import {
   approverRefusal,
@@ -19,7 +20,7 @@ import {
   planRefusal,
 } from "@aether/core/internal/sources/proposal/review";
 import { summariseProposal, type ProposalShown } from "@aether/core/internal/sources/proposal/routes";
-import type { OpenProposal } from "@aether/core/internal/sources/proposal/state";
+import { proposals, type OpenProposal } from "@aether/core/internal/sources/proposal/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { describeChange, listGeneratedSecrets, noteMissingSecrets } from "./plan-file.ts";
 import { asOperator, withFit, type PlanParts } from "./plan-handlers.ts";
@@ -56,6 +57,32 @@ export async function showProposal(parts: PlanParts, id: string, caller: Identit
     ...(questions && { questions }),
   };
   return answer(shown, approverRefusal(world, id, row, caller));
+}
+
+/** An ended proposal no longer has its request, and a stale one plans to something else. So the plan is made in the world of its submission. */
+export async function showSubmittedChanges(
+  parts: PlanParts,
+  worldAt: (index: number) => Promise<{ readonly world: World } | Rejection>,
+  id: string,
+  caller: Identity,
+): Promise<{ readonly changes: readonly FileChange[] } | Rejection> {
+  const present = findProposal(parts.store.world, caller, id);
+  if ("rejected" in present) return present;
+  // A proposal's row changes twice: at its submission and at its end.
+  const changedAt = (world: World): number => world.get(proposals, id)?.index ?? 0;
+  const whileOpen = present.state === "open" ? parts.store : await worldAt(changedAt(parts.store.world) - 1);
+  if ("rejected" in whileOpen) return whileOpen;
+  const submission = await worldAt(changedAt(whileOpen.world));
+  if ("rejected" in submission) return submission;
+  const { world } = submission;
+  const row = world.get(proposals, id)?.row;
+  if (row?.state !== "open") return reject("not_found", `the log lacks the submission of proposal ${id}`, "see: aether events");
+
+  const context = { ...asOperator(parts, caller), authorScope: row.scope };
+  const planned = planProposal(registry, world, row.request, context);
+  if ("rejected" in planned) return planned;
+  const visible = mayReadValues(caller) ? planned : hidePlan(world, row, planned, context);
+  return "rejected" in visible ? visible : { changes: visible.plan.changes.map(describeChange) };
 }
 
 /** An operator's proposal tells which values change. A viewer could have made any other to try a guess, so there they are not compared. */

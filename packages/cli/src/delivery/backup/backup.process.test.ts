@@ -149,7 +149,8 @@ describe.skipIf(pathOf("restic") === undefined)("the backup of a service", { tim
     await tab.button("Back up now").click();
     await expect.poll(readNewest, { ...patiently, interval: 1_000 }).toMatch(new RegExp(`^(?!${before}$)\\w{8}$`));
     await awaitIdle();
-    await tab.sees(`aether app restore ring --backup ${await readNewest()}`, tab.region("Backups").first());
+    await tab.sees("Backup has succeeded", tab.region("Backups").first());
+    await expect.poll(() => tab.page.getByRole("combobox", { name: "Backup" }).inputValue(), patiently).toBe(await readNewest());
     await tab.sees("one moment");
     expect([await tab.barriers(), tab.faults]).toEqual([[], []]);
   });

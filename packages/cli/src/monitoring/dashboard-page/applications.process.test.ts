@@ -145,9 +145,9 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     await tab.sees("Restart web-r1?", tab.page.getByRole("dialog"));
     await tab.page.keyboard.press("Escape");
     await tab.page.getByRole("dialog").waitFor({ state: "detached" });
-    await tab.find("back up now", /^Back up now/);
+    await tab.find("back up state", /^Back up the cluster's state/);
     await tab.page.keyboard.press("Enter");
-    await tab.sees("Back up now", tab.page.locator("button:focus"));
+    await tab.sees("Back up the state", tab.page.locator("button:focus"));
     expect(tab.requests.filter((request) => /^POST .*(web-r1|backups)/.test(request))).toEqual([]);
   });
 

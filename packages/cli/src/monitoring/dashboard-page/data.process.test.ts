@@ -370,7 +370,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
       expect(
         await phone.page
           .locator("main button")
-          .filter({ hasText: /…$|^(End|Renew|Verify|Back up now)$/ })
+          .filter({ hasText: /…$|^(End|Renew|Verify|Back up now|Back up the state)$/ })
           .count(),
         hash,
       ).toBe(0);

@@ -99,7 +99,7 @@ describe.skipIf(chromiumPath === undefined || pathOf("restic") === undefined)("t
 
   it.each([
     ["#/applications/notes", "notes"],
-    ["#/volumes/web.0.data", "web.0.data"],
+    ["#/volumes/web.0.data", "notes/web.0.data"],
   ])("at %s restores nothing that was agreed to while its node seemed dead", async (hash, word) => {
     // Only the page is told that the node is dead, so the member finds that the node has returned.
     onTestFinished(() => tab.page.unrouteAll({ behavior: "ignoreErrors" }));

@@ -129,7 +129,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
   it("a backup tells what a restore would change, and restores it", async () => {
     await typed("aether setting set motto calm");
     await tab.link("Backups").click();
-    await tab.button("Back up now").click();
+    await tab.button("Back up the state").click();
     await tab.sees("The newest backup holds the present state");
     backup = /\b[0-9a-f]{7,}\b/.exec(await typed("aether backup list"))![0];
     await typed(`aether setting set motto ${quoted(markup)}`);
@@ -138,7 +138,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     expect(await tab.barriers()).toEqual([]);
     await tab.button("Restore…").click();
     await confirm("Restore");
-    await tab.page.locator(".notice .good").waitFor();
+    await tab.sees(/Restore of the cluster's state to backup \w+ has (succeeded|ended)/);
     await expect.poll(() => typed("aether setting show motto"), { interval: 500 }).toContain("calm");
   });
 
@@ -262,7 +262,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
       await viewer.goTo(`#/${view}`);
       const buttons = await viewer.page.locator("main button:not([aria-pressed], [aria-expanded])").allTextContents();
       // The instance may have run on the dead member, which has no output to give.
-      const harmless = view === "workloads/odd" ? /^(Copy|Try again|Download)/ : /^(Copy|Compare again|Search older)/;
+      const harmless = view === "workloads/odd" ? /^(Copy|Try again|Download)/ : /^(Copy|Search older)/;
       expect(
         buttons.filter((label) => !harmless.test(label)),
         view,

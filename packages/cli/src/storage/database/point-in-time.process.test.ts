@@ -184,18 +184,19 @@ describe.skipIf(pathOf("restic") === undefined || !existsSync(postgresPrograms))
     const tab = await Tab.open(browser, (await operator.succeed("dashboard", "--print")).stdout.trim());
     await tab.sees("shop");
     await tab.goTo("#/applications/shop");
-    await tab.page.getByRole("img", { name: "The restorable window" }).click();
+    await tab.page.getByRole("img", { name: /^Timeline with/ }).click();
     const time = new Date(deletedAt).toISOString().slice(0, 19).replace(/:00$/, "");
-    await tab.page.getByLabel("Return to this time, in UTC").fill(time);
+    await tab.page.getByLabel("Or a time, in UTC").fill(time);
     expect(await tab.barriers()).toEqual([]);
     await tab.keep("window");
-    await tab.page.locator(".restore-window").getByRole("button").click();
+    await tab.button("Restore…").click();
     await tab.sees(`returns to ${secondText(deletedAt)}`);
     await tab.keep("plan");
     await tab.page.getByLabel("Type shop to confirm").fill("shop");
     await tab.confirm("Restore");
     const isRestored = (rows: readonly number[]): boolean => rows.includes(1) && !rows.includes(afterDelete[0]!);
     await expect.poll(() => readRows().then(isRestored, () => false), patiently).toBe(true);
+    await tab.sees(`Restore to ${secondText(deletedAt)} has `);
     expect(tab.faults).toEqual([]);
   });
 

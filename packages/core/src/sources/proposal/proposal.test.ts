@@ -162,6 +162,11 @@ describe("a proposal", () => {
     };
     bench.must(ExpireProposal.of(id, {}), memberOf("n1"));
     expect(check()).toMatchObject({ summary: `proposal ${id} of assistant for workload web waits for approval` });
+    bench.run(web(7));
+    expect(check()).toMatchObject({
+      summary: expect.stringContaining("is stale"),
+      next: { command: `aether proposal reject ${id}` },
+    });
     bench.now += proposalLimits.lifetimeMs;
     expect(outcomeOf(bench.try(approval(id)))).toContain("has expired");
     runWhenDue();

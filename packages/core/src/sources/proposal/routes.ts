@@ -77,6 +77,15 @@ export const proposalRoutes = routeGroup("proposals", "Changes that wait for a p
     params,
     success: ProposalShown,
   }),
+  submitted: route({
+    method: "GET",
+    path: "/v1/proposals/{id}/changes",
+    roles: readers,
+    summary: "The changes of a proposal as they were submitted, also once it has ended or is stale",
+    description: "410 `compacted` if the member's log no longer reaches back to the submission.",
+    params,
+    success: named("ProposalChanges", Struct({ changes: List(FileChange) })),
+  }),
   plan: route({
     method: "POST",
     path: "/v1/proposal-plan",

@@ -17,23 +17,21 @@ export function ApplicationActs({ application: { name, services } }: { readonly 
         <ActLine key={act.id} of={act} />
       ))}
       {releases.map((act) => (
-        <ActLine key={act.id} of={act} serves={{ application: name }}>
-          <ReleaseTools of={act} />
-        </ActLine>
+        <ReleaseLine key={act.id} of={act} application={name} />
       ))}
     </Acts>
   );
 }
 
 /** The services of a larger release go back one by one, in their table. */
-function ReleaseTools({ of: { id, state, services } }: { readonly of: ReleaseAct }) {
-  const only = services.length === 1 ? services[0] : undefined;
+export function ReleaseLine({ of: act, application }: { readonly of: ReleaseAct; readonly application: string }) {
+  const only = act.services.length === 1 ? act.services[0] : undefined;
   return (
-    <>
-      <ThingLink thing={`deployment/${id}`}>Details</ThingLink>
-      {state === "succeeded" && only?.previous != null && (
+    <ActLine of={act} serves={{ application }}>
+      <ThingLink thing={`deployment/${act.id}`}>Details</ThingLink>
+      {act.state === "succeeded" && only?.previous != null && (
         <GoBack label="Undo the release" name={only.name} previous={only.previous} />
       )}
-    </>
+    </ActLine>
   );
 }

@@ -36,7 +36,7 @@ const scopedRouteKeys: Readonly<Record<string, readonly string[]>> = {
   owners: ["list", "get"],
   plans: ["make", "apply"],
   privateNetwork: ["refusals"],
-  proposals: ["list", "get", "plan", "submit", "approve", "reject"],
+  proposals: ["list", "get", "submitted", "plan", "submit", "approve", "reject"],
   rotation: ["certificate"],
   routings: ["list", "beginMaintenance", "endMaintenance"],
   scaling: ["get", "model"],

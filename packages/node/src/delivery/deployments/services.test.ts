@@ -338,6 +338,18 @@ describe("a restore", () => {
     expect(site.running()).toBe("");
   });
 
+  it("names the release to which a service returns by its number, if its version is the one that runs", async () => {
+    const site = await servingSite();
+    await site.deploy(serviceText(2, 'version = "7"'), "immediate");
+    await site.finish("web.2");
+    const backup = backupOf(site);
+    await site.deploy(serviceText(3, 'version = "7"'), "immediate");
+    await site.finish("web.3");
+    expect(restoreDeployments(site.world, planRestore(registry, site.world, backup, isOurs).things)).toEqual([
+      { service: "web", rolledBack: null, returnsTo: "release 2" },
+    ]);
+  });
+
   it("rolls back a canary that began after the backup, says so in its plan, and leaves the stable release running", async () => {
     const site = await servingSite();
     const backup = backupOf(site);

@@ -71,6 +71,20 @@ describe("a form", () => {
     expect(filled(text, { "Volume size": "", "Volume path": "c" })["volumes"]).toEqual([{ name: "b", path: "b", size: "2GiB" }]);
   });
 
+  it("gives a service with a volume its backups, with the keys that its repository needs", () => {
+    const text =
+      'name = "shop"\n[[services]]\nname = "web"\ncommand = "x"\nvolumes = [{ name = "a", path = "a", size = "1GiB" }]';
+    const backup = { repository: "/mnt/backups", password: "${secrets:backup/password}", schedule: "@hourly" };
+    const tree = filled(text, {
+      "Backup repository": backup.repository,
+      "Backup password": backup.password,
+      "Backup schedule": backup.schedule,
+      "S3 access key": "${secrets:left/behind}",
+    });
+    expect(tree["services"]).toEqual([expect.objectContaining({ backup })]);
+    expect(parseBlueprint(stringify(tree), around)).toHaveProperty("ok");
+  });
+
   it("makes a canary of a release", () => {
     const text =
       'name = "shop"\nversion = "1"\n[[services]]\nartifact = "shop:1"\nroutes = [{ host = "a.example", tls = "acme" }]';
