@@ -340,11 +340,9 @@ describe("a restore", () => {
 
   it("names the release to which a service returns by its number, if its version is the one that runs", async () => {
     const site = await servingSite();
-    await site.deploy(serviceText(2, 'version = "7"'), "immediate");
-    await site.finish("web.2");
+    await site.deploy(serviceText(2, 'version = "7"'));
     const backup = backupOf(site);
-    await site.deploy(serviceText(3, 'version = "7"'), "immediate");
-    await site.finish("web.3");
+    await site.deploy(serviceText(3, 'version = "7"'));
     expect(restoreDeployments(site.world, planRestore(registry, site.world, backup, isOurs).things)).toEqual([
       { service: "web", rolledBack: null, returnsTo: "release 2" },
     ]);
