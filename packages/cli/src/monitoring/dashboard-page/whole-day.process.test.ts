@@ -193,14 +193,14 @@ for (const [name, path, open] of browsers)
     it("the database's volume is restored, and the entry after its snapshot is gone", async () => {
       await sign("Before");
       await tab.link("Volumes").click();
-      await tab.link("db.0.data").click();
+      await tab.link("guestbook/db.0.data").click();
       await tab.button("Take a snapshot…").click();
       await field("Name").fill("good");
       await tab.confirm("Take a snapshot");
       await tab.sees(/Snapshot good.*succeeded/, tab.page.getByRole("row"));
       await sign("Spam");
       await tab.region("Snapshots").getByRole("button", { name: "Restore…" }).click();
-      await field("Type db.0.data to confirm").fill("db.0.data");
+      await field("Type guestbook/db.0.data to confirm").fill("guestbook/db.0.data");
       await tab.confirm("Restore");
       await tab.sees(/Restore of Snapshot.*succeeded/i, tab.page.getByRole("row"));
       const last = () => visitor.page.evaluate(`fetch("/api/entries").then(async (all) => all.ok && (await all.json()).at(-1))`);
