@@ -1,7 +1,7 @@
 /** How an act goes and how it has ended, with the buttons that cancel or undo it. `text/acts.ts` reads each kind from the cluster's rows. */
 import { isPast, shown } from "../data/state.ts";
 import { useServing, type ServingScope } from "../data/use-serving.ts";
-import { describeOutcome, describeServing, isNews, type Act } from "../text/acts.ts";
+import { describeOutcome, describeServing, isRecent, type Act } from "../text/acts.ts";
 import { Bar, Mark, Time, type Children } from "./basics.tsx";
 
 /** The acts of "noun/id". A button with `follow` leads here. */
@@ -15,7 +15,7 @@ interface Props extends Children {
   readonly of: Act;
   /** What should serve afterwards. */
   readonly serves?: ServingScope | undefined;
-  /** It is shown also when it is no longer news, as while it can be undone. */
+  /** It is shown also when it is no longer recent, as while it can be undone. */
   readonly stays?: boolean;
 }
 
@@ -23,7 +23,7 @@ const detailsMax = 5;
 
 /** `children` are its buttons. */
 export function ActLine({ of: act, serves, stays = false, children }: Props) {
-  const isCurrent = isNews(act, shown().now);
+  const isCurrent = isRecent(act, shown().now);
   const scope = isCurrent && act.state === "succeeded" && !isPast() ? serves : undefined;
   const serving = useServing(scope);
   if (!isCurrent && !stays) return null;

@@ -34,8 +34,8 @@ export interface JobAct extends Act {
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
 
-/** A success is news for an hour. A failure stays for a day, unless a newer act takes its place. */
-export function isNews({ state, at }: Act, now: number): boolean {
+/** A success is shown for an hour. A failure stays for a day, unless a newer act takes its place. */
+export function isRecent({ state, at }: Act, now: number): boolean {
   if (state === "running" || at === undefined) return true;
   return now - at < (state === "failed" ? dayMs : hourMs);
 }

@@ -187,7 +187,7 @@ function Volume({ id: address }: { readonly id: string }) {
 }
 
 function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly catalog: CatalogShown }) {
-  const { id, node, driver, sizeBytes, location, tenant, workload, standalone, rival, spareCopy, promoted, leftovers } = volume;
+  const { node, driver, sizeBytes, location, tenant, workload, standalone, rival, spareCopy, promoted, leftovers } = volume;
   const loss = estimateLoss(volume, catalog, shown().now);
   const waits = standalone?.attachment?.why ?? standalone?.delay;
   return (

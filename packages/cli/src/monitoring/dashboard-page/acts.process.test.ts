@@ -7,7 +7,7 @@ import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/serve
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
-import { deployNotes, patiently, repositoryPassword } from "../../journey/testing/lost-cluster.ts";
+import { deployNotes, repositoryPassword } from "../../journey/testing/lost-cluster.ts";
 import { Operator } from "../../testing/operator.ts";
 import { Tab } from "./testing/tab.ts";
 

@@ -2,7 +2,7 @@
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { SetShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { expect, it } from "vitest";
-import { chooseJobActs, describeRestoration, describeServing, isNews, listJobActs } from "../../../page/text/acts.ts";
+import { chooseJobActs, describeRestoration, describeServing, isRecent, listJobActs } from "../../../page/text/acts.ts";
 import { describeChange } from "../../../page/text/restore-plan.ts";
 import { pickMoment } from "../../../page/text/timeline.ts";
 
@@ -52,7 +52,7 @@ it("no later backup hides how a restore has ended, and a schedule's success is n
   ]);
   const chosen = chooseJobActs(acts);
   expect(chosen.map(({ id }) => id)).toEqual(["0000000b", "0000000a"]);
-  expect(chosen.map((act) => isNews(act, 2 * hourMs))).toEqual([false, true]);
+  expect(chosen.map((act) => isRecent(act, 2 * hourMs))).toEqual([false, true]);
 });
 
 it("a restoration that has stopped making steps has failed", () => {
@@ -63,7 +63,7 @@ it("a restoration that has stopped making steps has failed", () => {
 
 it("work that is done is a success only once the application serves, or is stopped on purpose", () => {
   const states = ["starting", "down", "serves", "paused"] as const;
-  const tones = states.map((state) => describeServing({ index: 1, state, outages: [] }, "shop").tone);
+  const tones = states.map((state) => describeServing({ state, outages: [] }, "shop").tone);
   expect([describeServing(undefined, "shop").tone, ...tones]).toEqual(["busy", "busy", "bad", "good", "good"]);
 });
 
