@@ -119,6 +119,7 @@ export const pages: Readonly<Record<string, Page>> = {
   "node top": one("nodes"),
   "operation approve": one("operations"),
   "proposal approve": one("proposals"),
+  "proposal reject": one("proposals"),
   "operation resume": one("operations", "retry"),
   "operation show": one("operations"),
   "operator list": list("people"),
