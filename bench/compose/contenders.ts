@@ -27,10 +27,7 @@ export function aether(title: string, machine: Machine, operator: Operator): Con
       rmSync(operator.file);
       await operator.succeed("cluster", "init", operator.file, "--host", `admin@${machine.address}`);
       // The lab has no package source, and the project needs neither restic nor HAProxy.
-      writeFileSync(
-        operator.file,
-        readFileSync(operator.file, "utf8").replace(/^# standard_packages.*/m, "standard_packages = false"),
-      );
+      writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("[cloud]\n", "$&standard_packages = false\n"));
       await operator.succeed("cluster", "bootstrap", "--config", operator.file);
     },
     deploy(project) {

@@ -19,7 +19,7 @@ const pages = [
 ].toSorted();
 
 /** Typed lines may be long apart, and a backup that came by itself in between would be the newest one. */
-const writeDefaultFile = `rm cluster.toml && aether cluster init --name local && sed -i 's/^# debounce = .*/debounce = "1h"/' cluster.toml`;
+const writeDefaultFile = `rm cluster.toml && aether cluster init --name local && sed -i '/^.backup.$/a debounce = "1h"' cluster.toml`;
 
 describe.each(pages)("docs/%s, typed in on a real cluster", (page) => {
   const text = readFileSync(join(docs, page), "utf8");

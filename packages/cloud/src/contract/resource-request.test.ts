@@ -5,8 +5,8 @@ import { withDefaultKeys } from "@aether/core/internal/config/default-keys";
 import { clusterFileTemplate } from "@aether/core/internal/config/template";
 import { resourcesToCreate } from "./resource-request.ts";
 
-function createdFor(provider: CloudName, from = "", to = ""): string {
-  const text = clusterFileTemplate({ provider, name: "shop" }).replace(from, to);
+function createdFor(provider: CloudName, line = "", table: string = provider): string {
+  const text = `${clusterFileTemplate({ provider, name: "shop" })}\n[${provider}]\n`.replace(`[${table}]\n`, `$&${line}\n`);
   const parsed = parseClusterFile(text, { env: {}, readSecret: () => undefined });
   if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
   return resourcesToCreate(parseCloudSettings(withDefaultKeys(redactConfiguration(parsed.ok)))!).join(" ");
@@ -20,13 +20,13 @@ it("a file with only the required keys gets all that a cluster needs, and nothin
 });
 
 it("what the file names is not created", () => {
-  expect(createdFor("hetzner", "# firewalls =", "firewalls =")).toBe("network placement-group");
-  expect(createdFor("hetzner", "# placement_group =", "placement_group =")).toBe("network firewall");
-  expect(createdFor("aws", "# instance_profile =", "instance_profile =")).toBe("firewall");
-  expect(createdFor("azure", "# vnet =", "vnet =")).toBe("firewall identity");
+  expect(createdFor("hetzner", 'firewalls = ["12"]')).toBe("network placement-group");
+  expect(createdFor("hetzner", 'placement_group = "34"')).toBe("network firewall");
+  expect(createdFor("aws", 'instance_profile = "aether-node"')).toBe("firewall");
+  expect(createdFor("azure", 'vnet = "shop"')).toBe("firewall identity");
 });
 
 it("nor what it declines", () => {
-  expect(createdFor("aws", "# create_identity = true", "create_identity = false")).toBe("firewall");
-  expect(createdFor("hetzner", "# create_network = true", "create_network = false")).toBe("firewall placement-group");
+  expect(createdFor("aws", "create_identity = false", "cloud")).toBe("firewall");
+  expect(createdFor("hetzner", "create_network = false")).toBe("firewall placement-group");
 });

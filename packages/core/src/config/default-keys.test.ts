@@ -14,7 +14,8 @@ function read(text: string): unknown {
 }
 
 const hosts = `cluster.name = "shop"\nhosts = [{ address = "192.0.2.11" }, { address = "192.0.2.12" }, { address = "192.0.2.13" }]\n`;
-const fileOf = (provider: Provider): string => clusterFileTemplate({ provider, name: "shop" });
+const fileOf = (provider: Provider, cloudKeys = ""): string =>
+  clusterFileTemplate({ provider, name: "shop" }).replace("[cloud]\n", `$&${cloudKeys}\n`);
 const apply = (text: string, cluster: unknown) => keepOmittedKeys(withMemberRoles(read(text), cluster), cluster);
 const closed = { network: { mode: "enforcing", private_ports: true }, volumes: { protect_disk: true } };
 
@@ -42,7 +43,7 @@ describe("a new cluster", () => {
       volumes: { protect_disk: false },
       cloud: { standard_packages: false },
     });
-    const withoutIdentity = fileOf("aws").replace(/^# create_identity.*/m, "create_identity = false");
+    const withoutIdentity = fileOf("aws", "create_identity = false");
     expect(withDefaultKeys(read(withoutIdentity))).toMatchObject({ cloud: { create_identity: false } });
   });
 
@@ -76,7 +77,7 @@ it("the rebuild of an older cluster creates no identity, which its operator may 
 });
 
 it("a running cluster turns a key off that its file declines", () => {
-  const declining = fileOf("aws").replace(/^# agent_login.*/m, "agent_login = false");
+  const declining = fileOf("aws", "agent_login = false");
   expect(apply(declining, withDefaultKeys(read(fileOf("aws"))))).toMatchObject({ cloud: { agent_login: false } });
 });
 
@@ -88,7 +89,7 @@ describe("the zones that bootstrap has chosen", () => {
   it("stay while the file names none", () => expect(zonesAfter(fileOf("aws"))).toEqual(zones));
 
   it("yield to the file's zones, and to a subnet", () => {
-    expect(zonesAfter(fileOf("aws").replace(/# zones = .*/, 'zones = ["eu-west-1b"]'))).toEqual(["eu-west-1b"]);
-    expect(zonesAfter(fileOf("aws").replace(/# subnets = .*/, 'subnets = ["subnet-0a1b2c3d"]'))).toBeUndefined();
+    expect(zonesAfter(fileOf("aws", 'zones = ["eu-west-1b"]'))).toEqual(["eu-west-1b"]);
+    expect(zonesAfter(`${fileOf("aws")}[aws]\nsubnets = ["subnet-0a1b2c3d"]`)).toBeUndefined();
   });
 });

@@ -4,7 +4,7 @@ import type { ClusterFile } from "./cluster-schema.ts";
 import { toHost, type Host } from "./hosts-settings.ts";
 
 /** The keys of `[cloud]` that mean something for machines that exist already. */
-export const cloudKeysOfHosts: readonly string[] = ["provider", "node_port", "bundle_url", "standard_packages", "packages"];
+const cloudKeysOfHosts: readonly string[] = ["provider", "node_port", "bundle_url", "standard_packages", "packages"];
 /** The inventory is part of one entry of the log, and `cloud check` tries every pair. */
 const hostsMax = 64;
 

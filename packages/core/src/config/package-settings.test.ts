@@ -6,7 +6,7 @@ import { clusterFileTemplate } from "./template.ts";
 
 const parse = (text: string) => parseClusterFile(text, { env: {}, readSecret: () => "a secret of this test" });
 const fileOf = (provider: "hosts" | "hetzner", line: string) =>
-  clusterFileTemplate({ provider, name: "home" }).replace("# standard_packages = true", line);
+  clusterFileTemplate({ provider, name: "home" }).replace("[cloud]\n", `$&${line}\n`);
 
 function wantedBy(text: string) {
   const parsed = parse(text);
@@ -28,7 +28,7 @@ it("the hosts of an older cluster whose file did not ask get none", () => {
 });
 
 it("a member without an agent gets only the further packages", () => {
-  const text = fileOf("hetzner", 'packages = ["git"]').replace("\n# agents = true", "\nagents = false");
+  const text = `${fileOf("hetzner", 'packages = ["git"]')}[members]\nagents = false`;
   expect(wantedBy(text)).toEqual({ ...noPackages, further: ["git"] });
 });
 

@@ -26,7 +26,7 @@ cluster_secret = "\${secrets:cluster/secret}"
 The shortest file has \`[cluster] name\`, and either \`[cloud] provider = "local"\` or three \`[[hosts]]\` with an \`address\`.
 A key or section that is not on this page is an error.
 All errors of a file are reported at once, each with its line, its key, what is wrong and what would be right.
-\`aether cluster init\` writes a commented file.
+\`aether cluster init\` writes a short file to begin with.
 \`aether cluster apply\` brings a changed one to a running cluster: [configuration.md](../guides/cluster/configuration.md).
 `;
 

@@ -6,8 +6,8 @@ import { confirmVolume, allOutputs, file, ignoreCheck, tableAndJson, text, texts
 export const clusterCommands: readonly CommandSpec[] = [
   {
     path: ["cluster", "init"],
-    summary: "Write a commented cluster file",
-    about: "The file explains every key of the provider; optional keys are commented out. An\nexisting file is never changed.",
+    summary: "Write a short cluster file",
+    about: "docs/reference/cluster-toml.md has all further keys. An existing file is never changed.",
     examples: [
       { line: "aether cluster init", about: "cluster.toml here, for processes on this computer" },
       { line: "aether cluster init production.toml --provider hetzner", about: "for machines in a cloud" },

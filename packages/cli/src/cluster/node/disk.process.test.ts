@@ -26,7 +26,7 @@ function write(name: string, content: string | Buffer): string {
 }
 
 function configureHistory(keys: string): Promise<string> {
-  const text = readFileSync(operator.file, "utf8").replace("\n[history]\n", `\n[history]\n${keys}\n`);
+  const text = `${readFileSync(operator.file, "utf8")}\n[history]\n${keys}\n`;
   return aether(`cluster apply ${write("changed.toml", text)} --yes`);
 }
 

@@ -49,7 +49,7 @@ describe.skipIf(!hasPrograms || !canMakeSite)("etcd on two hosts", { timeout: 20
 
   it("without it, the template is refused, until its operator opens the ports", async () => {
     await operator.succeed("app", "remove", "etcd", "--yes");
-    writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace(/^# mode = .*/m, 'mode = "off"'));
+    writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("[network]\n", '$&mode = "off"\n'));
     const turnOff = async () => (await operator.run("cluster", "apply", operator.file, "--yes")).code;
     await expect.poll(turnOff, patience).toBe(0);
     const renamed = template

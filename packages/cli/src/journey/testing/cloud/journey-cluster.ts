@@ -59,15 +59,13 @@ export class JourneyCluster {
     for (const [key, value] of Object.entries(this.port.cloudKeys)) this.setKey(key, value);
   }
 
-  /** The cluster file has every key, most of them as comments. */
+  /** A key that the file has neither set nor as a comment is one of `[cloud]`. */
   setKey(key: string, value: string | boolean): void {
     const line = new RegExp(`^(# )?${key} = .*$`, "m");
     const text = this.readFile(clusterFile);
-    assert(line.test(text), `the file of aether cluster init does not mention ${key}`);
-    this.writeFile(
-      clusterFile,
-      text.replace(line, () => `${key} = ${JSON.stringify(value)}`),
-    );
+    const assignment = `${key} = ${JSON.stringify(value)}`;
+    const edited = line.test(text) ? text.replace(line, () => assignment) : text.replace("[cloud]\n", `$&${assignment}\n`);
+    this.writeFile(clusterFile, edited);
   }
 
   async applyKey(key: string, value: string | boolean): Promise<void> {

@@ -13,10 +13,7 @@ export async function formCluster(machine: ProbeMachine, engine: Engine): Promis
   await machine.run(`${readFirewallScript(true)}\nufw allow 8090/tcp`);
   await rented.aether(`cluster init ${operator.file} --host admin@${machineAddress}`);
   // The lab has no packages for a later Debian, and no project needs restic or HAProxy.
-  writeFileSync(
-    operator.file,
-    readFileSync(operator.file, "utf8").replace(/^# standard_packages.*/m, "standard_packages = false"),
-  );
+  writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("[cloud]\n", "$&standard_packages = false\n"));
   await rented.aether(`cluster bootstrap --config ${operator.file}`);
   await rented.aether("node label n1 allow-member-access=yes");
   await rented.aether("tenant set blue --cpu 1");
