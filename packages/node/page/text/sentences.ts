@@ -1,4 +1,7 @@
-/** Events in plain sentences. One that has no sentence here, as of a newer release, is spelled out from its type. */
+/**
+ * Events in plain sentences. One that has no sentence here, as of a newer release, is spelled out from its type.
+ * A request never reads as its result: "is told to stop", not "was stopped".
+ */
 import type { Tone } from "./tones.ts";
 import { cut, sentenceCase, valueText } from "./words.ts";
 
@@ -71,7 +74,7 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   ShutdownStarted: () => ["is shutting down", "busy"],
   Left: () => "has left",
   ClusterReady: () => ["is ready", "good"],
-  ClusterScaled: ({ size }) => `was scaled to ${size} members`,
+  ClusterScaled: ({ size }) => `is told to scale to ${size} members`,
   SettingChanged: ({ value }) => (value === undefined ? "was changed" : `was set to ${cut(valueText(value), 80)}`),
   AuctionWon: ({ bids }) => (bids === undefined ? "was placed" : `goes to ${bids[0][0]}, which bid ${bids[0][1]}`),
   GitCommitApplied: ({ commit }) => `applied a commit${because(commit?.subject)}`,
@@ -95,7 +98,13 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   PlacementStopOrdered: () => "is told to stop",
   PlacementLinesKept: () => "left its last log lines",
   PlacementRestartOrdered: () => "is told to restart",
-  ServiceScaled: ({ cause }) => `was scaled${because(cause)}`,
+  ServiceScaled: ({ cause }) => `is told to scale${because(cause)}`,
+  WorkloadStarted: () => "is told to start",
+  WorkloadStopped: () => "is told to stop",
+  WorkloadRestarted: () => "is told to restart",
+  WorkloadSlotsStopped: () => "is told to stop or start an instance",
+  ServiceSlotsStopped: () => "is told to stop or start an instance",
+  ServiceOrderBegun: ({ kind }) => `is told to ${kind}`,
   ServiceRenamed: ({ id, application, shortName = id }) => `was renamed to ${application}/${shortName}`,
   WorkloadRenamed: ({ id, application, shortName = id }) => `was renamed to ${application}/${shortName}`,
   DeploymentAdvanced: ({ state, reason }) =>
@@ -190,8 +199,9 @@ const wordsOf = (name: string): string => name.replaceAll(/\B(?=[A-Z])/g, " ").t
 /** "Removed" is "was removed"; "PushFailed" is "– push failed". */
 function spelledOut(rest: string, { why, reason }: LogEvent): Phrase {
   const words = wordsOf(rest);
+  if (words === "begun" || words === "started") return `has begun${because(why ?? reason)}`;
   const isActive = /^(failed|reported|ended)$/.test(words);
-  const lead = /^(\w+ed( up| over)?|set|forgotten|begun|seen)$/.test(words) ? "was " : "– ";
+  const lead = /^(\w+ed( up| over)?|set|forgotten|seen)$/.test(words) ? "was " : "– ";
   const text = `${isActive ? "" : lead}${words}${because(why ?? reason)}`;
   return /failed|refused/.test(words) ? [text, "warn"] : text;
 }

@@ -160,7 +160,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.page.keyboard.type(" HELLO");
     await tab.page.waitForURL(/HELLO/);
     const entries = tab.page.locator("main li");
-    await expect.poll(() => entries.allInnerTexts()).toEqual([expect.stringContaining("Workload hello was stopped · admin")]);
+    await expect.poll(() => entries.allInnerTexts()).toEqual([expect.stringContaining("Workload hello is told to stop · admin")]);
     await entries.getByRole("button").click();
     expect(await tab.barriers()).toEqual([]);
     await tab.link("Show the fleet after this entry").click();

@@ -21,16 +21,17 @@ type Event =
   | AccessEvent
   | { readonly type: "RestoreApplied"; readonly v: number; readonly id: string };
 
+/** What came of an order follows in the instances' reports. */
 const orders: Partial<Record<Event["type"], string>> = {
-  WorkloadStarted: "started",
-  WorkloadStopped: "stopped",
-  WorkloadRestarted: "restarted",
+  WorkloadStarted: "told to start",
+  WorkloadStopped: "told to stop",
+  WorkloadRestarted: "told to restart",
   WorkloadRemoved: "removed",
   WorkloadRecovered: "recovered",
-  WorkloadPurgeOrdered: "purged",
+  WorkloadPurgeOrdered: "purge ordered",
   RestoreApplied: "changed by a restore,",
   PlacementMoveRequested: "an instance was told to move",
-  PlacementRetired: "an instance was started again",
+  PlacementRetired: "an instance was told to run again",
 };
 
 export function renderHistory(entries: readonly EntryAnswer[], room: number): string {

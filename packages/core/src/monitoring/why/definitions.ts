@@ -105,6 +105,11 @@ function chooseRestore(inquiry: Inquiry, workload: Workload, declaration: Logged
   return { undo: restoreCommand(inquiry, `workload/${workload.id}`, declaration), next: "run its earlier file again" };
 }
 
+function describeProgress(state: Deployment["row"]["state"]): string {
+  if (state === "completed" || state === "draining") return "was deployed";
+  return isTakenBack(state) ? "was tried" : "is being deployed";
+}
+
 export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): DefinitionChange {
   const { world } = inquiry;
   const service = world.get(services, serviceOf(id))?.row;
@@ -114,7 +119,7 @@ export function describeRelease(inquiry: Inquiry, { id, row }: Deployment): Defi
   const before = [replaced, service?.stable, service?.previous].find((each) => each != null && each.number < row.release.number);
   const keys = before == null ? [] : changedReleaseKeys(before, row.release, inquiry.caller);
   const title = `release ${row.release.number} of ${name}`;
-  const changed = keys.length === 0 ? `${title} was deployed` : `${title} changed ${formatKeys(keys)}`;
+  const changed = keys.length === 0 ? `${title} ${describeProgress(row.state)}` : `${title} changed ${formatKeys(keys)}`;
   const origin = request ?? { at: row.requestedAt, actor: { name: row.by } };
   const last = link(`deployment/${id}`, changed, origin);
   const hasNothingToUndo = before == null || isTakenBack(row.state);
@@ -132,7 +137,7 @@ function chooseRollback({ world }: Inquiry, { id, row }: Pick<Deployment, "id" |
   const name = fullNameOf(world, serviceOf(id));
   const newer = deploymentsOf(world, serviceOf(id)).filter((each) => each.row.release.number > row.release.number);
   const successor = newer.find((each) => !isTakenBack(each.row.state))?.row.release.number;
-  if (successor !== undefined) return { next: `release ${successor} was deployed since; see: aether app status ${name}` };
+  if (successor !== undefined) return { next: `release ${successor} has followed it; see: aether app status ${name}` };
   const isReleased = row.state === "completed" || row.state === "draining";
   if (!isReleased) return { undo: `aether deploy rollback ${newer.length === 0 ? name : id}` };
   return { undo: newer.length === 0 ? `aether app rollback ${name}` : `aether app rollback ${name} --to ${before}` };
@@ -146,7 +151,12 @@ export function describeScaling(inquiry: Inquiry, { id, row }: Service): Definit
   const origin = scaling ?? { at: row.scaled.at, actor: { name: row.scaled.by } };
   const before = earlier?.event.total ?? row.settings.instances;
   const undo = before === row.total ? undefined : `aether app scale ${name} --instances ${before}`;
-  const explanation = change(inquiry, link(`app-service/${id}`, `${name} was scaled to ${row.total}`, origin), origin, undo);
+  const explanation = change(
+    inquiry,
+    link(`app-service/${id}`, `${name} was told to scale to ${row.total}`, origin),
+    origin,
+    undo,
+  );
   return {
     index: scaling?.index ?? null,
     keys: [],

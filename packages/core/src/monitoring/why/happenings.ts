@@ -1,4 +1,7 @@
-/** The events that can matter to something nearby: how each reads, how it is taken back, and how often its kind breaks something. */
+/**
+ * The events that can matter to something nearby: how each reads, how it is taken back, and how often its kind breaks something.
+ * A request is not its result: it reads as done only if the log also has the event that completes it.
+ */
 import { ServiceReleased } from "../../delivery/application/events.ts";
 import { isTakenBack } from "../../delivery/application/jobs.ts";
 import { services } from "../../delivery/application/state.ts";
@@ -6,7 +9,7 @@ import { deployments, deploymentsOf } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
-import type { VolumeJobRequested } from "../../storage/job/events.ts";
+import { VolumeJobEnded, type VolumeJobRequested } from "../../storage/job/events.ts";
 import { parentOf, replacesData, volumeJobs } from "../../storage/job/state.ts";
 import type { AccessOpened } from "../../workloads/exec/events.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
@@ -23,7 +26,7 @@ import {
   eventsOfService,
   eventsOfWorkload,
 } from "./definitions.ts";
-import { nounOf, type Logged } from "./history.ts";
+import { nounOf, topicOf, type Logged } from "./history.ts";
 import { explainSecretChange, hasFirstValue, listSecretChanges, secretName } from "./needs.ts";
 import { volumeName } from "./volume-rules.ts";
 
@@ -40,6 +43,8 @@ export interface Happening {
   readonly span?: { readonly from: number; readonly until: number };
   /** When a rollback ended its effect. */
   readonly undoneAt?: number | undefined;
+  /** A `look` is a command or a shell in an instance, which may have changed nothing. The other kinds rank above it. */
+  readonly kind?: "look" | "restore" | "secret";
 }
 
 /** `none` is for what is only listed as a coincidence. */
@@ -66,6 +71,19 @@ const plain =
 
 const workName = (id: string, { world }: Inquiry): string => fullNameOf(world, serviceIdOf(world, id));
 const ofNode = (what: string, weight = weights.none): Reader => plain(weight, ({ id }) => `node ${id} ${what}`);
+
+/** `endings` has the words for each type of event that ends the order. `underWay` holds until the first of them. */
+const order =
+  (weight: number, underWay: string, endings: Readonly<Record<string, string>>): Reader =>
+  (logged, inquiry) => {
+    const { event, index } = logged;
+    const noun = nounOf(event);
+    const ending = inquiry.history
+      .about(topicOf(noun, event.id))
+      .findLast((later) => later.index >= index && later.event.type in endings);
+    const subject = noun === "volume" ? `volume ${volumeName(inquiry, event.id)}` : `node ${event.id}`;
+    return { weight, explanation: describe(logged, inquiry, `${subject} ${endings[ending?.event.type ?? ""] ?? underWay}`) };
+  };
 
 const release: Reader = ({ event }, inquiry) => {
   const deployment = inquiry.world.get(deployments, event.id);
@@ -124,27 +142,36 @@ const jobRun: Reader = (logged, inquiry) => {
 };
 
 const replacements: Readonly<Record<string, string>> = {
-  empty: "was emptied",
-  restore: "was restored from a backup",
-  rollback: "was put back to a snapshot",
-  reclaim: "was given data that had been set aside",
+  empty: "emptied",
+  restore: "restored from a backup",
+  rollback: "put back to a snapshot",
+  reclaim: "given data that had been set aside",
 };
 const replacedKeptMs = 86_400_000;
 
 const dataReplacement: Reader = (logged, inquiry) => {
   const { id, task } = logged.event as typeof VolumeJobRequested.Type;
+  if (!replacesData(task)) return undefined;
   const job = inquiry.world.get(volumeJobs, id)?.row;
-  if (!replacesData(task) || job?.state === "failed" || job?.state === "cancelled") return undefined;
   const volume = parentOf(id);
   const name = volumeName(inquiry, volume);
+  // The row of an old job is forgotten.
+  const state =
+    job?.state ?? inquiry.history.of(`volume/${volume}`, VolumeJobEnded).find(({ event }) => event.id === id)?.event.state;
+  if (state === undefined || state === "failed" || state === "cancelled") return undefined;
+  if (state !== "succeeded") {
+    const text = `volume ${name} ${state === "queued" ? "waits to be" : "is being"} ${replacements[task.kind]}`;
+    return { weight: weights.none, explanation: describe(logged, inquiry, text) };
+  }
   // `--undo` takes back the newest replacement.
   const isNewest = inquiry.world
     .by(volumeJobs, "volume", volume)
     .every(({ row }) => !replacesData(row.task) || row.state !== "succeeded" || row.requested.index <= logged.index);
   const isKept = job?.outcome.kept?.volumes.includes(volume) === true && inquiry.now - logged.at < replacedKeptMs;
   const undo = isNewest && isKept ? `aether volume restore ${name} --undo` : undefined;
-  const explanation = describe(logged, inquiry, `volume ${name} ${replacements[task.kind]}`, undo);
+  const explanation = describe(logged, inquiry, `volume ${name} was ${replacements[task.kind]}`, undo);
   return {
+    kind: "restore",
     weight: weights.data,
     span: { from: logged.at, until: job?.endedAt ?? logged.at },
     explanation: { next: `aether volume backup list ${name}`, ...explanation },
@@ -159,7 +186,12 @@ const secretChange =
     const explanation = explainSecretChange(inquiry, logged);
     const isNewest = changes[0]?.index === logged.index;
     const text = `the secret ${secretName(inquiry, logged.event.id)} ${what}`;
-    return { text, weight: weights.definition, explanation: isNewest ? explanation : { ...explanation, undo: undefined } };
+    return {
+      text,
+      kind: "secret",
+      weight: weights.definition,
+      explanation: isNewest ? explanation : { ...explanation, undo: undefined },
+    };
   };
 
 /** Downloads and forwarded ports change nothing in an instance. */
@@ -178,6 +210,7 @@ const access: Reader = (logged, inquiry) => {
   const explanation = change(inquiry, link(`access/${id}`, text, logged), { ...logged, actor: { name: by } });
   return {
     text: `${text}, by ${by}`,
+    ...(kind !== "upload" && { kind: "look" }),
     weight: weights.interference,
     explanation: { ...explanation, next: `ask ${by} what was changed there` },
   };
@@ -191,7 +224,7 @@ const scaling: Reader = (logged, inquiry) => {
     return { weight: weights.interference, explanation: newest.explanation };
   return {
     weight: weights.none,
-    explanation: describe(logged, inquiry, `${workName(id, inquiry)} was scaled to ${String(total)}`),
+    explanation: describe(logged, inquiry, `${workName(id, inquiry)} was told to scale to ${String(total)}`),
   };
 };
 
@@ -202,7 +235,7 @@ const serviceOrder: Reader = (logged, inquiry) => {
   const explanation = describe(
     logged,
     inquiry,
-    `${name} was ordered to ${String(kind)}`,
+    `${name} was told to ${String(kind)}`,
     isStopped ? `aether app start ${name}` : undefined,
   );
   return { weight: isStopped ? weights.data : weights.restart, explanation };
@@ -227,7 +260,7 @@ const readers: Readonly<Record<string, Reader>> = {
   PlacementMade: jobRun,
   VolumeJobRequested: dataReplacement,
   VolumePromoted: plain(weights.data, ({ id }, inquiry) => `volume ${volumeName(inquiry, id)} went on from its copy`),
-  VolumeDeletionOrdered: plain(weights.data, ({ id }, inquiry) => `volume ${volumeName(inquiry, id)} was deleted`),
+  VolumeDeletionOrdered: order(weights.data, "is being deleted", { VolumeDeleted: "was deleted", VolumeReleased: "was deleted" }),
   SecretSet: secretChange("was set"),
   SecretRemoved: secretChange("was removed"),
   SecretReverted: secretChange("got its earlier value"),
@@ -238,27 +271,35 @@ const readers: Readonly<Record<string, Reader>> = {
   ServiceRenamed: plain(weights.definition, ({ id }, inquiry) => `a service was renamed to ${workName(id, inquiry)}`),
   ServiceSlotsStopped: plain(
     weights.interference,
-    ({ id }, inquiry) => `an instance of ${workName(id, inquiry)} was stopped or started`,
+    ({ id }, inquiry) => `an instance of ${workName(id, inquiry)} was told to stop or start`,
   ),
-  WorkloadRestarted: workloadOrder(weights.restart, "was restarted", "running"),
-  WorkloadStopped: workloadOrder(weights.definition, "was stopped", "stopped"),
+  WorkloadRestarted: workloadOrder(weights.restart, "was told to restart", "running"),
+  WorkloadStopped: workloadOrder(weights.definition, "was told to stop", "stopped"),
   WorkloadRemoved: plain(weights.definition, ({ id }, inquiry) =>
     inquiry.world.get(workloads, id)?.row.spec.service === undefined ? `${workName(id, inquiry)} was removed` : undefined,
   ),
   PlacementLinesKept: plain(weights.none, ({ id }) => `${parentOf(id)} failed`),
   PlacementStopOrdered: plain(weights.interference, ({ id, reason }) => {
-    const what = { moved: "left its node", preempted: "was preempted" }[String(reason)];
+    const what = { moved: "was told to leave its node", preempted: "was preempted" }[String(reason)];
     return what && `${parentOf(id)} ${what}`;
   }),
   AgentLost: ofNode("was lost", weights.restart),
   AgentReturned: ofNode("answered again"),
   AgentLabelled: ofNode("got other labels"),
-  AgentDrainStarted: ofNode("was drained"),
+  AgentDrainStarted: order(weights.none, "is being drained", {
+    AgentDrained: "was drained",
+    AgentDrainCancelled: "began a drain that was cancelled",
+    AgentLeft: "began a drain, and has left",
+  }),
   AgentRevoked: ofNode("was revoked"),
-  AgentShutdownStarted: ofNode("was shut down"),
+  AgentShutdownStarted: order(weights.none, "is shutting down", { AgentLeft: "was shut down" }),
   NodeLost: ofNode("was lost"),
-  FenceRequested: ofNode("was fenced"),
-  PowerRequested: plain(weights.restart, ({ id, action }) => `node ${id} was switched (${String(action)})`),
+  FenceRequested: order(weights.none, "is to be fenced", {
+    FenceProven: "was fenced",
+    FenceCancelled: "had a fence that was cancelled",
+    FenceClosed: "had a fence that was closed without a proof",
+  }),
+  PowerRequested: plain(weights.restart, ({ id, action }) => `power ${String(action)} was requested for node ${id}`),
   NodeTrialBegun: ofNode("began to try a new system", weights.interference),
   TargetEnded: plain(weights.interference, (event, { world }) => {
     const [id = "", node] = event.id.split("/");

@@ -58,7 +58,11 @@ const fencedByPerson: Rule<string> = (node, inquiry) => {
   const { requested } = fence;
   // Whoever fences a node that is silent already has not caused its failure.
   if ((silent(node, inquiry)?.links[0]?.index ?? Infinity) < requested.index) return undefined;
-  const last = link(`fence/${node}`, `node ${node} was fenced${quotedReason(fence.because)}`, requested);
+  const last = link(
+    `fence/${node}`,
+    `node ${node} ${fence.state === "proven" ? "was" : "is being"} fenced${quotedReason(fence.because)}`,
+    requested,
+  );
   const undo = fence.state === "proven" ? `aether node power ${node} on` : `aether fence cancel ${node} --reason TEXT`;
   return change(inquiry, last, { ...requested, actor: { name: requested.by } }, undo);
 };

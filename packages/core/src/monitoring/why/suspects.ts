@@ -4,25 +4,29 @@
  * 1. What came after the onset is no suspect. Nor is what came before the subject first ran.
  * 2. A suspect's score is the weight of its kind, times its closeness to the subject. It falls with the time for which the subject still
  *    worked, and rises if the failure's own words name it.
- * 3. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
+ * 3. A look with `exec` is no suspect beside a restore or a changed secret. A restore after the onset takes its place too: it has replaced
+ *    what the command may have changed, and the failure goes on.
+ * 4. The best one is *proven* if a rule has conclusive evidence for it and no other suspect comes close; or direct evidence, if the failure
  *    names it and there is no other suspect. Otherwise it is *likely*.
  */
 import { deployments } from "../../delivery/deployment/state.ts";
 import { deploymentId } from "../../delivery/release/release.ts";
 import type { ChangedKey } from "../../metal/fleet-file/changed-keys.ts";
+import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { serviceIdOf, workloads } from "../../workloads/workload/state.ts";
 import { likely, reword, rootOf, type Explanation, type Inquiry } from "./chain.ts";
 import type { Evidence, Onset } from "./evidence.ts";
 import { isHappening, readHappening, type Happening } from "./happenings.ts";
 import { topicOfThing, type Logged } from "./history.ts";
 import type { Link } from "./shapes.ts";
-import { findDependencies, type Tie } from "./dependencies.ts";
+import { findDependencies, type Dependencies, type Tie } from "./dependencies.ts";
 
 interface Suspect {
   readonly explanation: Explanation;
   readonly score: number;
   readonly isNamed: boolean;
   readonly strength: Evidence["strength"];
+  readonly kind?: Happening["kind"];
 }
 
 const scoresOfEvidence = { circumstantial: 1, direct: 0.8, conclusive: 1.5, outage: 7 };
@@ -71,7 +75,8 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
   const earliest = Math.max(birth.at, (onset.workedUntil || onset.at) - lookBackMs);
   const isInTime = ({ at, index }: Logged): boolean =>
     at >= earliest && index > birth.index && at <= onset.at && index <= (onset.index ?? Infinity);
-  return [...findDependencies(things, inquiry)].flatMap(([topic, tie]) => {
+  const dependencies = findDependencies(things, inquiry);
+  const suspects = [...dependencies].flatMap(([topic, tie]) => {
     const events = inquiry.history
       .about(topic)
       .filter((logged) => logged.index >= tie.since && isHappening(logged) && isInTime(logged));
@@ -84,6 +89,23 @@ function listSuspects(things: readonly string[], onset: Onset, inquiry: Inquiry)
       return suspect === undefined || suspect.score < scoreMin ? [] : suspect;
     });
   });
+  const [look] = suspects.filter(({ kind }) => kind === "look").toSorted((a, b) => b.score - a.score);
+  if (look === undefined) return suspects;
+  const others = suspects.filter(({ kind }) => kind !== "look");
+  if (others.some(({ kind }) => kind !== undefined)) return others;
+  const restore = findRestoreAfter(look.explanation.links[0]?.index ?? 0, dependencies, inquiry);
+  return restore === undefined ? suspects : [...others, { ...look, isNamed: false, explanation: restore.explanation }];
+}
+
+/** The newest completed one, of a volume that the subject needs. */
+function findRestoreAfter(index: number, dependencies: Dependencies, inquiry: Inquiry): Happening | undefined {
+  return [...dependencies]
+    .filter(([, tie]) => tie.isNeeded === true)
+    .flatMap(([topic, { since }]) => inquiry.history.of(topic, VolumeJobRequested).filter((logged) => logged.index >= since))
+    .filter((logged) => logged.index > index)
+    .toSorted((a, b) => b.index - a.index)
+    .map((logged) => readHappening(logged, inquiry))
+    .find((happening) => happening?.kind === "restore");
 }
 
 /** Whether the subject has shown that it works with a change of its own. Its own start only brings to light what was wrong before. */
@@ -111,6 +133,7 @@ function weigh(happening: Happening, logged: Logged, tie: Tie, onset: Onset): Su
     explanation: tie.way === undefined ? explanation : reword(explanation, (text) => `${text} (${tie.way})`),
     score: weight * tie.closeness * recency * (isNamed ? namedFactor : 1),
     isNamed,
+    kind: happening.kind,
     strength: "circumstantial",
   };
 }

@@ -97,7 +97,7 @@ const preempted: Rule<Wait> = ({ workload, former: [last], lastPlaced }, inquiry
   if (rival === undefined || found === undefined) return fault(preemption, "add a node, or raise its `priority`");
   if (found.keys.length > 0 || rival.row.spec.service !== undefined) return because(preemption, found.explanation);
   const [created] = found.explanation.links;
-  const links = found.explanation.links.map((each) => (each === created ? { ...each, text: `${name} was started` } : each));
+  const links = found.explanation.links.map((each) => (each === created ? { ...each, text: `${name} was told to start` } : each));
   const stop = isFromGit(found.explanation) ? undefined : `aether workload stop ${rival.id}`;
   return because(preemption, { ...found.explanation, links, undo: found.explanation.undo ?? stop });
 };

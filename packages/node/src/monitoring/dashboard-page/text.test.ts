@@ -43,6 +43,9 @@ describe("sentences", () => {
     [{ type: "AccessClosed", id: "api", by: "root", code: 2 }, "root left api with exit code 2"],
     [{ type: "OperationEnded", id: "4f1c2ab9", as: "rolled-back" }, "Operation 4f1c2ab9 has ended: rolled back"],
     [{ type: "TargetStepBegun", id: "4f1c2ab9/a1", step: "trial" }, "Target 4f1c2ab9/a1 is at the step trial"],
+    [{ type: "WorkloadRestarted", id: "web" }, "Workload web is told to restart"],
+    [{ type: "ServiceOrderBegun", id: "web", kind: "stop" }, "Service web is told to stop"],
+    [{ type: "UpgradeStarted", id: "cluster" }, "Upgrade has begun"],
     [{ type: "NewGadgetPolished", id: "g1" }, "New gadget g1 was polished"],
   ])("%j reads as %s", (event, text) => expect(said(event)).toBe(text));
 

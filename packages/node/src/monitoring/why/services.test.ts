@@ -10,6 +10,8 @@ import { collectConditions, builtInOf } from "@aether/core/internal/monitoring/a
 import { causes } from "@aether/core/internal/monitoring/why/alert-rules";
 import { registry } from "@aether/core/internal/registry";
 import { operator } from "@aether/core/internal/testing/rules-bench";
+import { VolumeJobEnded, VolumeJobRequested } from "@aether/core/internal/storage/job/events";
+import { withDatabase } from "../alerts/testing/watched-site.ts";
 import { AccessOpened } from "@aether/core/internal/workloads/exec/events";
 import { opened } from "@aether/core/internal/workloads/exec/testing/samples";
 import { placements } from "@aether/core/internal/workloads/placement/state";
@@ -160,6 +162,39 @@ describe("a service", () => {
     await site.fail("web-r1", unready("404"));
     expect(await site.chain("shop")).toContain('because most likely files were copied to "data" in shop/web-r1.0\nby admin');
     expect((await site.ask("shop")).coincidences[0]?.text).toBe('"rm" was run in shop/web-r1.0, by admin');
+  });
+
+  describe("after a look with exec", () => {
+    const look = AccessOpened.of("web-r1", { ...opened, kind: "exec", target: "psql", placement: "web-r1.0.5f3a9c1e" });
+    const restore = "db.0.data.0000aaaa";
+    const task = { kind: "restore", from: "db.0.data", backup: "b359aec7" } as const;
+
+    it("blames a restore in its place, but only once that has completed", async () => {
+      const site = await serving(withDatabase);
+      site.apply([look]);
+      await site.fail("web-r1", unready("500"));
+      // The controller of jobs would end this made-up job at once.
+      await site.runner.stop();
+      site.apply([VolumeJobRequested.of(restore, { task, tenant: null, dueAt: null })]);
+      expect(await site.chain("shop/web")).toContain('most likely "psql" was run');
+      expect((await site.ask("shop/web")).coincidences[0]?.text).toBe(
+        "volume shop/db.0.data waits to be restored from a backup, by ops",
+      );
+      site.apply([VolumeJobEnded.of(restore, { state: "succeeded", outcome: {} })]);
+      expect(await site.chain("shop/web")).toContain("most likely volume shop/db.0.data was restored from a backup");
+    });
+
+    it("blames an earlier change of a secret", async () => {
+      const site = new WhySite();
+      site.setSecret("shop/password");
+      await site.deploy(serviceText(1, 'uses = ["db"]') + db + '\nenvironment = { PASSWORD = "${secrets:shop/password}" }\n');
+      await site.pass(120_000);
+      site.setSecret("shop/password");
+      await site.pass(60_000);
+      site.apply([look]);
+      await site.fail("web-r1", unready("500"));
+      expect(await site.chain("shop/web")).toContain("most likely the secret shop/password changed");
+    });
   });
 
   it("lists a second, independent fault", async () => {
@@ -313,8 +348,10 @@ describe("an alert", () => {
     expect([cause, next, coincidences[0]?.text]).toEqual([
       "unknown",
       "to see it: aether node top a1",
-      "node a1 was drained, by ops",
+      "node a1 is being drained, by ops",
     ]);
+    await site.order("UndrainAgent", "a1");
+    expect((await site.ask("cpu:a1")).coincidences[0]?.text).toBe("node a1 began a drain that was cancelled, by ops");
   });
 
   it("of a failed drill ends in what the drill has found", async () => {

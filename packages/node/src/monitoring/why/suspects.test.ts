@@ -128,7 +128,7 @@ describe("after a rollback", () => {
     raise(site, "errors:web", "routing");
     await rollBack(site);
     expect(await site.chain("shop")).toContain("because most likely release 2 of shop/web");
-    expect(await site.ask("shop")).toMatchObject({ undo: null, next: expect.stringContaining("release 3 was deployed since") });
+    expect(await site.ask("shop")).toMatchObject({ undo: null, next: expect.stringContaining("release 3 has followed it") });
     await site.pass(300_000);
     expect(await site.chain("shop")).not.toMatch(/release 2|the alert rule/);
   });

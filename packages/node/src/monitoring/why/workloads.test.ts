@@ -309,7 +309,10 @@ describe("a service that is used", () => {
     await site.fail("web", exited(127));
     await site.order("StopWorkload", "db");
     const { chain, coincidences } = await site.ask("web");
-    expect([chain[2]?.text, coincidences[0]?.text]).toEqual([expect.stringContaining("set command"), "db was stopped, by ops"]);
+    expect([chain[2]?.text, coincidences[0]?.text]).toEqual([
+      expect.stringContaining("set command"),
+      "db was told to stop, by ops",
+    ]);
   });
 
   it("in a circle ends the chain", async () => {

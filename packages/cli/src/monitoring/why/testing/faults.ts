@@ -171,7 +171,7 @@ export function releaseFaults(scene: Scene): readonly Fault[] {
       files: { zero: application("zero", service("nobody", serve, routed("zero"))) },
       plant: () => scene.aether("app scale zero/nobody --instances 0 --detach"),
       ask: "https://zero.example.com/",
-      names: /was scaled to 0.*undo: aether app scale zero\/nobody --instances 1/s,
+      names: /was told to scale to 0.*undo: aether app scale zero\/nobody --instances 1/s,
     },
     {
       title: "maintenance that was left on",
