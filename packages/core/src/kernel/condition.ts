@@ -23,6 +23,8 @@ export interface Finding {
   readonly origin?: string;
   /** Default: the rule's. */
   readonly severity?: Severity;
+  /** Multiplies the rule's `forMs`: less for what is certain to last, and more for what mostly ends by itself. Default: 1. */
+  readonly delayFactor?: number;
   /** The cluster does not go on by itself. */
   readonly needsPerson?: boolean;
   /** Short for `next.action`. */

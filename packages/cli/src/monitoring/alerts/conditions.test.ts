@@ -40,7 +40,7 @@ import { samples as volumeSamples } from "@aether/core/internal/storage/volume/t
 import { samples as workloadSamples } from "@aether/core/internal/workloads/workload/testing/samples";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
 import { expect, it } from "vitest";
-import { WorkloadDeclared, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
+import { WorkloadDeclared, WorkloadRemoved, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { samples as entranceSamples } from "@aether/core/internal/delivery/ingress/testing/samples";
 import { samples as routingSamples } from "@aether/core/internal/delivery/routing/testing/samples";
@@ -134,6 +134,8 @@ const statusOfNode = "aether network status --node a1";
 
 const declared = sample("HostDeploymentDeclared");
 const revision = revisionOf(declared["spec"] as never);
+
+const declareDb = WorkloadDeclared.of("db", { spec: specOf({ replicas: 0 }) });
 
 const stories: readonly (readonly [
   alert: string,
@@ -321,19 +323,25 @@ const stories: readonly (readonly [
   [
     "volume-backup-failing:db.0.data warning",
     "aether volume job list db.0.data",
-    [sample("VolumeBound"), ...backupJob("00000001", "failed")],
+    [declareDb, sample("VolumeBound"), ...backupJob("00000001", "failed")],
     backupJob("00000002", "succeeded"),
   ],
   [
     "volume-backup-failing:db.0.data warning",
     "aether volume job list db.0.data",
-    [sample("VolumeBound"), ...backupJob("00000001", "failed", "verify"), ...backupJob("00000002", "succeeded")],
+    [declareDb, sample("VolumeBound"), ...backupJob("00000001", "failed")],
+    WorkloadRemoved.of("db", {}),
+  ],
+  [
+    "volume-backup-failing:db.0.data warning",
+    "aether volume job list db.0.data",
+    [declareDb, sample("VolumeBound"), ...backupJob("00000001", "failed", "verify"), ...backupJob("00000002", "succeeded")],
     backupJob("00000003", "succeeded", "verify"),
   ],
   [
     "volume-backup-failing:db.0.data warning",
     "aether volume job list db.0.data",
-    [sample("VolumeBound"), ...backupJob("00000001", "failed", "snapshot"), ...backupJob("00000002", "succeeded")],
+    [declareDb, sample("VolumeBound"), ...backupJob("00000001", "failed", "snapshot"), ...backupJob("00000002", "succeeded")],
     backupJob("00000003", "succeeded", "snapshot"),
   ],
   [

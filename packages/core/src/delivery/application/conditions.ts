@@ -1,6 +1,7 @@
 /** The finding for a service that has served, and has no ready instance now. */
 import type { Condition } from "../../kernel/condition.ts";
 import { isDown, traceWork } from "../../scheduling/workload/trace.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isActive, isUnready, placements, type Placement } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -8,8 +9,8 @@ import { routings } from "../routing/state.ts";
 import { findOutage } from "./outage.ts";
 import { services, type ServiceRow } from "./state.ts";
 
-/** For so long after its start, an instance may fail its checks. */
-const startMs = 60_000;
+/** A service that is starting gets 50 s in place of 20, so an outage of a minute has its alert in any case. */
+const startFactor = 2.5;
 const afterCrashMs = 10_000;
 
 export const serviceDown: Condition<ServiceRow> = {
@@ -28,22 +29,22 @@ export const serviceDown: Condition<ServiceRow> = {
       .by(workloads, "service", id)
       .flatMap((release) => world.by(placements, "workload", release.id))
       .filter((placement) => isActive(placement.row));
+    const name = fullNameOf(world, id);
+    const next = { when: "to see why", command: `aether why ${name}` };
+    const starting = { summary: `service ${name} is down: no instance is ready`, next, delayFactor: startFactor };
     // An instance in a crash loop is ready for moments, which must not end the finding.
-    if (!isDown(world, id)) return active.length > 0 && active.every((each) => hasJustCrashed(each, now)) ? "unknown" : null;
+    if (!isDown(world, id)) return active.length > 0 && active.every((each) => hasJustCrashed(each, now)) ? starting : null;
     const outage = findOutage(world, id, now);
     if (outage === undefined) return null;
     // An instance that stays runs on without the cluster, and its node has its own alert.
     if (active.some((each) => each.row.stay === true && placementPresence(world, each.row) === "lost")) return null;
-    const isStarting = outage.outlook === "starting";
-    if (isStarting && !active.some((placement) => hasFailedToStart(placement, now))) return "unknown";
-    return {
-      summary: `service ${outage.name} is down: ${isStarting ? "no instance is ready" : outage.why}`,
-      next: { when: "to see why", command: `aether why ${outage.name}` },
-    };
+    if (outage.outlook !== "starting") return { summary: `service ${name} is down: ${outage.why}`, next };
+    return active.some((placement) => hasBecomeUnready(placement, now)) ? { ...starting, delayFactor: 1 } : starting;
   },
 };
 
-const hasFailedToStart = ({ row }: Placement, now: number): boolean => isUnready(row) && now - row.since > startMs;
+/** An instance may fail its checks in the first minute after its start. */
+const hasBecomeUnready = ({ row }: Placement, now: number): boolean => isUnready(row) && now - row.since > 60_000;
 
 const hasJustCrashed = ({ row }: Placement, now: number): boolean =>
   (row.report?.state.restarts ?? 0) > 0 && Math.abs(now - row.since) < afterCrashMs;

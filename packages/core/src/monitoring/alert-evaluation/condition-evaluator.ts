@@ -205,7 +205,7 @@ export class ConditionEvaluator extends RuleEvaluator {
     } else if (found === null) this.see(subject, null, now);
     else {
       const isCritical = rankSeverity(this.rule.severity ?? found.severity ?? condition.severity) === 2;
-      this.see(subject, { level: isCritical ? 2 : 1, finding: () => found }, now);
+      this.see(subject, { level: isCritical ? 2 : 1, delayFactor: found.delayFactor, finding: () => found }, now);
     }
   }
 

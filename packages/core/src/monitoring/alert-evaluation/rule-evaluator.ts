@@ -143,7 +143,8 @@ export abstract class RuleEvaluator {
   #rankAfter(current: Rank, streaks: Streaks | undefined, logged: Logged | undefined, now: number): Rank {
     if (streaks === undefined) return current;
     const clearMs = Math.max(this.rule.clearMs, logged === undefined ? 0 : flapHoldMs(logged.row));
-    const { level, dueAt } = streaks.next(current, this.isLasting ? now : streaks.seenAt, this.rule.forMs, clearMs);
+    const forMs = this.rule.forMs * (streaks.breach?.delayFactor ?? 1);
+    const { level, dueAt } = streaks.next(current, this.isLasting ? now : streaks.seenAt, forMs, clearMs);
     if (this.isLasting) this.dueAt = Math.min(this.dueAt, dueAt);
     return level;
   }

@@ -26,6 +26,7 @@ const critical = 2;
 /** An observation of a subject that is not healthy. */
 export interface Breach {
   readonly level: 1 | 2;
+  readonly delayFactor?: Finding["delayFactor"];
   /** Describes the breach at its own severity, or at a lower one. */
   readonly finding: (severity: Severity) => Finding;
 }

@@ -17,11 +17,13 @@ export type DeliveryStatus =
   | { readonly is: "unanswered" | "open" };
 
 /**
- * A rebuild resumes the receivers one by one, and their alerts end a moment later. So a receiver gets no alert about a restored receiver
- * that was raised before it was itself resumed or set. A receiver that has got such an alert must still hear of its end.
+ * A rebuild resumes the receivers last, one by one. Of the alerts from before that, a receiver gets none about a restored receiver, which
+ * ends a moment later, and in its first message none that has ended. A receiver that has got such an alert must still hear of its end.
  */
-function isEarlierRestoreAlert({ revision, incidents }: ReceiverRow, { id, row }: Alert): boolean {
-  return ruleOf(id) === restoredRule && row.news.index < revision && incidentsOf(incidents, restoredRule).length === 0;
+function isEarlierRestoreAlert({ revision, incidents, delivered }: ReceiverRow, { id, row }: Alert): boolean {
+  const rule = ruleOf(id);
+  if (row.news.index >= revision || incidentsOf(incidents, rule).length > 0) return false;
+  return rule === restoredRule || (delivered === null && row.resolved !== null);
 }
 
 /** Of an overflow, a receiver wants the subjects that its patterns name; it is resolved when the last has left. Null: it wants none of it. */

@@ -12,7 +12,7 @@ import { showVolume } from "../../storage/volume/show.ts";
 import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { applicationOfSpec, volumeFullName, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { applicationOfSpec, isLeftByRemoval, volumeFullName, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Aftermath } from "./aftermath.ts";
@@ -35,7 +35,7 @@ export interface DataLoss {
 export function listDataLosses(aftermath: Aftermath, now: number): readonly DataLoss[] {
   const losses = aftermath.nodes
     .flatMap((node) => aftermath.silent.by(volumes, "kept", node))
-    .filter(({ row }) => row.used)
+    .filter(({ id, row }) => row.used && !isLeftByRemoval(aftermath.before, id))
     .flatMap((volume) => findDataLoss(aftermath, volume, now) ?? [])
     .toSorted((one, other) => (one.since ?? 0) - (other.since ?? 0));
   return losses.map((loss) => {

@@ -159,8 +159,11 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
   if (onLostNodes.length > 0 && onLostNodes.length >= waiting.instances) return null;
   // Only its node knows that a volume's data is missing, as after the node has got a new machine.
   const [emptyVolume] = waiting.reasons.flatMap(({ text }) => /the data of volume (\S+) is missing/.exec(text)?.[1] ?? []);
+  // The rule's delay leaves time for a new machine, and a pool at its max orders none.
+  const atMax = waiting.reasons.find(({ reason }) => reason === "pool-max");
   return {
-    summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
+    summary: `workload ${name} waits for a node: ${(atMax ?? waiting.reasons[0])?.text}`,
+    ...(atMax && { delayFactor: 0 }),
     next: emptyVolume === undefined ? askWhy(world, name) : describeMissingData(world, emptyVolume).next,
     ...(row.spec.type === "service" && gravity(ready === 0)),
   };

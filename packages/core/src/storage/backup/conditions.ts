@@ -1,4 +1,5 @@
 import type { Condition } from "../../kernel/condition.ts";
+import { isLeftByRemoval } from "../../workloads/placement/volume-users.ts";
 import { volumeJobs } from "../job/state.ts";
 import { parseSilentStore } from "../job/waits.ts";
 import { storeOrigin } from "./blocked.ts";
@@ -23,6 +24,8 @@ export const volumeBackupFailing: Condition = {
   // A volume has no catalog until a backup has succeeded.
   alsoOf: "volume",
   check(_row, id, world) {
+    // No later job would end the alert.
+    if (isLeftByRemoval(world, id)) return null;
     // A base backup for a log is repeated, and its database has the alert.
     const ended = withoutStandIns(world.by(volumeJobs, "volume", id))
       .filter(({ row }) => row.state === "succeeded" || (row.state === "failed" && !("forLog" in row.task)))

@@ -136,6 +136,12 @@ export function workloadOfVolume(world: World, id: string): string {
   return world.get(volumes, id)?.row.workload ?? (isStandalone(id) ? "" : workloadOf(id));
 }
 
+/** Whether the volume is only kept after the removal of all that used it. A standalone volume needs no user. */
+export function isLeftByRemoval(world: World, id: string): boolean {
+  const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name) ?? []);
+  return !isStandalone(id) && users.every(({ row }) => isRemoved(row.wanted));
+}
+
 /** The workloads that a change of the volume concerns. */
 export const workloadsOfVolume = (world: World, id: string): readonly string[] =>
   isApplicationVolume(world, id) ? mountingWorkloads(world, id).map((each) => each.id) : [workloadOfVolume(world, id)];

@@ -130,8 +130,11 @@ const noLeader = (): Rejection =>
   reject("no_leader", "no leader is known at the moment", "an election usually takes less than two seconds: try again");
 
 function unanswered(s: Submission, obstacle = ""): Rejection {
-  const again = s.request === null ? "read back before you repeat it" : "repeat it with the same Idempotency-Key";
-  return reject("ambiguous", `no answer to ${s.command.type} in time${obstacle}: it may or may not have been done`, again);
+  return reject(
+    "ambiguous",
+    `no answer to ${s.command.type} in time${obstacle}: it may or may not have been done`,
+    "look whether it was done before you repeat it: aether events",
+  );
 }
 
 /** What to say when time is up. `deadline` promises that nothing was done, so one try of unknown fate rules it out. */

@@ -5,6 +5,8 @@ import { changeOf } from "@aether/core/internal/config/changes";
 import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import { workloadConditions } from "@aether/core/internal/scheduling/workload/conditions";
+import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { describe, expect, it } from "vitest";
 import { memory } from "../../workloads/scheduler/testing/market.ts";
 import { configurationOf, PoolMarket } from "./testing/pool-market.ts";
@@ -116,6 +118,11 @@ describe("adding agents", () => {
     expect(await askWhy(m, "workload/web")).toMatch(
       /no node takes 2 instances: memory: .*; pool-max: pool default has its max of 1/,
     );
+    const unplaced = workloadConditions.find(({ name }) => name === "workload-unplaced")!;
+    expect(unplaced.check(m.world.get(workloads, "web")!.row, "web", m.world, m.clock.now())).toMatchObject({
+      summary: expect.stringContaining("pool default has its max of 1"),
+      delayFactor: 0,
+    });
     m.configure(pool("max = 2"));
     await m.pass(2 * minute);
     expect(m.show("web").ready).toBe(6);

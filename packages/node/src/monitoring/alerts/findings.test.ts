@@ -242,6 +242,26 @@ it("a service in a crash loop stays down through its moments of readiness", asyn
   expect(site.findings).toEqual([]);
 });
 
+it("a service that never gets beyond its start is down within a minute, but a short start raises nothing", async () => {
+  const site = await serving();
+  site.reportOf = () => ({ phase: "starting", health: "unknown" });
+  await site.pass(40_000);
+  expect(site.findings).toEqual([]);
+  await site.pass(15_000);
+  expect(site.findings).toEqual(["service-down:web critical"]);
+});
+
+it("a service that crashes seconds after each start is down within a minute", async () => {
+  const site = await serving();
+  for (let restarts = 1; restarts <= 7; restarts++) {
+    site.reportOf = () => ({ phase: "restarting", restarts });
+    await site.pass(4_000);
+    site.reportOf = () => ({ restarts });
+    await site.pass(4_000);
+  }
+  expect(site.findings).toEqual(["service-down:web critical"]);
+});
+
 describe("a quiet route beside a busy one", () => {
   const twoRoutes = serviceText(1).replace('.com" }', '.com" }, { host = "pay.example.com" }');
   const busy = client(7, 1_000);

@@ -1,4 +1,5 @@
 /** The shipped controller over a world of rules, with time that the test moves. */
+import { AgentReturned } from "@aether/core/internal/cluster/agent/events";
 import { AlertBench, minutes } from "@aether/core/internal/monitoring/alert-evaluation/testing/alert-bench";
 import { AcknowledgeAlerts, SilenceAlerts } from "@aether/core/internal/monitoring/alert/commands";
 import { AlertRaised } from "@aether/core/internal/monitoring/alert/events";
@@ -165,6 +166,17 @@ it("a receiver that a restore has made is told nothing until an operator resumes
   expect(stage.firing).toContain("receiver-restored:ops warning");
   stage.do(ResumeReceiver.of("ops", {}));
   expect(await stage.during(minutes(1))).toEqual(["WARNING: node r10 is lost"]);
+});
+
+it("a restored receiver hears nothing of an alert that has come and gone during the rebuild", async () => {
+  const stage = new Stage(null);
+  stage.apply(...(receiver.backup!.restore("ops", undefined, spec) as never[]));
+  stage.lose("r10");
+  await stage.during(minutes(1));
+  stage.apply(AgentReturned.of("r10", {}));
+  await stage.during(minutes(5));
+  stage.do(ResumeReceiver.of("ops", {}));
+  expect(await stage.during(minutes(5))).toEqual([]);
 });
 
 it("receivers that are resumed together hear nothing of their pause", async () => {

@@ -121,6 +121,14 @@ describe("a rehearsal", () => {
     });
   });
 
+  it("leaves out the volume that a removed workload has left", async () => {
+    const market = new Market("a1", "a2");
+    await market.run("db", on("a1"), { volumes: [data] });
+    await market.order("RemoveWorkload", "db", { purge: false, volumes: false });
+    await market.pass(10_000);
+    expect(await without(market, "a1")).toEqual({});
+  });
+
   it("says what the schedule of backups can cost, however new the last backup is", async () => {
     const market = new Market("a1", "a2");
     const policy = { ...defaultBackupPolicy, repository: { location: "/mnt/backups", password: "${secrets:backup/password}" } };
