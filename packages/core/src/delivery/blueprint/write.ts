@@ -52,7 +52,8 @@ export function writeBlueprint(application: DeclaredApplication, options: WriteO
     services: services.map((service) => {
       const { replicas: _replicas, ...workload } = workloadOf(service.content.spec);
       const version = isShared && first !== "" ? undefined : service.content.version;
-      return { ...writeServiceKeys(service, version), ...workload, ...writeServiceTables(service, options) };
+      const declined = options.isExport === true && declinesHealthCheck(service.content.spec) && { health: false };
+      return { ...writeServiceKeys(service, version), ...workload, ...declined, ...writeServiceTables(service, options) };
     }),
     ...(jobs.length > 0 && {
       jobs: jobs.map(({ name, spec }) => withoutUndefined({ name, before: spec.before, ...workloadOf(spec) })),
@@ -60,6 +61,10 @@ export function writeBlueprint(application: DeclaredApplication, options: WriteO
     ...(stage !== undefined && options.withDefaults !== true && { stages: { [stage]: {} } }),
   };
 }
+
+/** The reader gives a check to a service with a TCP port, unless its file has one or declines it. */
+const declinesHealthCheck = ({ template: { ports, health, readiness } }: WorkloadSpec): boolean =>
+  (health ?? readiness) == null && ports.some(({ protocol }) => protocol !== "udp");
 
 function writeServiceKeys({ name, settings, content }: DeclaredService, version: string | undefined): Table {
   const hasSource = (content.spec.template.artifact ?? content.spec.template.image) !== undefined;
