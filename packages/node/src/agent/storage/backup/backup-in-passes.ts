@@ -28,8 +28,9 @@ import {
   type Uploaded,
 } from "./upload.ts";
 
-/** A first part that is stored. `pairTag` joins the second to it. */
-export type FirstPart = Uploaded & FirstPass & { readonly pairTag: string; readonly isEmpty: boolean };
+/** A first part that is stored. `pairTag` joins the second to it. `isRootEnough`: a restore needs no tag but `root`. */
+export type FirstPart = Uploaded &
+  FirstPass & { readonly pairTag: string; readonly isEmpty: boolean; readonly isRootEnough: boolean };
 
 export type SecondPart = Omit<Captured, "removed"> & { readonly consistency: Consistency; readonly database?: BackupDatabase };
 
@@ -94,6 +95,7 @@ export async function storeFirstPart(job: Job, restic: Restic, source: Source, r
     ...first,
     pairTag,
     isEmpty,
+    isRootEnough: source.root !== undefined,
     hasGaps: isEmpty || first.omission?.isDeleted === false,
     async *list(folders, isRecursive) {
       const isLong = folders.reduce((sum, { length }) => sum + length + 2, 0) > listedBytesMax;
@@ -136,7 +138,7 @@ export async function storeSecondPart(job: Job, restic: Restic, first: FirstPart
       addedBytes: first.addedBytes + second.addedBytes,
       consistency,
       // With `root` in the catalog a restore would not read the tags, and so learn of no other part.
-      ...(isUnchanged && !first.isEmpty && exclude.length === 0 && { root }),
+      ...(isUnchanged && first.isRootEnough && exclude.length === 0 && { root }),
       ...(database && { database }),
     };
   });

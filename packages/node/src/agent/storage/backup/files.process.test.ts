@@ -10,6 +10,7 @@ import type { JobOrder } from "@aether/core/internal/storage/job/view-key";
 import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { readTar } from "../../../host/tar.ts";
+import { readOwnAttributes, setOwnAttributes } from "../replication/attributes.ts";
 import { folderDriver } from "../drivers/folder.ts";
 import { startJob } from "./testing/backup-story.ts";
 import { makeQuickRepository } from "./testing/quick-repository.ts";
@@ -191,5 +192,27 @@ describe.skipIf(pathOf("restic") === undefined)("with restic", { timeout: 120_00
     expect([fs.readdirSync(site.at("")), fs.statSync(site.at("")).mode & 0o777]).toEqual([[], 0o750]);
     await site.start({ kind: "rollback", name: "kept" }).outcome;
     expect(site.read("rows")).toBe("old rows");
+  });
+});
+
+describe("what restic does not keep", () => {
+  it("the ACLs of the top folder come back", async () => {
+    const { at, backUp, restore } = await setUp(["file"]);
+    // user::rwx user:1234:rwx group::r-x mask::rwx other::r-x
+    const acl = "0200000001000700ffffffff02000700d204000004000500ffffffff10000700ffffffff20000500ffffffff";
+    const attributes = { "system.posix_acl_default": Buffer.from(acl, "hex").toString("base64") };
+    const top = at("file").toString().replace(/file$/, "");
+    await setOwnAttributes(top, attributes);
+    await backUp();
+    expect((await restore()).fault).toBeUndefined();
+    expect(await readOwnAttributes(top)).toEqual(attributes);
+  });
+
+  it("a link whose target is in Latin-1 leads to its file again", async () => {
+    const { at, read, backUp, restore } = await setUp(["m\\xfcll/caf\\xe9"]);
+    fs.symlinkSync(Buffer.from("m\xfcll/caf\xe9", "latin1"), at("link"));
+    await backUp();
+    expect((await restore()).fault).toBeUndefined();
+    expect(read("link")).toBe("old m\\xfcll/caf\\xe9");
   });
 });

@@ -18,6 +18,8 @@ import { claimBackups } from "./ownership.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Restic } from "./restic.ts";
 import { findFiles, restoreFiles, type Source } from "./stored-files.ts";
+import { mendLinks } from "./mend-links.ts";
+import { restoreAcls } from "./top-acls.ts";
 import { partsOf } from "./two-parts.ts";
 import { noteOriginal } from "../volumes/originals.ts";
 import { isId } from "../../workloads/tasks/view.ts";
@@ -147,7 +149,10 @@ async function download(job: Job, restic: Restic, source: Source, { type, path }
   } finally {
     clearInterval(timer);
   }
-  if (!job.order.machine) await setRoot(path, source.tags.get("root") ?? "");
+  if (job.order.machine) return;
+  await mendLinks(path, job.signal);
+  await restoreAcls(path, source.tags);
+  await setRoot(path, source.tags.get("root") ?? "");
 }
 
 /** `root` is UID:GID:MODE. Anything else changes nothing. */

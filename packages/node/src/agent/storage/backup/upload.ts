@@ -7,6 +7,7 @@ import { afterRestoreTags } from "./after-restore.ts";
 import { exclusionWords, skippingWord } from "./exclusions.ts";
 import { diskFile, type Job } from "./job.ts";
 import { Omissions } from "./omissions.ts";
+import { readAclTags } from "./top-acls.ts";
 import { ownerTags } from "./ownership.ts";
 import { asCount, parseMessage, setTags, shortId, type Omission } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, timeText, type Call, type Restic } from "./restic.ts";
@@ -117,8 +118,11 @@ export async function describeSource(
   const notExcluded = exclude.flatMap((folder) => (folder.includes("/") ? [] : ["!", "-name", literalPattern(folder)]));
   const test = ["-mindepth", "1", "-maxdepth", "1", ...notExcluded, "-printf", "found", "-quit"];
   const hasFiles = !skipsFiles && (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })) !== "";
-  const words = ["--tag", `root=${root}`, ...exclusionWords(path, exclude), ...skipped.map((each) => skippingWord(path, each))];
-  if (hasFiles) return { words: [...words, "."], through: [enter, path], isEmpty: false, root };
+  const acls = await readAclTags(path);
+  const tags = [`root=${root}`, ...acls].flatMap((tag) => ["--tag", tag]);
+  const words = [...tags, ...exclusionWords(path, exclude), ...skipped.map((each) => skippingWord(path, each))];
+  // With `root` in the catalog a restore would not read the tags, and so not learn of the ACLs.
+  if (hasFiles) return { words: [...words, "."], through: [enter, path], isEmpty: false, ...(acls.length === 0 && { root }) };
   const placeholder = ["--tag", "empty=true", "--stdin", "--stdin-filename", "empty"];
   return { words: [...words, ...placeholder], through: [fromFile, "/proc/version"], isEmpty: true };
 }

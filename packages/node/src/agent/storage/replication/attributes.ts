@@ -45,6 +45,22 @@ export function applyAttributes(tree: string, entries: readonly Entry[], scratch
   );
 }
 
+/** Of the folder itself. */
+export async function readOwnAttributes(folder: string): Promise<Attributes> {
+  const words = ["--create", "--file=-", "--format=posix", ...selection, "--directory", `${folder}/`, "--no-recursion", "."];
+  const tar = startProgram("tar", ["tar", ...words], AbortSignal.timeout(30_000));
+  tar.stdin.end();
+  const [entry] = await Array.fromAsync(readTar(tar.stdout));
+  await tar.ended;
+  return attributesIn(entry?.records ?? {});
+}
+
+/** Set the folder's mode afterwards. */
+export async function setOwnAttributes(folder: string, attributes: Attributes): Promise<void> {
+  const input = Buffer.concat([...emptyMemberOf({ path: "/", type: "folder", mode: 0o700, attributes }), tarEnd]);
+  await runTool("tar", ["--extract", "--file=-", "--no-same-owner", "--touch", ...selection], { cwd: folder, input });
+}
+
 /** Throws if this disk cannot hold some kind of the listing's attributes. A copy that fails now is better than a promotion that does. */
 export function expectAttributesToFit(listing: Listing, scratch: string, signal: AbortSignal): Promise<void> {
   const byNamespace = new Map<string, Entry>();
@@ -116,7 +132,12 @@ async function withEmptyCopies(
 }
 
 /** The mode is the entry's, because it is a part of an ACL. Its owner may always write, as an agent without root needs to. */
-function emptyMemberOf({ path, type, mode, attributes = {} }: Entry): readonly Buffer[] {
+function emptyMemberOf({
+  path,
+  type,
+  mode,
+  attributes = {},
+}: Pick<Entry, "path" | "type" | "mode" | "attributes">): readonly Buffer[] {
   const records = Object.entries(attributes).map(([name, value]) => paxRecord(keyPrefix + name, Buffer.from(value, "base64")));
   const body = Buffer.concat([paxRecord("path", bytesOf(`.${path}`)), ...records]);
   const isFolder = type === "folder";
