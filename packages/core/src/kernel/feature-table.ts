@@ -51,5 +51,6 @@ export const featureTable = {
   cloudDisks: { level: 9, agents: true, title: "volumes on a cloud's disks" },
   machineLabels: { level: 9, agents: true, title: "labels for the zone, size and spot of a cloud's nodes" },
   nodeScaling: { level: 9, title: "pools whose nodes follow demand" },
+  folderModes: { level: 9, agents: true, title: "volumes whose mode has setgid or sticky" },
   lostVolumes: { level: 9, title: "records of the volumes that a deleted machine has taken along" },
 } as const satisfies Record<string, FeatureDeclaration>;

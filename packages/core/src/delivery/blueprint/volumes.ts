@@ -33,7 +33,7 @@ export const applicationVolumeKeys = {
   location,
   options,
   owner: key(owner, '"www-data"', "the user of its writers", "Who owns its top folder."),
-  mode: key(is.mode, '"777"', '`"755"` when it is new', "Writers with different users need one that lets them all write."),
+  mode: key(is.folderMode, '"777"', '`"755"` when it is new', "Writers with different users need one that lets them all write."),
   replicate_every,
   max_loss,
   max_pause,

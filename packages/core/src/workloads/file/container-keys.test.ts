@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { hostAccessOf } from "../../identity/admin/host-access.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
+import { listFeatureUses } from "../spec/feature-uses.ts";
 import { chooseStopSignal } from "../spec/image-signal.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { parseWorkloadFile } from "./parse.ts";
@@ -24,6 +25,14 @@ function read(text: string) {
 it("a file that spells out the defaults gives the same spec", () => {
   const defaults = "args = []\nread_only_root = false\ncapabilities = []\nsysctls = {}\ndevices = []\ntmpfs = []\nassets = []";
   expect(read(image + defaults)).toEqual(read(image));
+});
+
+it("a volume takes the mode setgid, and an excluded folder a slash at its end", () => {
+  const volume = 'volumes = [{ name = "data", path = "/data", size = "1GiB", mode = "2775" }]\n';
+  const { spec } = read(`${image}${volume}backup.exclude = ["data/cache/"]`);
+  expect([spec.template.volumes[0]?.mode, spec.backup?.exclude]).toEqual([0o2775, ["data/cache"]]);
+  expect(listFeatureUses(spec).map(({ feature }) => feature)).toContain("folderModes");
+  expect(() => read(image + volume.replace("2775", "4775"))).toThrow("mode");
 });
 
 it("a node is asked for devices and further capabilities, which reach beyond the container", () => {

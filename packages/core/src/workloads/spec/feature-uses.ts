@@ -47,6 +47,7 @@ function* usesOfKeys(spec: Pick<WorkloadSpec, "template">): Iterable<FeatureUse>
 function* usesOfTemplate(template: Template): Iterable<FeatureUse> {
   if (template.failoverMs === 0) yield use("standby", 'failover = "0s"');
   if (template.volumes.some(({ driver }) => isOnCloudDisk(driver))) yield use("cloudDisks", 'driver = "cloud"');
+  if (template.volumes.some(({ mode = 0 }) => mode > 0o777)) yield use("folderModes", "a mode with setgid or sticky");
   if (template.commandSecrets !== undefined) yield use("commandSecrets", "a secret in a command");
   if (template.valuesOfRelease !== undefined) yield use("projectValues", "valuesOfRelease");
   if (template.hasOwnLiterals !== undefined) yield use("ownLiterals", "hasOwnLiterals");

@@ -27,6 +27,7 @@ const pathCharsMax = 4_096;
 const exportLimits = { bytes: 512 * 2 ** 20, entries: 50_000, pathBytes: 1_024 };
 const types: Readonly<Record<string, TreeEntry["type"]>> = { "040000": "folder", "120000": "link", "160000": "submodule" };
 const lfsPointer = "version https://git-lfs.github.com/spec/";
+const gitCryptHeader = "\0GITCRYPT\0";
 
 export class CommitTree {
   readonly #children: ReadonlyMap<string, readonly TreeEntry[]>;
@@ -139,6 +140,11 @@ export class CommitTree {
     while (this.#rest.length < Math.min(bytes, 1_024)) await this.#readMore();
     if (bytes < 1_024 && this.#rest.toString("latin1", 0, bytes).startsWith(lfsPointer))
       throw new InputFault(`${path} is a pointer of Git LFS, which is not fetched`, "upload the file, and name the artifact");
+    if (this.#rest.toString("latin1", 0, Math.min(bytes, gitCryptHeader.length)) === gitCryptHeader)
+      throw new InputFault(
+        `${path} is encrypted by git-crypt, whose key the cluster lacks`,
+        "keep its value as a secret: aether secret set --help",
+      );
     for (let left = bytes; left > 0;) {
       if (this.#rest.length === 0) await this.#readMore();
       const chunk = this.#take(left);

@@ -194,6 +194,11 @@ describe("a commit", { timeout: 120_000 }, () => {
             "version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n",
           ),
       ],
+      [
+        'artifact = "./sealed.jar"',
+        "encrypted by git-crypt",
+        () => writeFileSync(join(upstream.folder, "live/sealed.jar"), "\0GITCRYPT\0twelve bytes and the ciphertext"),
+      ],
       ['[build]\ncontext = "."', "runs no [build]"],
       ["", "no command says what in it to run", () => writeFileSync(join(upstream.folder, "live/a.toml"), 'artifact = "."')],
       [

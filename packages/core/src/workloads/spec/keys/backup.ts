@@ -28,8 +28,6 @@ const inherited = (value: string | number | boolean): string => `the cluster's, 
 const keep = (example: number, otherwise: string, doc: string) => key(is.whole(0, 10_000), String(example), otherwise, doc);
 const Kept = optional(between(0, 10_000));
 
-const ExcludedFolder = text(255);
-
 const backupKeys = {
   repository: {
     ...key(
@@ -103,12 +101,12 @@ const backupKeys = {
   },
   exclude: {
     ...key(
-      is.value(listOf(ExcludedFolder, 32), "a list of at most 32 folders"),
+      is.folders(32),
       '["data/cache"]',
       "none",
       "Folders that backups leave out, each as the volume's name and a path in it. A restore leaves them as they are.",
     ),
-    stored: field("exclude", optional(listOf(ExcludedFolder, 32))),
+    stored: field("exclude", optional(listOf(text(255), 32))),
     tenants: free,
   },
   before: {

@@ -183,8 +183,8 @@ const volumeKeys = {
     tenants: free,
   },
   mode: {
-    ...key(is.mode, '"750"', "left as it is", "The permissions of its top folder."),
-    stored: field("mode", optional(Permissions)),
+    ...key(is.folderMode, '"750"', "left as it is", "The permissions of its top folder."),
+    stored: field("mode", optional(between(0, 0o3777))),
     tenants: free,
   },
   replicate_every: {

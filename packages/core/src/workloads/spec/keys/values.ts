@@ -107,6 +107,20 @@ export const mode: Value<number> = {
   write: (bits: number) => bits.toString(8).padStart(3, "0"),
 };
 
+/** A folder can also have the bits setgid and sticky. */
+export const folderMode: Value<number> = {
+  ...mode,
+  schema: converted(matching(/^[0-3]?[0-7]{3}$/, "octal"), Schema.Number, (written) => Number.parseInt(written, 8)),
+  rule: "three octal digits in quotes, after a 2 for setgid, a 1 for sticky or a 3 for both",
+};
+
+/** A shell's completion ends a folder's name with a slash. */
+export const folders = (max: number): Value<readonly string[]> =>
+  value(
+    converted(listOf(text(255), max), Schema.Array(Schema.String), (paths) => paths.map((each) => each.replace(/\/$/, ""))),
+    `a list of at most ${max} folders`,
+  );
+
 /** A MAC address with colons, with hyphens or without separators, as VMware, VirtualBox and Windows write it. */
 export const mac = value(
   converted(matching(/^[0-9a-f]{2}(?:[:-]?[0-9a-f]{2}){5}$/i, "a MAC address"), UnicastMac, (written) =>
