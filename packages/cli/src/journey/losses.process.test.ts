@@ -96,7 +96,7 @@ describe.skipIf(pathOf("restic") === undefined || !canRunS3())("a cluster", { ti
       AETHER_SECRET_ALERTS_PING: `https://127.0.0.1:${server.port}/`,
     };
     const repository = `s3:http://127.0.0.1:${server.port}/backups`;
-    expect(await followChecklist(operator, { repository, env })).toMatch(/ok: .* and 3 volumes .*; recorded/);
+    expect(await followChecklist(operator, { repository, env })).toMatch(/ok: .* and 3 volumes .*; the cluster has noted/);
     expect(readdirSync(inBucket("")).toSorted()).toEqual(["app.notes", "cluster.production", "workload.tally"]);
     expect(readdirSync(bundles).map((name) => name.split("-")[0])).toEqual(["artifacts", "history", "key"]);
     expect(readdirSync(operator.folder).filter((name) => name.startsWith("aether-drill-"))).toEqual([]);

@@ -58,7 +58,9 @@ describe.skipIf(rentedObstacle() !== null)("rented servers", { timeout: 900_000 
 
   it("lack nothing of the checklist after its five commands", async () => {
     expect(await readHealth()).toContain("production.md");
-    expect(await followChecklist(rented.operator, await openOffSite(rented))).toMatch(/ok: .* and 1 volume .*; recorded/);
+    expect(await followChecklist(rented.operator, await openOffSite(rented))).toMatch(
+      /ok: .* and 1 volume .*; the cluster has noted/,
+    );
     expect(await readHealth()).not.toContain("production.md");
   });
 
@@ -107,6 +109,6 @@ describe.skipIf(rentedObstacle() !== null)("rented servers", { timeout: 900_000 
     await rented.aether("backup create");
     await rented.aether("backup push");
     const drill = `backup drill --recovery-file ${recoveryFileOf(rented.operator)}`;
-    expect(await rented.aether(drill)).toMatch(/ok: .* and 1 volume .*; recorded/);
+    expect(await rented.aether(drill)).toMatch(/ok: .* and 1 volume .*; the cluster has noted/);
   });
 });

@@ -62,6 +62,8 @@ export class AgentProcess {
    * Other nodes say nothing yet, because the first contact also starts the supervisor's 5 s limit for an agent that hangs.
    */
   #contactAtStart: Contact | undefined;
+  /** Of the stored view, while the agent takes over its work. */
+  #dutyAtStart: AgentStatus["duty"] = null;
   #addresses: readonly string[];
   #joinFault = "";
   #leaving = false;
@@ -125,10 +127,12 @@ export class AgentProcess {
     const watching = new DiskWatch(this.#folder, this.#host.log).run(served.signal);
     try {
       const view = await this.#storedView();
+      this.#dutyAtStart = ownView(view, identity.name)?.duty ?? null;
       if (entrancesInView.has(view, identity.name) && !dependsOnLease(view, identity.name))
         this.#contactAtStart = { heardAt: 0, hasReported: false, needsLease: false };
       return await this.#serve(identity, view);
     } finally {
+      this.#dutyAtStart = null;
       served.abort();
       await watching;
     }
@@ -340,7 +344,7 @@ export class AgentProcess {
       ...(this.#host.releases && { release: this.#host.releases.running.id }),
       ...(contact && { contact }),
       ...(agent?.session ?? { member: null, fault: this.#joinFault }),
-      duty: ownView(view, name)?.duty ?? null,
+      duty: agent === undefined ? this.#dutyAtStart : (ownView(view, name)?.duty ?? null),
       epoch: view === emptyView ? null : view.epoch,
       lease: leaseUntil > this.#clock.now(),
       workloads: work?.observe().running.length ?? 0,

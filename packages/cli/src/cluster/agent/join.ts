@@ -169,7 +169,8 @@ async function bringOnDuty(
     host,
     { t: "addresses", addresses },
     waiting,
-    ({ duty }) => ![null, "joining", "shutting-down"].includes(duty),
+    // An agent that is still taking over its work has no epoch.
+    ({ duty, epoch }) => epoch !== null && ![null, "joining", "shutting-down"].includes(duty),
   );
 }
 

@@ -14,7 +14,7 @@ it("a drill says which things are missing, changed or added", () => {
 
 it("it names five of many", () => {
   const backedUp = new Map(Array.from("abcdefg", (id) => [`secret ${id}`, "1"]));
-  expect(compare(backedUp, new Map()).why).toMatch(/secret e is missing, and so on: 7 things differ$/);
+  expect(compare(backedUp, new Map()).why).toMatch(/secret e is missing, and so on: 7 objects differ$/);
 });
 
 it("a further record of a backup key is no fault", () => {

@@ -101,11 +101,11 @@ export class DrillCluster {
 
   private constructor(shell: Shell, folder: string, lock: FolderLock, waitMs: number) {
     this.lock = lock;
-    // Its steps are progress; what bootstrap has to say at its end is not this command's result.
+    // Neither the steps of a bootstrap nor what it says at its end concern whoever tests a backup.
     this.shell = { ...shell, home: join(folder, "home"), out: () => undefined };
     this.folder = folder;
-    this.steps = new Steps(this.shell, true);
-    this.volumeSteps = new Steps({ ...this.shell, home: join(folder, volumesHome) }, true);
+    this.steps = new Steps(this.shell, true, { isQuiet: true });
+    this.volumeSteps = new Steps({ ...this.shell, home: join(folder, volumesHome) }, true, { isQuiet: true });
     this.waitMs = waitMs;
   }
 
@@ -136,6 +136,7 @@ export class DrillCluster {
     const { reader, commit } = await this.open(source, connection);
     const clusterId = (await orNull(reading(() => reader.manifest(commit))))?.cluster.id;
     try {
+      this.shell.err("restoring the cluster's state into a temporary cluster on this computer\n");
       const file = join(this.folder, "cluster.toml");
       await writeFile(file, toml);
       const from: BackupPlace = { repository: reader.repository.dir, commit };
@@ -176,7 +177,7 @@ export class DrillCluster {
       return openPlace(source.place, { access: await accessTo(source.place, this.shell, known), copyTo, inform: report });
     }
     if (connection === null) throw new Error("a commit of a cluster needs a connection to it");
-    report("copying the cluster's repository");
+    report("fetching the backup from the cluster");
     await prefetchCommit(connection.api, source.cluster, this.waitMs);
     await copyRepository(connection.api, copyTo);
     return openPlace({ repository: copyTo, commit: source.cluster }, { access: { credentials: null }, copyTo, inform: report });
@@ -280,7 +281,7 @@ export function compare(backedUp: ReadonlyMap<string, string>, again: ReadonlyMa
     return backedUp.has(thing) ? `${thing} has changed` : `${thing} was added`;
   };
   const shown = differing.slice(0, namesShown).map(describe).join(", ");
-  const more = differing.length > namesShown ? `, and so on: ${counted(differing.length, "thing")} differ` : "";
+  const more = differing.length > namesShown ? `, and so on: ${counted(differing.length, "object")} differ` : "";
   const why = differing.length === 0 ? "" : `after the restore, ${shown}${more}`;
   return { sound: differing.length === 0, things: names.size, why };
 }

@@ -46,7 +46,12 @@ describe("a drill", () => {
     const done = await drill().ended;
     expect(done.code, done.stderr).toBe(exit.done);
     const short = taken.commit.slice(0, 10);
-    expect(done.stdout).toMatch(new RegExp(`^drill of commit ${short} ok: 7 things came back as they were, in .*; recorded\n$`));
+    expect(done.stderr).not.toMatch(/consensus|quorum/);
+    expect(done.stdout).toMatch(
+      new RegExp(
+        `^drill of backup ${short} ok: the cluster's state came back unchanged, in .*; the cluster has noted the result\n$`,
+      ),
+    );
     expect(await recorded()).toMatchObject({ commit: taken.commit, sound: true, things: 7, why: "", by: "operator:admin" });
     expect((await operator.run("cluster", "status")).stdout).toMatch(/   drill ok, \d/);
     const contexts = await operator.json<{ contexts: readonly unknown[] }>("context", "list");

@@ -25,7 +25,7 @@ export const run: Run = async (call, shell) => {
   const onInterrupt = (): void => {
     const end = (): never => process.exit(exit.interrupted);
     if (running.drill === null) end();
-    shell.err("\ninterrupted: removing the throw-away cluster\n");
+    shell.err("\ninterrupted: removing the temporary cluster\n");
     running.drill?.interrupt().then(end, end);
   };
   process.once("SIGINT", onInterrupt).once("SIGTERM", onInterrupt);
@@ -118,10 +118,12 @@ async function record(call: Invocation, shell: Shell, source: DrillSource, drill
 }
 
 function drilledText(drilled: Drilled, recorded: boolean): string {
-  const of = `drill of commit ${shortCommit(drilled.commit)}`;
-  const how = recorded ? "recorded" : "not recorded: it is of no cluster that is known here";
+  const of = `drill of backup ${shortCommit(drilled.commit)}`;
+  const how = recorded
+    ? "the cluster has noted the result"
+    : "no cluster known here has this backup, so none has noted the result";
   const took = `in ${humanDuration(drilled.tookMs)}`;
   const volumes = drilled.volumes === undefined ? "" : ` and ${counted(drilled.volumes, "volume")}`;
-  if (drilled.sound) return `${of} ok: ${counted(drilled.things, "thing")}${volumes} came back as they were, ${took}; ${how}`;
+  if (drilled.sound) return `${of} ok: the cluster's state${volumes} came back unchanged, ${took}; ${how}`;
   return `${of} FAILED: ${printable(drilled.why)}, ${took}; ${how}`;
 }

@@ -70,7 +70,7 @@ it.each([
     await aether("backup create");
     const backup = join(folder, "backup.git");
     await aether(`backup download ${backup}`);
-    expect(await aether(`backup drill --from-backup ${backup}`)).toContain("came back as they were");
+    expect(await aether(`backup drill --from-backup ${backup}`)).toContain("came back unchanged");
     const before = leftovers();
     const oldHome = join(folder, "old-home");
     cpSync(home, oldHome, { recursive: true });

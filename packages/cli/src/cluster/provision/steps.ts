@@ -57,10 +57,15 @@ export class Steps {
   private readonly warned: string[] = [];
   private readonly shell: Shell;
 
-  constructor(shell: Shell, fromBackup: boolean) {
+  /** `isQuiet`: it prints only warnings. */
+  constructor(shell: Shell, fromBackup: boolean, { isQuiet = false } = {}) {
     this.shell = shell;
     this.names = fromBackup ? stepNamesFromBackup : stepNames;
-    this.progress = stepProgress(this.names, { ...shell, now: () => performance.now() });
+    this.progress = stepProgress(this.names, {
+      ...shell,
+      ...(isQuiet && { err: () => undefined }),
+      now: () => performance.now(),
+    });
   }
 
   /** The journal as it was last written. */

@@ -70,7 +70,7 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether app complete");
   expect(await served()).toBe("1.1.0");
   const [, commit] = /commit (\w+)/.exec(await says("aether backup create")) ?? [];
-  expect(await says("aether backup drill")).toMatch(/came back as they were/);
+  expect(await says("aether backup drill")).toMatch(/came back unchanged/);
   await typed("aether logs my-service.0");
   await typed("aether app rollback");
   expect(await served()).toBe("1.0.0");

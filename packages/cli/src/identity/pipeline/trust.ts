@@ -1,4 +1,6 @@
 /** `aether operator trust set|list|resume|remove`. */
+import { X509Certificate } from "node:crypto";
+import { caPin, casIn, issuerIn } from "@aether/node/internal/base/pki/ca-bundle";
 import { roleText } from "@aether/core/internal/identity/login/group-roles";
 import { audienceOf, lifetimeMsMin, pipelineLifetimeMsMax } from "@aether/core/internal/identity/login/protocol";
 import type { TrustRule, TrustRuleRow } from "@aether/core/internal/identity/pipeline/state";
@@ -16,7 +18,6 @@ import { homePath } from "../../base/terminal/text-file.ts";
 import { loginLine, readAuthorities } from "../login/oidc.ts";
 import { warnOfReach } from "../operator/reach.ts";
 import { readRights } from "../operator/rights-flags.ts";
-import { pinsOf } from "../login/pins.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
 
 const defaultLifetimeMs = 15 * 60_000;
@@ -121,10 +122,14 @@ const formatRule = (rule: TrustRule & Omit<TrustRuleRow, "rule"> & { readonly na
       : [`  suspended, because ${printable(rule.suspension)}: aether operator trust resume ${rule.name}`]),
   ].join("\n");
 
+/** During a rotation two CAs count. The one that stays has issued this context's certificate, because each command renews that. */
+export function chooseAudience({ ca, certificate }: { readonly ca: string; readonly certificate: string }): string {
+  return audienceOf(caPin(issuerIn(casIn(ca), new X509Certificate(certificate)) ?? ca));
+}
+
 async function describeLogin(connection: Connection, rule: string) {
   const command = `${await loginLine(connection)} --ci --rule ${rule}`;
-  const [pin = ""] = pinsOf((await readCredentials(connection.context)).ca);
-  const audience = audienceOf(pin);
+  const audience = chooseAudience(await readCredentials(connection.context));
   const text =
     `jobs log in with this line, which holds no secret:\n\n  ${command}\n\n` +
     `at GitLab, the job needs the ID token AETHER_ID_TOKEN with the audience ${audience}`;

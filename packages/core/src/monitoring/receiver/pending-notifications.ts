@@ -22,8 +22,8 @@ export type DeliveryStatus =
  */
 function isEarlierRestoreAlert({ revision, incidents, delivered }: ReceiverRow, { id, row }: Alert): boolean {
   const rule = ruleOf(id);
-  if (row.news.index >= revision || incidentsOf(incidents, rule).length > 0) return false;
-  return rule === restoredRule || (delivered === null && row.resolved !== null);
+  const isObsolete = rule === restoredRule || (delivered === null && row.resolved !== null);
+  return isObsolete && row.news.index < revision && incidentsOf(incidents, rule).length === 0;
 }
 
 /** Of an overflow, a receiver wants the subjects that its patterns name; it is resolved when the last has left. Null: it wants none of it. */

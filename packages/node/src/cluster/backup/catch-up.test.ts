@@ -24,6 +24,8 @@ class Lagging {
   /** Of n1's: files that were read. */
   fetched = 0;
   answers = true;
+  /** Whether n1 leads, and has settled its history. */
+  writes = true;
   /** Before a file of n1's is read. */
   slow: Promise<void> = Promise.resolve();
   /** No request waits any longer. */
@@ -105,7 +107,7 @@ class Lagging {
       await this.slow;
       yield await readFile(join(this.n1.dir, "objects/pack", name));
     };
-    const listing = () => (this.answers ? n1.listing(true) : Promise.reject(new Error("n1 does not answer")));
+    const listing = () => (this.answers ? n1.listing(this.writes) : Promise.reject(new Error("n1 does not answer")));
     return [{ node: "n1", member: 1, source: { listing, read: read.bind(this) } }];
   }
 
@@ -216,6 +218,14 @@ describe("a member that lacks what the cluster has recorded", () => {
     n2.now += 5_000;
     expect(await showBackup(deps, last)).toMatchObject({ commit: last });
     expect(await planRestoration(deps, { commit: "fffffff" })).toMatchObject({ reason: "not_found" });
+  });
+
+  it("takes it from below the head of a member, while no leader has settled its history", async () => {
+    await n2.n1.set("app/a", 3);
+    await n2.n1.ask({ type: "RequestBackup", id: "home", cause: "asked for" });
+    await n2.n1.writer.backup("never recorded");
+    n2.writes = false;
+    expect(await showBackup(n2.deps, last)).toMatchObject({ commit: last });
   });
 
   it("lets nobody wait for ever for a fetch that goes on", async () => {

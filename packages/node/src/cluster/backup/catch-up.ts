@@ -8,7 +8,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { ObjectDamaged } from "@aether/store/internal/git/object";
 import type { EventStore } from "@aether/store/internal/types";
 import { holds, listCopies, type PeerCopy } from "./copies.ts";
-import { mirror } from "./mirror.ts";
+import { containsAny, inspectSource, mirror } from "./mirror.ts";
 import type { RepositoryHome } from "./repository-home.ts";
 
 /** What this member's repository lacks. */
@@ -104,8 +104,10 @@ export class CatchUp {
     // The writer's repository may be ahead already, but its history contains the commit.
     const writers = seen.filter(({ listing }) => listing?.writes === true);
     const holders = seen.filter(({ listing }) => listing?.head === commit);
+    // A former leader may have written a newer commit and not recorded it, so a member can hold the commit below its head.
+    const others = writers.length > 0 ? [] : seen.filter((copy) => copy.listing !== null && !holders.includes(copy));
     let why = "no member that answers holds it";
-    for (const { peer } of [...writers, ...holders]) {
+    for (const { peer } of [...writers, ...holders, ...others]) {
       try {
         if (await this.#fetch(peer)) return null;
       } catch (error) {
@@ -126,7 +128,10 @@ export class CatchUp {
       if (commit === null) return true;
       // List again under the lock: an older listing would roll back a repository that has advanced meanwhile.
       const listing = await source.listing();
-      if (listing.head === null || !(listing.writes || listing.head === commit)) return false;
+      const { head, shallow } = listing;
+      if (head === null) return false;
+      const hasCommit = async () => containsAny(await home.repository(), { head, shallow }, [commit]);
+      if (!listing.writes && head !== commit && !(await inspectSource(home, source, listing, hasCommit))) return false;
       await mirror(home, source, listing);
       return listing.writes || (await this.#missingCommit()) === null;
     });

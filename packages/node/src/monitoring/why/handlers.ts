@@ -1,4 +1,5 @@
 /** Handlers of `aether why` and `aether diff --from`. Their code is loaded at the first request. */
+import { setTimeout as sleep } from "node:timers/promises";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { whyRoutes } from "@aether/core/internal/monitoring/why/routes";
@@ -17,6 +18,7 @@ interface WhyParts extends WorldParts {
 
 /** Each request holds some megabytes of the log while it runs. Tenants have as many again, so they cannot keep operators out. */
 const requestsMax = 8;
+const turnWaitMs = 5_000;
 
 export function whyHandlers(): Handler<WhyParts>[] {
   const ofTenants = new TenantShares("explanations", { each: 2, all: requestsMax });
@@ -30,9 +32,17 @@ export function whyHandlers(): Handler<WhyParts>[] {
     return () => void running--;
   };
 
+  /** The jobs of one pipeline often fail together, and an explanation takes only a moment. */
+  async function awaitTurn(tenant: string | undefined): Promise<(() => void) | Rejection> {
+    for (const until = performance.now() + turnWaitMs; ; await sleep(50)) {
+      const turn = takeTurn(tenant);
+      if (!("rejected" in turn) || performance.now() > until) return turn;
+    }
+  }
+
   async function inTurn<A>(parts: WhyParts, caller: Identity, isStale: boolean, work: () => Promise<A>): Promise<A | Rejection> {
     const index = await readPoint(parts, isStale ? "stale" : "linearizable");
-    const release = typeof index === "number" ? takeTurn(shareKeyOf(parts.store.world, caller)) : index;
+    const release = typeof index === "number" ? await awaitTurn(shareKeyOf(parts.store.world, caller)) : index;
     return "rejected" in release ? release : work().finally(release);
   }
 
