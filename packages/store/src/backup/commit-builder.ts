@@ -19,7 +19,7 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import { Folders } from "../git/folders.ts";
 import { blobOf, encodeCommit, hashObject, type Oid } from "../git/object.ts";
-import { ObjectPack } from "../git/object-pack.ts";
+import { PackBuilder } from "../git/pack-builder.ts";
 import type { Repository } from "../git/repository.ts";
 import type { Steps } from "../git/steps.ts";
 import type { LogPosition } from "../types.ts";
@@ -74,7 +74,7 @@ export class CommitBuilder {
   seenOnly: Thing[] | null = [];
   private readonly parts: CommitParts;
   private readonly folders: Folders;
-  private readonly writer: ObjectPack;
+  private readonly writer: PackBuilder;
   private readonly backedUp: ReadonlyMap<string, Noun>;
   /** By noun, how many things that are there were taken. */
   private readonly taken = new Map<string, number>();
@@ -86,7 +86,7 @@ export class CommitBuilder {
     this.parts = parts;
     this.folders = all ? new Folders(repository, null) : head.folders;
     this.changes = new Changes(registry);
-    this.writer = new ObjectPack(repository.packFolder, "backup");
+    this.writer = new PackBuilder(repository.packFolder, "backup");
     this.backedUp = new Map(registry.nouns.filter(({ backup }) => backup !== undefined).map((noun) => [noun.name, noun]));
     this.level = head.manifest?.level ?? 1;
   }
@@ -236,7 +236,7 @@ export class CommitBuilder {
 
   /** Writes the pack's buffer out when it is full, and yields to the event loop when a step is over. */
   private async breathe(): Promise<void> {
-    if (this.writer.full) await this.writer.spill();
+    if (this.writer.full) await this.writer.flush();
     if (this.parts.steps.due) await this.parts.steps.rest();
   }
 }

@@ -10,10 +10,8 @@
  */
 import { createHash } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
-import { mkdtemp, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { stat } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
-import { fileFolder } from "../file-folder.ts";
 import { findCommitsAhead } from "./ahead.ts";
 import { bundleHeader } from "./bundle.ts";
 import {
@@ -28,24 +26,15 @@ import {
 } from "./bundle-chain.ts";
 import type { Bundle, BundleName, Chain } from "./bundle-chain.ts";
 import type { Oid } from "./object.ts";
-import { gather } from "./outgoing.ts";
-import { PackBuilder } from "./pack-builder.ts";
-import type { Line } from "./push-line.ts";
+import { withOutgoingPack } from "./outgoing.ts";
+import type { HowToPush, Line } from "./push-line.ts";
 import { Contested, Diverged } from "./remote-faults.ts";
-import { type HowToPush, outgoing } from "./remote-push.ts";
 import type { Repository } from "./repository.ts";
 import type { SealedBucket } from "./sealed-bucket.ts";
-import type { Sent, Transfer } from "./transfer.ts";
+import type { Pushing, Sent } from "./transfer.ts";
 
 /** A clone makes one request for each bundle. */
 export const chainLengthMax = 32;
-
-interface Pushing {
-  readonly repository: Repository;
-  readonly bucket: SealedBucket;
-  readonly head: Oid;
-  readonly transfer: Transfer;
-}
 
 /** The commits of a new bundle, and the bundle that it continues: none for a full one. */
 interface Contents {
@@ -54,12 +43,12 @@ interface Contents {
 }
 
 /** Rejects with {@link Diverged}, {@link Contested}, Refused or Unreachable, or with what the disk here says. */
-export async function pushBucket(pushing: Pushing, how: HowToPush): Promise<Sent> {
-  const { bucket, head } = pushing;
+export async function pushBucket(pushing: Pushing, bucket: SealedBucket, how: HowToPush): Promise<Sent> {
+  const { head } = pushing;
   const bundles = parseBundles(await bucket.list(historyPrefix));
   const heads = listHeads(bundles);
   const foreign = await findForeign(pushing, heads, how);
-  if (foreign !== undefined && !how.force && how.append !== true) throw new Diverged(bucket.where, foreign.as);
+  if (foreign !== undefined && !how.force && !how.append) throw new Diverged(bucket.where, foreign.as);
 
   // Another cluster's history, and ours under an earlier secret, stay in their folders: an older recovery file opens only those.
   const continued = foreign === undefined ? heads.find((bundle) => hasKey(bundle, bucket.keyId)) : undefined;
@@ -68,7 +57,7 @@ export async function pushBucket(pushing: Pushing, how: HowToPush): Promise<Sent
 
   const number = (heads[0]?.number ?? 0) + 1;
   const folder = continued?.folder ?? historyFolder(number, bucket.keyId);
-  const { path, ...sent } = await upload(pushing, await chooseContents(pushing, chain), { folder, number });
+  const { path, ...sent } = await upload(pushing, bucket, await chooseContents(pushing, chain), { folder, number });
 
   const unneeded = await confirm(bucket, path);
   const isReplacing = foreign !== undefined && how.force;
@@ -112,20 +101,17 @@ function chooseBase({ full, bundles, tip }: Chain): Bundle | null {
 }
 
 /** The bundle is encrypted into a file first, because the request's signature covers its hash. */
-async function upload(
-  { repository, bucket, head, transfer }: Pushing,
+function upload(
+  { repository, head, transfer }: Pushing,
+  bucket: SealedBucket,
   { line, base }: Contents,
   place: Pick<BundleName, "folder" | "number">,
 ): Promise<Sent & { readonly path: string }> {
-  const dir = await mkdtemp(join(repository.dir, outgoing));
-  try {
-    const builder = new PackBuilder(fileFolder(dir), "push", 0);
-    const as = await gather(repository, line, builder, transfer);
-    const { pack } = await builder.assemble(transfer.steps);
+  return withOutgoingPack(repository, line, transfer.steps, async ({ path: pack, as, objects }) => {
     const hash = createHash("sha256");
     async function* plain(): AsyncIterable<Buffer> {
       yield bundleHeader(as, base?.as ?? null);
-      yield* createReadStream(join(dir, pack));
+      yield* createReadStream(pack);
     }
     async function* hashed(pieces: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
       for await (const piece of pieces) {
@@ -134,7 +120,7 @@ async function upload(
         if (transfer.steps.due) await transfer.steps.rest();
       }
     }
-    const file = join(dir, "bundle");
+    const file = `${pack}.bundle`;
     await pipeline(hashed(await bucket.encrypt("bundles", plain())), createWriteStream(file));
 
     const { size: bytes } = await stat(file);
@@ -142,10 +128,8 @@ async function upload(
     const path = formatBundlePath({ ...place, seconds, commit: head, as, base: base && shortId(base.as) });
     const stream = createReadStream(file);
     await bucket.put(path, { stream, bytes, sha256: hash.digest("hex") }).finally(() => stream.destroy());
-    return { path, pushed: head, as, objects: builder.size, bytes };
-  } finally {
-    await rm(dir, { recursive: true, force: true });
-  }
+    return { path, pushed: head, as, objects, bytes };
+  });
 }
 
 /** Throws unless this bundle is the one head, and its chain is whole. Returns all other bundles. */

@@ -9,7 +9,7 @@ import { kindCodes, objectHead, packHead } from "./pack-format.ts";
 import { Refused } from "./remote-faults.ts";
 import { fetchCommit } from "./remote-fetch.ts";
 import { openLocal } from "./remote-local.ts";
-import { createRef } from "./remote-push.ts";
+import { updateRef } from "./remote-push.ts";
 import { atRemote, isBucket, type Remote } from "./remote.ts";
 import { Repository } from "./repository.ts";
 import { askForRefs } from "./smart-http.ts";
@@ -40,7 +40,11 @@ export function pushChunks(
     const lacking = all.filter((n) => !advertised.refs.has(`${ref}/${n}`));
     if (lacking.length > 0 && advertised.refs.size + lacking.length > refsMax)
       throw new Refused(`the remote would have more than ${refsMax} refs`);
-    for (const n of lacking) await createRef(remote, advertised, `${ref}/${n}`, await buildPack(readChunk(n)));
+    for (const n of lacking) {
+      const { commit, pack } = await buildPack(readChunk(n));
+      const packBytes = pack.reduce((sum, { length }) => sum + length, 0);
+      await updateRef(remote, advertised, { ref: `${ref}/${n}`, from: null, to: commit }, { bytes: packBytes, read: () => pack });
+    }
   });
 }
 

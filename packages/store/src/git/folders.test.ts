@@ -39,7 +39,7 @@ async function commit(
   const oid = writer.add(encodeCommit({ tree, parents, by: "aether <aether@localhost>", at: 1_700_000_000, message: "x" }));
   await writer.finish();
   await repository.moveHead(parent, oid);
-  return writer.objects;
+  return writer.size;
 }
 
 const filesOf = async (held: Folders, path?: string): Promise<Map<string, Oid>> => {
@@ -137,7 +137,7 @@ describe("folders made anew beside others", () => {
     await again.put("c/d/other", hashObject(blobOf("x")));
     await again.writeFolders(writer, undefined, old);
     // the new file; the folders a/0, a/7, a, c/d, c
-    expect(writer.objects).toBe(1 + 5);
+    expect(writer.size).toBe(1 + 5);
     const gone: string[] = [];
     for await (const { path } of old.notIn(again)) gone.push(path);
     expect(gone.toSorted()).toEqual(["a/0/f0", "b/only", "top"]);
@@ -152,7 +152,7 @@ describe("folders made anew beside others", () => {
     for (const [path, text] of [...files, ["b/only", "x"], ["top", "y"]] as const) await same.put(path, hashObject(blobOf(text)));
     const nothing = new QuickPack(repository.packFolder);
     expect(await same.write(nothing, undefined, old)).toBe((await repository.commit((await repository.head()) ?? "")).tree);
-    expect(nothing.objects).toBe(0);
+    expect(nothing.size).toBe(0);
   });
 });
 

@@ -2,8 +2,8 @@
  * A commit's directory tree, loaded lazily and edited in memory until it is written. Only the trees along a changed path are read and
  * written again, so the cost of a change does not depend on the size of the commit.
  */
-import type { ObjectSink } from "./object-pack.ts";
 import { hashObject, type Oid, type TreeEntry } from "./object.ts";
+import type { PackBuilder } from "./pack-builder.ts";
 import type { Repository } from "./repository.ts";
 import type { Steps } from "./steps.ts";
 import { TreeBytes } from "./tree-bytes.ts";
@@ -101,14 +101,14 @@ export class Folders {
     return entries;
   }
 
-  /** Adds the changed trees to `sink`, and gives the root's id. A tree that `known` has at the same path is not added. */
-  write(sink: ObjectSink, steps?: Steps, known?: Folders): Promise<Oid> {
-    return this.written(this.root, sink, steps, known?.at(known.root));
+  /** Adds the changed trees to `pack`, and gives the root's id. A tree that `known` has at the same path is not added. */
+  write(pack: PackBuilder, steps?: Steps, known?: Folders): Promise<Oid> {
+    return this.written(this.root, pack, steps, known?.at(known.root));
   }
 
   /** Like {@link write}, but without the root's tree, whose entries {@link top} then gives. */
-  async writeFolders(sink: ObjectSink, steps?: Steps, known?: Folders): Promise<void> {
-    await this.writeInside(this.root, sink, steps, known?.at(known.root));
+  async writeFolders(pack: PackBuilder, steps?: Steps, known?: Folders): Promise<void> {
+    await this.writeInside(this.root, pack, steps, known?.at(known.root));
   }
 
   private async *difference(
@@ -185,23 +185,28 @@ export class Folders {
     return { folders: this, folder };
   }
 
-  private async written(folder: Folder, sink: ObjectSink, steps: Steps | undefined, known: Known | undefined): Promise<Oid> {
+  private async written(folder: Folder, pack: PackBuilder, steps: Steps | undefined, known: Known | undefined): Promise<Oid> {
     if (folder.oid !== null) return folder.oid;
-    await this.writeInside(folder, sink, steps, known);
+    await this.writeInside(folder, pack, steps, known);
     const { object } = await this.treeOf(folder);
     const oid = hashObject(object);
-    if (known?.folder.oid !== oid) sink.add(object, oid);
+    if (known?.folder.oid !== oid) pack.add(object, oid);
     folder.oid = oid;
-    if (sink.full) await sink.spill();
+    if (pack.full) await pack.flush();
     if (steps?.due === true) await steps.rest();
     return oid;
   }
 
-  private async writeInside(folder: Folder, sink: ObjectSink, steps: Steps | undefined, known: Known | undefined): Promise<void> {
+  private async writeInside(
+    folder: Folder,
+    pack: PackBuilder,
+    steps: Steps | undefined,
+    known: Known | undefined,
+  ): Promise<void> {
     for (const [name, inner] of folder.folders) {
       if (inner.oid !== null) continue;
       const there = known === undefined ? null : await known.folders.inside(known.folder, name, false);
-      const oid = await this.written(inner, sink, steps, there === null ? undefined : known?.folders.at(there));
+      const oid = await this.written(inner, pack, steps, there === null ? undefined : known?.folders.at(there));
       folder.tree?.set(name, "tree", oid);
     }
   }

@@ -101,7 +101,7 @@ describe("a pack that was written", () => {
       for (const object of objects) {
         writer.add(object);
         writer.add(object);
-        if (spilling) await writer.spill();
+        if (spilling) await writer.flush();
       }
       names.push((await writer.finish())?.name ?? "");
     }
@@ -192,7 +192,7 @@ describe("a pack that was written", () => {
     const { git, packs } = repository();
     const writer = new QuickPack(await openFileFolder(packs));
     writer.add(text("a"));
-    await writer.spill();
+    await writer.flush();
     expect(git("count-objects", "-v")).toMatch(/packs: 0/);
     expect(readdirSync(packs).every((file) => file.startsWith("making-"))).toBe(true);
     expect(await new QuickPack(await openFileFolder(packs)).finish()).toBeNull();

@@ -32,7 +32,7 @@ const environment = { ...process.env, GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG
 const git = (dir: string, ...args: string[]): string =>
   execFileSync("git", ["-C", dir, ...args], { encoding: "utf8", env: environment, stdio: ["ignore", "pipe", "pipe"] });
 const steps = new Steps(noPace);
-const transfer: Transfer = { steps, signal: new AbortController().signal, onProgress: () => undefined };
+const transfer: Transfer = { steps, signal: new AbortController().signal, onReceived: () => undefined };
 
 /** Forty rows and a dozen commits, in one pack that git has made; its deltas say their bases by name if asked for. */
 async function packedByGit(byName: boolean): Promise<{ repository: Repository; pack: string }> {

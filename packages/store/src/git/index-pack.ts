@@ -20,8 +20,6 @@ const cacheBytesMax = 48 * 1024 * 1024;
 const chainMax = 4_095;
 /** The smallest chunk size that zlib accepts. */
 const chunkMin = 64;
-/** Progress is reported after this many objects. */
-const tellEvery = 1_000;
 
 /** Writes `name.idx` for `name.pack`, durable. `sum`: the pack's SHA-1. Rejects with {@link ObjectDamaged}. */
 export function indexPack(
@@ -87,7 +85,7 @@ class Indexing {
   }
 
   async run(): Promise<void> {
-    const { steps, onProgress } = this.transfer;
+    const { steps } = this.transfer;
     let at = packHeadBytes;
     const byName: number[] = [];
     for (let i = 0; i < this.size; i++) {
@@ -97,7 +95,6 @@ class Indexing {
       at += entry.bytes.length;
       if (entry.head.base === null) this.name(i, await this.object(i, entry, 0));
       else byName.push(i);
-      if (i % tellEvery === 0) onProgress({ phase: "indexing", done: i, of: this.size });
       if (steps.due) await steps.rest();
     }
     if (at !== this.end) throw new ObjectDamaged(`what came has ${this.end - at} bytes after its last object`);

@@ -3,47 +3,65 @@
  * commit that the remote has, and `cut` our oldest one if the history was cut off before that. With `copied`, the commits are rewritten onto
  * another parent and get new ids, because git servers refuse a history that was cut off. An object's "name" is its id as 20 bytes.
  */
-import type { Ahead } from "./ahead.ts";
-import { deflated } from "./compress.ts";
+import { mkdtemp, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { fileFolder } from "../file-folder.ts";
 import { copiesOnto } from "./copied-commits.ts";
 import type { Oid } from "./object.ts";
 import { OidTable } from "./oid-table.ts";
-import type { PackBuilder } from "./pack-builder.ts";
+import { PackBuilder } from "./pack-builder.ts";
 import type { PackFile } from "./pack-file.ts";
 import type { PackIndex } from "./pack-index.ts";
 import { PackSource } from "./pack-source.ts";
-import { kindCodes } from "./pack-format.ts";
 import type { Line } from "./push-line.ts";
 import { Repack } from "./repack.ts";
 import type { Repository } from "./repository.ts";
 import type { Steps } from "./steps.ts";
-import type { Transfer } from "./transfer.ts";
 import { added } from "./tree-diff.ts";
 
-const compressionLevel = 6;
+/** The prefix of the temporary folders in which packs are built for a push. One that is older than this process is a leftover. */
+export const outgoing = "outgoing-";
 /** Tries at opening the packs while a consolidation replaces them, which happens only once in many backups. */
 const openTries = 3;
 /** The clock is looked at after so many objects that cost next to nothing. */
 const clockCheckEvery = 2_048;
 
-/** Adds the objects that the remote lacks for these commits to the pack. Gives the id that the newest commit will have there. */
-export async function gather(
+export interface OutgoingPack {
+  readonly path: string;
+  /** The id that the newest commit will have at the remote. */
+  readonly as: Oid;
+  readonly objects: number;
+  readonly bytes: number;
+}
+
+/** Builds the pack as a file, which lasts until `send` has settled. `send` may put further files beside it. */
+export async function withOutgoingPack<T>(
   repository: Repository,
-  ahead: Line | Ahead,
-  builder: PackBuilder,
-  { steps, onProgress }: Transfer,
-): Promise<Oid> {
-  const line = { copied: null, ...ahead };
+  line: Line,
+  steps: Steps,
+  send: (pack: OutgoingPack) => Promise<T>,
+): Promise<T> {
+  // Not in the system's temporary folder, which may be in memory, nor among the packs, which are all copied to the other members.
+  const dir = await mkdtemp(join(repository.dir, outgoing));
+  try {
+    const builder = new PackBuilder(fileFolder(dir), "push");
+    const as = await gather(repository, line, builder, steps);
+    const { pack, bytes } = await builder.assemble(steps);
+    return await send({ path: join(dir, pack), as, objects: builder.size, bytes });
+  } finally {
+    await rm(dir, { recursive: true, force: true });
+  }
+}
+
+/** Adds the objects that the remote lacks for these commits to the pack. Gives the id that the newest commit will have there. */
+export async function gather(repository: Repository, line: Line, builder: PackBuilder, steps: Steps): Promise<Oid> {
   const names = await collectObjectIds(repository, line, steps);
   const sources: PackSource[] = [];
   try {
     await openHolding(repository, names, sources, steps);
     const wanted = (name: Uint8Array): boolean => names.find(name) >= 0;
     const repack = await Repack.over({ repository, sources, builder, steps, wanted });
-    for (const source of sources) {
-      await repack.copyAll(source);
-      onProgress({ phase: "gathering", done: builder.size, of: names.size });
-    }
+    for (const source of sources) await repack.copyAll(source);
   } finally {
     for (const source of sources) await source.close();
   }
@@ -51,15 +69,14 @@ export async function gather(
   for (let i = 0; i < names.size; i++) {
     const name = names.nameAt(i);
     if (builder.find(name) >= 0) continue;
-    const { kind, bytes } = await repository.read(name.toString("hex"));
-    builder.put(name, kindCodes[kind], bytes.length, deflated(bytes, compressionLevel));
+    builder.add(await repository.read(name.toString("hex")));
     if (builder.full) await builder.flush();
   }
   let [newest = line.common ?? ""] = line.commits;
   if (line.copied === null) return newest;
   newest = line.copied.parent ?? "";
   for await (const { as, bytes } of copiesOnto(repository, line.commits, line.copied.parent, steps)) {
-    builder.put(Buffer.from(as, "hex"), kindCodes.commit, bytes.length, deflated(bytes, compressionLevel));
+    builder.add({ kind: "commit", bytes }, as);
     if (builder.full) await builder.flush();
     newest = as;
   }

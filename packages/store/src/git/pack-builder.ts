@@ -1,18 +1,22 @@
 /**
- * Writes a git pack from objects that are already compressed, with about forty bytes of memory for each. Its files are named `making-…`
+ * Writes a git pack, with about forty bytes of memory for each object. Its files are named `making-…`
  * until it is finished. Then they are renamed, the pack before the index.
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { type FileFolder, withFile } from "../file-folder.ts";
+import { deflated } from "./compress.ts";
+import { type GitObject, hashObject, type Oid } from "./object.ts";
 import { OidTable } from "./oid-table.ts";
 import { writeIndex } from "./pack-index-writer.ts";
-import { distance, objectHead, offsetDelta, packHead, packHeadBytes, type PackMade } from "./pack-format.ts";
+import { distance, kindCodes, objectHead, offsetDelta, packHead, packHeadBytes, type PackMade } from "./pack-format.ts";
 import type { Steps } from "./steps.ts";
 
 const sumBytes = 20;
 const outBytes = 1024 * 1024;
 const countAtFirst = 1_024;
+/** 6 is git's default, and no slower than a lower level on objects this small. Trees are mostly hashes, which do not compress. */
+const compressionLevels = { blob: 6, commit: 6, tag: 6, tree: 0 } as const;
 
 export class PackBuilder {
   private readonly folder: FileFolder;
@@ -28,7 +32,7 @@ export class PackBuilder {
   private flushed = 0;
 
   /** `making`: names its files while it is made; one at a time under one such name. `expected`: about so many objects will come. */
-  constructor(folder: FileFolder, making: string, expected: number) {
+  constructor(folder: FileFolder, making: string, expected = 0) {
     this.folder = folder;
     this.making = `making-${making}`;
     this.names = new OidTable(expected);
@@ -57,18 +61,31 @@ export class PackBuilder {
     return this.depths[number] as number;
   }
 
+  /** Compresses and adds the object, unless it is there. Returns its id, which a caller that knows it may pass. */
+  add(object: GitObject, oid: Oid = hashObject(object)): Oid {
+    const { kind, bytes } = object;
+    const name = Buffer.from(oid, "hex");
+    if (this.find(name) < 0) this.put(name, kindCodes[kind], bytes.length, deflated(bytes, compressionLevels[kind]));
+    return oid;
+  }
+
   /**
-   * Adds an object that is not there yet, and returns its number. `name` is its id, `code` its kind, and `length` its size before
+   * Adds a compressed object that is not there yet, and returns its number. `name` is its id, `code` its kind, and `length` its size before
    * compression.
    */
   put(name: Uint8Array, code: number, length: number, compressed: Uint8Array): number {
-    return this.add(name, objectHead(code, length), compressed, 0);
+    return this.append(name, objectHead(code, length), compressed, 0);
   }
 
   /** Like {@link put}, for a delta against the object with the number `base`. */
   putDelta(name: Uint8Array, base: number, length: number, compressed: Uint8Array): number {
     const back = packHeadBytes + this.flushed + this.held - (this.offsets[base] as number);
-    return this.add(name, Buffer.concat([objectHead(offsetDelta, length), distance(back)]), compressed, this.depthOf(base) + 1);
+    return this.append(
+      name,
+      Buffer.concat([objectHead(offsetDelta, length), distance(back)]),
+      compressed,
+      this.depthOf(base) + 1,
+    );
   }
 
   async flush(): Promise<void> {
@@ -78,7 +95,7 @@ export class PackBuilder {
     this.held = 0;
   }
 
-  /** Null when nothing was added. */
+  /** The pack is durable, and readers find it, when this resolves. Null when nothing was added. */
   async finish(steps: Steps): Promise<PackMade | null> {
     if (this.size === 0) return null;
     const { pack, sum, bytes } = await this.assemble(steps);
@@ -139,7 +156,7 @@ export class PackBuilder {
     return `${this.making}-body`;
   }
 
-  private add(name: Uint8Array, head: Buffer, compressed: Uint8Array, depth: number): number {
+  private append(name: Uint8Array, head: Buffer, compressed: Uint8Array, depth: number): number {
     const number = this.names.add(name);
     if (number === this.offsets.length) this.grow();
     this.offsets[number] = packHeadBytes + this.flushed + this.held;

@@ -108,19 +108,4 @@ describe("a history that was cut", { timeout: 60_000 }, () => {
     expect(await push(repository, remote, { ...soon, before: null })).toMatchObject({ ok: true });
     expect(everything(dir)).toBe(whole);
   });
-
-  it("keeps its names for whoever cannot remember others, where the server allows it", async () => {
-    const { dir, remote } = await served();
-    const repository = await backups(6);
-    await cut(repository, 2);
-    expect(await push(repository, remote, soon)).toMatchObject({
-      ok: false,
-      kind: "refused",
-      why: expect.stringMatching(/shallow update.*cut off \(\[backup\] keep\).*receive\.shallowUpdate true/),
-    });
-    git(dir, "config", "receive.shallowUpdate", "true");
-    expect(await push(repository, remote, soon)).toMatchObject({ ok: true, as: await repository.head() });
-    expect(git(dir, "rev-list", "--count", "main").trim()).toBe("2");
-    expect(fsck(dir)).toBe("");
-  });
 });

@@ -2,7 +2,7 @@
 import { type Ahead, findCommitsAhead } from "./ahead.ts";
 import { copiesOnto } from "./copied-commits.ts";
 import type { Oid } from "./object.ts";
-import { Diverged, Refused } from "./remote-faults.ts";
+import { Diverged } from "./remote-faults.ts";
 import type { Repository } from "./repository.ts";
 import type { Steps } from "./steps.ts";
 
@@ -17,7 +17,16 @@ export interface Line extends Ahead {
   readonly copied: { readonly parent: Oid | null } | null;
 }
 
-export interface Asked {
+export interface HowToPush {
+  /** Also over commits that are not ours, which are lost there then. */
+  readonly force: boolean;
+  /** Also after commits that are not ours, which stay. Copies of ours follow them. */
+  readonly append: boolean;
+  /** What the last push to this remote gave, null for none. */
+  readonly before: PushedBefore | null;
+}
+
+export interface Asked extends HowToPush {
   readonly repository: Repository;
   readonly head: Oid;
   /** For messages. */
@@ -26,11 +35,6 @@ export interface Asked {
   readonly theirs: Oid | null;
   /** Further commits that the remote is known to have. */
   readonly known: () => Promise<ReadonlySet<Oid>>;
-  readonly force: boolean;
-  /** Commits that were never ours stay, and copies of ours follow them. */
-  readonly append?: boolean;
-  /** The last push to this remote, null for none. Undefined: the caller does not record pushes, so commits must keep their ids. */
-  readonly before: PushedBefore | null | undefined;
   /** Whether the remote accepts a shallow history. */
   readonly takesCut: boolean;
   readonly steps: Steps;
@@ -38,28 +42,25 @@ export interface Asked {
 
 /** Rejects with {@link Diverged} where the other one has commits that were never ours, unless the push appends or is forced. */
 export async function lineFor(asked: Asked): Promise<Line> {
-  const { repository, head, where, theirs, force, before, takesCut } = asked;
+  const { repository, head, where, theirs, force, append, takesCut } = asked;
   const onward = await findCommitsAhead(repository, head, (oid) => oid === theirs);
   if (onward.common !== null) return { ...onward, copied: null };
   if (theirs !== null) {
     const line = await lineOnCopy(asked, theirs, onward);
-    if (line !== null && before !== undefined) return line;
-    if (asked.append === true && before !== undefined) return { ...onward, copied: { parent: theirs } };
-    if (!force) throw line === null ? new Diverged(where, theirs) : new Refused(`${where} ${withoutNames}`);
+    if (line !== null) return line;
+    if (append) return { ...onward, copied: { parent: theirs } };
+    if (!force) throw new Diverged(where, theirs);
   }
   const known = theirs === null ? new Set<Oid>() : await asked.known();
   const ahead = known.size === 0 ? onward : await findCommitsAhead(repository, head, (oid) => known.has(oid));
-  return { ...ahead, copied: ahead.cut === null || takesCut || before === undefined ? null : { parent: null } };
+  return { ...ahead, copied: ahead.cut === null || takesCut ? null : { parent: null } };
 }
-
-const withoutNames =
-  "is at a commit that was cut off here ([backup] keep); it can be continued once every member runs this version of Aether";
 
 /** Where theirs is the copy of a commit of ours, or one that was cut off here, the line goes on from it. Null where it is neither. */
 async function lineOnCopy({ repository, head, before, steps }: Asked, theirs: Oid, onward: Ahead): Promise<Line | null> {
-  const since = before == null ? onward : await findCommitsAhead(repository, head, (oid) => oid === before.commit);
+  const since = before === null ? onward : await findCommitsAhead(repository, head, (oid) => oid === before.commit);
   if (theirs === before?.as) return { ...since, copied: { parent: theirs } };
-  if (before == null && since.cut === null) return null;
+  if (before === null && since.cut === null) return null;
   // The remote may have accepted a push whose sender died before recording it. Copies have repeatable ids, so look for that one.
   for await (const { of, as } of copiesOnto(repository, since.commits, before?.as ?? null, steps)) {
     if (as !== theirs) continue;

@@ -57,13 +57,13 @@ describe("a clone", { timeout: 60_000 }, () => {
     await push(repository, remote, soon);
     git(dir, "gc", "--quiet", "--aggressive", "--prune=now");
     const away = join(folder(), "clone.git");
-    const told = new Set<string>();
-    const done = await clone(remote, away, { ...soon, onProgress: ({ phase }) => told.add(phase) });
+    let received = 0;
+    const done = await clone(remote, away, { ...soon, onReceived: (bytes) => (received = bytes) });
     expect(done).toMatchObject({ ok: true, commit: await repository.head() });
-    expect([...told]).toEqual(["receiving", "indexing"]);
     expect(everything(away)).toBe(everything(repository.dir));
     expect(fsck(away)).toBe("");
     const name = readdirSync(join(away, "objects/pack")).find((each) => each.endsWith(".idx")) ?? "";
+    expect(received).toBe(statSync(join(away, "objects/pack", name.replace(".idx", ".pack"))).size);
     git(away, "index-pack", "-o", join(away, "gits.idx"), join(away, "objects/pack", name.replace(".idx", ".pack")));
     expect(readFileSync(join(away, "objects/pack", name)).equals(readFileSync(join(away, "gits.idx")))).toBe(true);
     const copy = await Repository.create(away);

@@ -45,7 +45,7 @@ export async function fetchCommit(
 ): Promise<void> {
   const body = Buffer.from(`${pktLine(`want ${commit} ${negotiate(advertised, wanted)}\n`)}${flush}${pktLine("done\n")}`);
   const request = { body: Readable.from([body]), length: body.length };
-  await callService(remote, service, request, (_, answer) => storePack(repository, packIn(answer), transfer));
+  await callService(remote, service, request, (answer) => storePack(repository, packIn(answer), transfer));
 }
 
 /** Adds a pack to the repository, and indexes it. */
@@ -59,7 +59,7 @@ export async function storePack({ packFolder }: Repository, pack: AsyncIterable<
         tail.add(bytes);
         await file.write(bytes);
         done += bytes.length;
-        transfer.onProgress({ phase: "receiving", done, of: null });
+        transfer.onReceived(done);
         if (transfer.steps.due) await transfer.steps.rest();
       }
       await file.sync();

@@ -10,11 +10,10 @@ import type { Oid } from "./object.ts";
 import { gather } from "./outgoing.ts";
 import { PackBuilder } from "./pack-builder.ts";
 import { isLeftOver, type PackMade } from "./pack-format.ts";
-import { type Line, lineFor } from "./push-line.ts";
+import { type HowToPush, type Line, lineFor } from "./push-line.ts";
 import { Contested, Refused } from "./remote-faults.ts";
-import type { HowToPush } from "./remote-push.ts";
 import { Repository } from "./repository.ts";
-import type { Sent, Transfer } from "./transfer.ts";
+import type { Pushing, Sent, Transfer } from "./transfer.ts";
 
 /** A push's temporary files count as leftovers after this long, since no push takes a day. */
 const oldMs = 86_400_000;
@@ -28,15 +27,7 @@ type Config = ReadonlyMap<string, string>;
  * has the commits to send. If `line.copied` is set, they are rewritten onto another parent, and have other ids there. Rejects with
  * Diverged, {@link Refused}, BranchMoved, or what the file system says.
  */
-export async function pushLocal(
-  repository: Repository,
-  dir: string,
-  head: Oid,
-  force: boolean,
-  transfer: Transfer,
-  before?: HowToPush["before"],
-  append = false,
-): Promise<Sent> {
+export async function pushLocal({ repository, head, transfer }: Pushing, dir: string, how: HowToPush): Promise<Sent> {
   const { other, config } = await openOrMake(dir);
   const theirs = await other.head();
   if (theirs === head) return { pushed: head, as: head, objects: 0, bytes: 0 };
@@ -46,7 +37,7 @@ export async function pushLocal(
     return all;
   };
   const { steps, signal } = transfer;
-  const line = await lineFor({ repository, head, where: dir, theirs, known, force, append, before, takesCut: true, steps });
+  const line = await lineFor({ ...how, repository, head, where: dir, theirs, known, takesCut: true, steps });
   if (theirs !== null && line.commits.length === 0 && line.copied !== null)
     return { pushed: head, as: theirs, objects: 0, bytes: 0 };
   if (theirs !== null && isYes(config.get("receive.denynonfastforwards")) && !isFastForward(line, theirs))
@@ -84,8 +75,8 @@ async function packIntoQuarantine(repository: Repository, dir: string, line: Lin
   const all = join(dir, "objects/pack");
   try {
     await mkdir(packs);
-    const builder = new PackBuilder(fileFolder(packs), "push", 0);
-    const as = await gather(repository, line, builder, transfer);
+    const builder = new PackBuilder(fileFolder(packs), "push");
+    const as = await gather(repository, line, builder, transfer.steps);
     const made = await builder.finish(transfer.steps);
     const done = async (): Promise<void> => {
       // Readers find a pack by its index, so the index moves last.

@@ -14,10 +14,8 @@ describe("a push to a git server", { timeout: 60_000 }, () => {
   it("arrives over TLS with credentials, whole and sound, and so does the next one", async () => {
     const { dir, remote } = await served({ user: "aether", token: "s3cret", tls: true });
     const repository = await backups(4);
-    const told: string[] = [];
-    const first = await push(repository, remote, { ...soon, onProgress: ({ phase }) => told.push(phase) });
+    const first = await push(repository, remote, soon);
     expect(first).toMatchObject({ ok: true, pushed: await repository.head() });
-    expect(told).toEqual(expect.arrayContaining(["gathering", "sending"]));
     expect(everything(dir)).toBe(everything(repository.dir));
     expect(fsck(dir)).toBe("");
     await more(repository, 4, 60);

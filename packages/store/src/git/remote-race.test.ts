@@ -1,7 +1,7 @@
 /** The leader pushes each backup by itself, while an operator may ask any other member to push the same. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { push, type Remote } from "./remote.ts";
 import { Repository } from "./repository.ts";
 import { backups, cleanUpAfterEach, everything, folder, foreign, fsck, git, more, served, soon } from "./testing/remote-bench.ts";
@@ -35,8 +35,12 @@ describe.each([
     await push(repository, remote, soon);
     await more(repository, 1, 1);
     let theirs: string | undefined;
-    const onProgress = (): void => void (theirs ??= foreign(dir));
-    expect(await push(repository, remote, { ...soon, force, onProgress })).toMatchObject({ ok: false, kind: "diverged" });
+    // A push reads its own history after it has seen the remote's branch.
+    vi.spyOn(repository, "boundary").mockImplementationOnce(() => {
+      theirs = foreign(dir);
+      return Promise.resolve(new Set());
+    });
+    expect(await push(repository, remote, { ...soon, force })).toMatchObject({ ok: false, kind: "diverged" });
     expect(git(dir, "rev-parse", "main").trim()).toBe(theirs);
   });
 });

@@ -14,14 +14,14 @@ import { ObjectDamaged, type Oid } from "./object.ts";
 import { ProtocolFault } from "./pkt-line.ts";
 import { cloneHttp } from "./remote-fetch.ts";
 import { openLocal, pushLocal } from "./remote-local.ts";
-import type { PushedBefore } from "./push-line.ts";
+import type { HowToPush } from "./push-line.ts";
 import { Contested, Diverged, Refused, Unreachable } from "./remote-faults.ts";
-import { type HowToPush, pushHttp } from "./remote-push.ts";
+import { pushHttp } from "./remote-push.ts";
 import { BranchMoved, NoSuchCommit, type Repository } from "./repository.ts";
 import type { BucketKeys, SealedBucket } from "./sealed-bucket.ts";
 import { type Credentials, type HttpRemote, remoteUrl, shown, unreachable } from "./smart-http.ts";
 import { Steps } from "./steps.ts";
-import type { Progress, Sent, Transfer } from "./transfer.ts";
+import type { Sent, Transfer } from "./transfer.ts";
 
 const idleMsDefault = 30_000;
 const workMsDefault = 600_000;
@@ -53,22 +53,12 @@ export interface RemoteOptions {
   readonly workMs?: number;
   /** Where HTTPS_PROXY and NO_PROXY stand; this process's environment if left out. */
   readonly env?: Environment;
-  readonly onProgress?: (progress: Progress) => void;
+  readonly onReceived?: Transfer["onReceived"];
   /** How it rests between steps of a few milliseconds; not at all if left out. */
   readonly pace?: Pace;
 }
 
-export interface PushOptions extends RemoteOptions {
-  /** Also over commits that are not ours, which are lost there then. */
-  readonly force?: boolean;
-  /** Also after commits that are not ours, which stay. Ours have other ids there from then on, so this needs `before`. */
-  readonly append?: boolean;
-  /**
-   * What the last push to this remote gave, null for none. Left out by whoever does not remember it: then a history that was cut is pushed as
-   * it is, which most servers refuse.
-   */
-  readonly before?: PushedBefore | null;
-}
+export type PushOptions = RemoteOptions & Partial<HowToPush>;
 
 /**
  * `refused`: it was asked and said no. `diverged`: it has commits that are not ours. `unreachable`: it is not known whether it was asked.
@@ -96,7 +86,11 @@ export async function push(repository: Repository, remote: Remote, options: Push
   const done = await outcome(remote, options, async (place, transfer) => {
     for (let tries = 0; ; tries++) {
       // Force only the first try: it must not overwrite a push that arrived meanwhile.
-      const how = { force: options.force === true && tries === 0, append: options.append === true, before: options.before };
+      const how = {
+        force: options.force === true && tries === 0,
+        append: options.append === true,
+        before: options.before ?? null,
+      };
       try {
         return { ok: true, ...(await pushOnce(repository, place, how, transfer)) } as const;
       } catch (error) {
@@ -115,9 +109,10 @@ async function pushOnce(repository: Repository, place: Place, how: HowToPush, tr
   await repository.refresh();
   const head = await repository.head();
   if (head === null) throw new Refused("there is no backup yet that could be pushed");
-  if (isBucket(place)) return pushBucket({ repository, bucket: place, head, transfer }, how);
-  if (typeof place !== "string") return pushHttp(repository, place, head, how.force, transfer, how.before, how.append);
-  return inFolder(place, () => pushLocal(repository, place, head, how.force, transfer, how.before, how.append), repository.dir);
+  const pushing = { repository, head, transfer };
+  if (isBucket(place)) return pushBucket(pushing, place, how);
+  if (typeof place !== "string") return pushHttp(pushing, place, how);
+  return inFolder(place, () => pushLocal(pushing, place, how), repository.dir);
 }
 
 /**
@@ -184,7 +179,7 @@ async function outcome<T extends { readonly ok: true }>(
   run: (place: Place, transfer: Transfer) => Promise<T>,
 ): Promise<T | Failed> {
   const { deadlineMs, idleMs = idleMsDefault, workMs = workMsDefault, env = process.env } = options;
-  const { onProgress = () => undefined, pace = noPace } = options;
+  const { onReceived = () => undefined, pace = noPace } = options;
   const ends = [
     ...(deadlineMs === undefined ? [] : [AbortSignal.timeout(deadlineMs)]),
     ...(options.signal === undefined ? [] : [options.signal]),
@@ -192,7 +187,7 @@ async function outcome<T extends { readonly ok: true }>(
   const signal = AbortSignal.any(ends);
   try {
     const place = await resolveRemote(remote, { idleMs, workMs, env, signal });
-    return await run(place, { steps: new Steps(pace, signal), signal, onProgress });
+    return await run(place, { steps: new Steps(pace, signal), signal, onReceived });
   } catch (error) {
     const failed = toFailure(error, signal, remote);
     return { ...failed, why: withoutSecrets(failed.why, remote.credentials) };

@@ -106,7 +106,7 @@ describe("a repository", () => {
     await put(repository, "one");
     const writer = new QuickPack(repository.packFolder);
     writer.add({ kind: "blob", bytes: Buffer.from("lost") });
-    await writer.spill();
+    await writer.flush();
     const packs = join(dir, "objects/pack");
     expect(readdirSync(packs).some((name) => name.startsWith("making-"))).toBe(true);
     const again = await Repository.create(dir);

@@ -84,13 +84,13 @@ export async function callService<T>(
   remote: HttpRemote,
   service: string,
   { body, length }: Pick<Body, "body" | "length">,
-  use: (answer: IncomingMessage, pieces: AsyncIterable<Buffer>) => Promise<T>,
+  use: (answer: AsyncIterable<Buffer>) => Promise<T>,
 ): Promise<T> {
   const asked = new URL(`${shown(remote.url).replace(/\/$/, "")}/${service}`);
   const answer = await send(remote, asked, { type: `application/x-${service}-request`, body, length });
   try {
     await expectGit(answer, remote.url, `application/x-${service}-result`);
-    return await use(answer, arriving(answer, remote));
+    return await use(arriving(answer, remote));
   } finally {
     answer.destroy();
   }

@@ -1,20 +1,20 @@
 /** What a push or a clone needs wherever it goes. */
 import { randomBytes } from "node:crypto";
 import type { Oid } from "./object.ts";
+import type { Repository } from "./repository.ts";
 import type { Steps } from "./steps.ts";
-
-export interface Progress {
-  readonly phase: "gathering" | "sending" | "receiving" | "indexing";
-  /** Bytes, or objects while they are gathered or indexed. */
-  readonly done: number;
-  /** Null where that is not known before the end. */
-  readonly of: number | null;
-}
 
 export interface Transfer {
   readonly steps: Steps;
   readonly signal: AbortSignal;
-  readonly onProgress: (progress: Progress) => void;
+  /** With the bytes of a pack that have arrived so far. */
+  readonly onReceived: (bytes: number) => void;
+}
+
+export interface Pushing {
+  readonly repository: Repository;
+  readonly head: Oid;
+  readonly transfer: Transfer;
 }
 
 export interface Sent {

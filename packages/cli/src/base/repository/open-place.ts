@@ -11,7 +11,6 @@ import { clone } from "@aether/store/internal/git/remote";
 import { Refused, Untrusted } from "@aether/store/internal/git/remote-faults";
 import { openLocal } from "@aether/store/internal/git/remote-local";
 import { NoSuchCommit } from "@aether/store/internal/git/repository";
-import type { Progress } from "@aether/store/internal/git/transfer";
 import { exit, Failure, usage, type ExitCode } from "../terminal/failure.ts";
 import { isRemote, type Access, type BackupPlace } from "./place.ts";
 
@@ -62,7 +61,7 @@ const codes: Readonly<Record<"refused" | "unreachable" | "missing" | "here", Exi
 async function openRemote(url: string, commit: string, o: OpenOptions): Promise<OpenedPlace> {
   await rm(o.copyTo, { recursive: true, force: true });
   o.inform(`copying ${url}`);
-  const opened = await reading(() => clone({ url, ...o.access }, o.copyTo, { commit, onProgress: copyProgress(url, o.inform) }));
+  const opened = await reading(() => clone({ url, ...o.access }, o.copyTo, { commit, onReceived: copyProgress(url, o.inform) }));
   if (opened.ok) return { reader: new BackupReader(opened.repository, registry), commit: opened.commit };
   throw new Failure(codes[opened.kind], `${url}: ${opened.why}`, chooseHint(url, opened.kind, opened.cause));
 }
@@ -78,11 +77,11 @@ function chooseHint(url: string, kind: keyof typeof codes, cause: Error | undefi
 }
 
 /** Reports only every 10 MiB, because without a terminal each report is a line of its own. */
-function copyProgress(url: string, report: (text: string) => void): (progress: Progress) => void {
+function copyProgress(url: string, report: (text: string) => void): (bytes: number) => void {
   let told = 0;
-  return ({ phase, done }) => {
-    const tens = Math.floor(done / (10 * 1024 * 1024));
-    if (phase === "receiving" && tens > told) report(`copying ${url}: ${10 * tens} MiB`);
+  return (bytes) => {
+    const tens = Math.floor(bytes / (10 * 1024 * 1024));
+    if (tens > told) report(`copying ${url}: ${10 * tens} MiB`);
     told = Math.max(told, tens);
   };
 }

@@ -7,7 +7,7 @@ import { chmod, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
 import { fileFolder, wholeFile, type FileFolder } from "@aether/store/internal/file-folder";
-import { outgoing } from "@aether/store/internal/git/remote-push";
+import { outgoing } from "@aether/store/internal/git/outgoing";
 import { Repository } from "@aether/store/internal/git/repository";
 import { orMissing } from "@aether/store/internal/log/folder";
 import { makeFolder } from "@aether/system/internal/durable-file";

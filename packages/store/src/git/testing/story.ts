@@ -24,7 +24,7 @@ export async function startStory(repository: Repository, files = new Map<string,
         if (text === null) files.delete(path);
         else files.set(path, text);
         await folders.put(path, text === null ? null : writer.add({ kind: "blob", bytes: Buffer.from(text) }));
-        if (writer.full) await writer.spill();
+        if (writer.full) await writer.flush();
       }
       const parents = head === null ? [] : [head];
       const by = "Aether <aether@test>";
