@@ -1,5 +1,6 @@
 /** Files that two trees do not have alike, found by reading only the folders that differ. */
-import { parseTree, type Oid, type TreeEntry } from "../git/object.ts";
+import type { Oid, TreeEntry } from "../git/object.ts";
+import { parseTree } from "../git/tree-bytes.ts";
 import type { Repository } from "../git/repository.ts";
 
 export interface FileChange {

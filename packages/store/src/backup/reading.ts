@@ -1,7 +1,8 @@
 /** Parts of a commit that both the writer and the reader of backups look at. */
 import { manifestPath, parseManifest, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import { BackupFault, observedFolder } from "@aether/core/internal/cluster/backup-format/thing-files";
-import { parseTree, hashObject, encodeTree, type Oid, type TreeEntry } from "../git/object.ts";
+import { hashObject, type Oid, type TreeEntry } from "../git/object.ts";
+import { parseTree, encodeTree } from "../git/tree-bytes.ts";
 import type { Repository } from "../git/repository.ts";
 
 /** The manifest of the commit with this tree. Rejects with {@link BackupFault} if it is missing or invalid, or with ObjectDamaged. */

@@ -16,7 +16,7 @@ import { kindCodes } from "./pack-format.ts";
 import { Repack } from "./repack.ts";
 import type { Repository } from "./repository.ts";
 import { Steps } from "./steps.ts";
-import { added, successors } from "./tree-diff.ts";
+import { changedObjects } from "./tree-diff.ts";
 
 /** More packs than this are merged: looking up a missing object searches every one. */
 const packsMax = 50;
@@ -118,7 +118,7 @@ async function mergePacks(merge: Merge): Promise<number> {
     const reached = merge.reachable ? await reachedFrom(repository, sources, builder, head, steps) : null;
     const wanted = (name: Uint8Array): boolean => reached === null || reached.find(name) >= 0;
     const repack = await Repack.over({ repository, sources, builder, steps, wanted });
-    await makeDeltas(repository, repack, merge.whole ? (sources.at(-1) ?? null) : null, head);
+    await makeDeltas(merge, repack, merge.whole ? (sources.at(-1) ?? null) : null);
     for (const source of sources) await repack.copyAll(source);
     const going = new Set(packs.map(({ name }) => name));
     if (reached !== null) for (const name of await packsOfPendingCommits(sources, reached, head)) going.delete(name);
@@ -142,7 +142,7 @@ async function mergePacks(merge: Merge): Promise<number> {
  * Stores older versions as deltas of newer ones. Commits within one pack were compared when it was made, so only the newest commit of each
  * pack is compared here. The walk ends at `largest`, which holds the oldest commits; null if that is not known.
  */
-async function makeDeltas(repository: Repository, repack: Repack, largest: PackSource | null, head: Oid): Promise<void> {
+async function makeDeltas({ repository, head, steps }: Merge, repack: Repack, largest: PackSource | null): Promise<void> {
   const trees: Oid[] = [];
   let source: PackSource | null = null;
   for await (const { oid, commit } of repository.log(Number.POSITIVE_INFINITY, head)) {
@@ -155,8 +155,11 @@ async function makeDeltas(repository: Repository, repack: Repack, largest: PackS
     if (source === largest) break;
   }
   for (const [i, older] of trees.entries()) {
-    const pairs = i === 0 ? [] : successors((oid) => repack.content(oid), older, trees[i - 1] ?? older);
-    for await (const pair of pairs) await repack.makeDelta(pair.older, pair.newer);
+    const changes = changedObjects((oid) => repack.content(oid), { older, newer: trees[i - 1] ?? older });
+    for await (const change of changes) {
+      if (change.older !== null) await repack.makeDelta(change.older, change.newer);
+      else if (steps.due) await steps.rest();
+    }
   }
 }
 
@@ -181,7 +184,8 @@ async function reachedFrom(
     if (seen(oid)) continue;
     const commit = parseCommit(await reader.content(oid));
     if (!cut.has(oid)) waiting.push(...commit.parents);
-    for await (const _ of added((each) => reader.content(each), null, commit.tree, seen)) if (steps.due) await steps.rest();
+    const objects = changedObjects((each) => reader.content(each), { older: null, newer: commit.tree }, seen);
+    for await (const _ of objects) if (steps.due) await steps.rest();
   }
   return reached;
 }

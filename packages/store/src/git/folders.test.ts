@@ -5,9 +5,9 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { Folders } from "./folders.ts";
-import { blobOf, encodeCommit, parseTree, ObjectDamaged, type Oid, hashObject, type TreeEntry, encodeTree } from "./object.ts";
+import { blobOf, encodeCommit, ObjectDamaged, type Oid, hashObject, type TreeEntry } from "./object.ts";
+import { parseTree, encodeTree, TreeBytes } from "./tree-bytes.ts";
 import { Repository } from "./repository.ts";
-import { TreeBytes } from "./tree-bytes.ts";
 import { QuickPack } from "./testing/quick-pack.ts";
 
 const folders: string[] = [];
@@ -182,9 +182,15 @@ describe("a tree's bytes", () => {
           else expected.set(each, { name: each, kind, oid });
           expect(tree.find(each)).toEqual(gone ? null : { kind, oid });
         }
-        const whole = encodeTree([...expected.values()]);
-        expect(Buffer.from(tree.object.bytes)).toEqual(Buffer.from(whole.bytes));
-        expect([...tree.entries()]).toEqual(parseTree(whole));
+        // Git sorts by bytes, and a folder as if its name ended with a slash.
+        const sortKey = (entry: TreeEntry): Buffer => Buffer.from(entry.kind === "tree" ? `${entry.name}/` : entry.name);
+        const sorted = [...expected.values()].toSorted((a, b) => Buffer.compare(sortKey(a), sortKey(b)));
+        const lines = sorted.flatMap((entry) => [
+          Buffer.from(`${entry.kind === "tree" ? "40000" : "100644"} ${entry.name}\0`),
+          Buffer.from(entry.oid, "hex"),
+        ]);
+        expect(tree.object.bytes).toEqual(Buffer.concat(lines));
+        expect(parseTree(tree.object)).toEqual(sorted);
       }),
     );
   });

@@ -111,7 +111,7 @@ describe("an index of a pack", () => {
     const index = new PackIndex(readFileSync(join(dir, "x.idx")));
     expect([index.bytes.length, index.count, index.pack.equals(pack)]).toEqual([bytes, objects.length, true]);
     for (const { name, offset } of objects) expect(index.find(name.toString("hex"))).toBe(offset);
-    const crcs = new Map([...index.all()].map(({ oid, crc }) => [oid, crc]));
+    const crcs = new Map(objects.map((_, i) => [index.nameAt(i).toString("hex"), index.crcAt(i)]));
     for (const { name, crc } of objects) expect(crcs.get(name.toString("hex"))).toBe(crc);
   });
 });

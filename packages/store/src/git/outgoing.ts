@@ -17,7 +17,7 @@ import type { Line } from "./push-line.ts";
 import { Repack } from "./repack.ts";
 import type { Repository } from "./repository.ts";
 import type { Steps } from "./steps.ts";
-import { added } from "./tree-diff.ts";
+import { changedObjects } from "./tree-diff.ts";
 
 /** The prefix of the temporary folders in which packs are built for a push. One that is older than this process is a leftover. */
 export const outgoing = "outgoing-";
@@ -141,7 +141,8 @@ async function namesReached(repository: Repository, { commits, cut, copied }: Li
     const { tree, parents } = await repository.commit(oid);
     const [parent] = oid === cut ? [] : parents;
     const older = parent !== undefined && (await repository.has(parent)) ? (await repository.commit(parent)).tree : null;
-    for await (const _ of added((each) => repository.read(each), older, tree, seen)) if (steps.due) await steps.rest();
+    const objects = changedObjects((each) => repository.read(each), { older, newer: tree }, seen);
+    for await (const _ of objects) if (steps.due) await steps.rest();
   }
   return names;
 }

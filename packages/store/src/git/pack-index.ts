@@ -14,13 +14,6 @@ const oidBytes = 20;
 /** Offsets from here on stand in the table of large ones. */
 export const far = 0x80000000;
 
-export interface Packed {
-  readonly oid: Oid;
-  readonly offset: number;
-  /** CRC-32 of the object as it lies in the pack. */
-  readonly crc: number;
-}
-
 export class PackIndex {
   readonly count: number;
   /** As they lie in the file. */
@@ -59,11 +52,6 @@ export class PackIndex {
       else high = middle;
     }
     return null;
-  }
-
-  *all(): Iterable<Packed> {
-    for (let i = 0; i < this.count; i++)
-      yield { oid: this.nameAt(i).toString("hex"), offset: this.offsetAt(i), crc: this.crcAt(i) };
   }
 
   /** Of the object with the `i`th name, in the order of names. */

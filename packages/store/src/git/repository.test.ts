@@ -3,7 +3,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, it } from "vitest";
-import { encodeCommit, ObjectDamaged, type Oid, encodeTree } from "./object.ts";
+import { encodeCommit, ObjectDamaged, type Oid } from "./object.ts";
+import { encodeTree } from "./tree-bytes.ts";
 import { branch, BranchMoved, NoSuchCommit, Repository } from "./repository.ts";
 import { QuickPack } from "./testing/quick-pack.ts";
 

@@ -17,6 +17,16 @@ interface Place {
   readonly kind: TreeEntry["kind"];
 }
 
+/** Throws {@link ObjectDamaged}, also for links and submodules, which no backup holds. */
+export const parseTree = (tree: GitObject): TreeEntry[] => [...new TreeBytes(tree).entries()];
+
+/** For a few entries, in any order: each costs a copy of the tree. */
+export function encodeTree(entries: readonly TreeEntry[]): GitObject {
+  const tree = new TreeBytes(null);
+  for (const { name, kind, oid } of entries) tree.set(name, kind, oid);
+  return tree.object;
+}
+
 export class TreeBytes {
   private bytes: Buffer;
 

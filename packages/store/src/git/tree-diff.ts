@@ -1,45 +1,34 @@
 /** Compares two git trees: which objects changed at the same path, and which are new. */
-import { parseTree, type GitObject, type Oid } from "./object.ts";
+import type { GitObject, Oid } from "./object.ts";
+import { parseTree } from "./tree-bytes.ts";
 
-export interface Successor {
-  readonly older: Oid;
+export interface Change {
   readonly newer: Oid;
+  /** The folder or file of the same kind that stood at its path, null for none. */
+  readonly older: Oid | null;
 }
 
-/** Folders before what is in them. Both of a pair are folders, or both are files. Reads only folders that differ. */
-export async function* successors(read: (oid: Oid) => Promise<GitObject>, older: Oid, newer: Oid): AsyncIterable<Successor> {
-  if (older === newer) return;
-  const waiting: Successor[] = [{ older, newer }];
-  for (let pair = waiting.pop(); pair !== undefined; pair = waiting.pop()) {
-    yield pair;
-    const before = new Map(parseTree(await read(pair.older)).map((entry) => [entry.name, entry]));
-    for (const { name, kind, oid } of parseTree(await read(pair.newer))) {
-      const was = before.get(name);
-      if (was === undefined || was.kind !== kind || was.oid === oid) continue;
-      if (kind === "tree") waiting.push({ older: was.oid, newer: oid });
-      else yield { older: was.oid, newer: oid };
-    }
-  }
-}
-
-/** Every folder and file of `newer` that does not stand at the same path in `older`, and that `seen` does not know; itself first. */
-export async function* added(
+/**
+ * The root and every folder and file below it that differs from the older tree's, folders before their content. What `seen` knows is passed
+ * over with all below it. Reads only folders that differ.
+ */
+export async function* changedObjects(
   read: (oid: Oid) => Promise<GitObject>,
-  older: Oid | null,
-  newer: Oid,
-  seen: (oid: Oid) => boolean,
-): AsyncIterable<Oid> {
-  if (older === newer || seen(newer)) return;
-  yield newer;
-  const waiting: { readonly older: Oid | null; readonly newer: Oid }[] = [{ older, newer }];
-  for (let pair = waiting.pop(); pair !== undefined; pair = waiting.pop()) {
-    const entries = pair.older === null ? [] : parseTree(await read(pair.older));
+  root: Change,
+  seen: (oid: Oid) => boolean = () => false,
+): AsyncIterable<Change> {
+  if (root.older === root.newer || seen(root.newer)) return;
+  yield root;
+  const waiting = [root];
+  for (let folder = waiting.pop(); folder !== undefined; folder = waiting.pop()) {
+    const entries = folder.older === null ? [] : parseTree(await read(folder.older));
     const before = new Map(entries.map((entry) => [entry.name, entry]));
-    for (const { name, kind, oid } of parseTree(await read(pair.newer))) {
+    for (const { name, kind, oid } of parseTree(await read(folder.newer))) {
       const was = before.get(name);
       if (was?.oid === oid || seen(oid)) continue;
-      yield oid;
-      if (kind === "tree") waiting.push({ older: was?.kind === "tree" ? was.oid : null, newer: oid });
+      const change = { newer: oid, older: was?.kind === kind ? was.oid : null };
+      yield change;
+      if (kind === "tree") waiting.push(change);
     }
   }
 }

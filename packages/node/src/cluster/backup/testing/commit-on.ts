@@ -1,5 +1,6 @@
 import { manifestFormat, manifestPath, manifestText } from "@aether/core/internal/cluster/backup-format/manifest";
-import { encodeCommit, encodeTree } from "@aether/store/internal/git/object";
+import { encodeCommit } from "@aether/store/internal/git/object";
+import { encodeTree } from "@aether/store/internal/git/tree-bytes";
 import type { RepositoryHome } from "../repository-home.ts";
 import { QuickPack } from "@aether/store/internal/git/testing/quick-pack";
 
