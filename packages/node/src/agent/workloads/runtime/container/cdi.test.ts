@@ -31,3 +31,8 @@ it.each([
   expect(await node.findLack("example.com/card=0")).not.toBeNull();
   expect((await node.findFault())?.found).toContain(found);
 });
+
+it("the remedy for NVIDIA's file names the setting that its tool has", async () => {
+  const node = nodeWith(card.replace("example.com/card", "nvidia.com/gpu"), "unresolvable CDI devices nvidia.com/gpu=0");
+  expect((await node.findFault())?.remedy).toMatch(/no-additional-gids-for-device-nodes.*nvidia-cdi-refresh/);
+});

@@ -24,6 +24,11 @@ interface CdiFault {
 // oxlint-disable-next-line aether/no-old-releases -- a version of the CDI specification
 const safeVersion = "0.5.0";
 
+/** NVIDIA's tool has no option for the version: it writes the oldest that has all the fields it uses. */
+const nvidiaRemedy =
+  "upgrade the engine, or write NVIDIA_CTK_CDI_GENERATE_FEATURE_FLAGS=no-additional-gids-for-device-nodes into " +
+  "/etc/nvidia-container-toolkit/nvidia-cdi-refresh.env, restart nvidia-cdi-refresh.service, and remove NVIDIA's file from /etc/cdi";
+
 export class CdiDevices {
   readonly #runTrial: (device: string) => Promise<void>;
   readonly #folders: readonly string[];
@@ -66,7 +71,9 @@ export class CdiDevices {
     if (failure.includes("unresolvable CDI devices"))
       return {
         found: `the container engine cannot read ${path}, which has cdiVersion ${version}`,
-        remedy: `upgrade the engine, or generate the file for cdiVersion ${safeVersion}; no other file there may have ${device}`,
+        remedy: device.startsWith("nvidia.com/")
+          ? nvidiaRemedy
+          : `upgrade the engine, or generate the file for cdiVersion ${safeVersion}; no other file there may have ${device}`,
       };
     if (!failure.includes("failed to stat CDI host device")) return undefined;
     return { found: `${path} names a device that the node lacks`, remedy: "load its driver, or generate the file again" };
