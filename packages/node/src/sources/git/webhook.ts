@@ -2,7 +2,7 @@
  * A forge's call after a push, on the members' port for agents. It only wakes the poll: its content is not read, so a replay or a stolen
  * secret can do no more than that.
  */
-import { createHmac, hash, timingSafeEqual } from "node:crypto";
+import { createHmac, hash, type Hmac, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { World } from "@aether/core/internal/kernel/world";
 import { gitSources, webhookPath } from "@aether/core/internal/sources/git-source/state";
@@ -53,21 +53,36 @@ export function webhookServer(p: WebhookParts): (request: IncomingMessage, respo
 
 async function isSigned(request: IncomingMessage, secret: string): Promise<boolean> {
   const mac = createHmac("sha256", secret);
+  const standardMac = startStandardMac(request.headers, secret);
   let bytes = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     if ((bytes += chunk.length) > bodyBytesMax) return false;
     mac.update(chunk);
+    standardMac?.update(chunk);
   }
   const hex = mac.digest("hex");
-  // GitLab sends the secret itself.
+  // With a "secret token", GitLab sends the secret itself.
   const expected: IncomingHttpHeaders = {
     "x-hub-signature-256": `sha256=${hex}`,
     "x-forgejo-signature": hex,
     "x-gitea-signature": hex,
     "x-gitlab-token": secret,
   };
-  const digest = (text: unknown): Buffer => hash("sha256", String(text), "buffer");
   const matches = ([header, value]: [string, unknown]): boolean =>
-    header in request.headers && timingSafeEqual(digest(request.headers[header]), digest(value));
-  return secret !== "" && Object.entries(expected).some(matches);
+    header in request.headers && isSame(request.headers[header], value);
+  if (secret !== "" && Object.entries(expected).some(matches)) return true;
+  if (standardMac === null) return false;
+  const signature = `v1,${standardMac.digest("base64")}`;
+  const offered = String(request.headers["webhook-signature"]).split(" ");
+  return offered.some((each) => isSame(each, signature));
 }
+
+/** GitLab's "signing token" follows standardwebhooks.com: it is `whsec_` and a key in base64. Null for any other secret. */
+function startStandardMac(headers: IncomingHttpHeaders, secret: string): Hmac | null {
+  const key = Buffer.from(/^whsec_(.+)/.exec(secret)?.[1] ?? "", "base64");
+  if (key.length === 0) return null;
+  return createHmac("sha256", key).update(`${String(headers["webhook-id"])}.${String(headers["webhook-timestamp"])}.`);
+}
+
+const digest = (text: unknown): Buffer => hash("sha256", String(text), "buffer");
+const isSame = (a: unknown, b: unknown): boolean => timingSafeEqual(digest(a), digest(b));
