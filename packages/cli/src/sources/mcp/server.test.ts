@@ -99,3 +99,22 @@ it("goes on after a failure, an unknown tool and a line that is no JSON", async 
   await expect.poll(() => requests.readableLength).toBe(0);
   expect(await assistant.read("health")).toBe("well");
 });
+
+it.each([
+  ["hello", -32_700],
+  ["null", -32_600],
+])("answers the line %s with an error, and the requests that arrive with it as usual", async (line, code) => {
+  const requests = new PassThrough();
+  const answers: unknown[] = [];
+  const served = serveTools([], requests, (text) => void answers.push(JSON.parse(text)));
+  const params = { protocolVersion: "2025-06-18", capabilities: {}, clientInfo: { name: "a\u2028b", version: "1" } };
+  requests.write(`${line}\n\n${JSON.stringify({ jsonrpc: "2.0", id: 1, method: "initialize", params })}\r\n`);
+  await expect
+    .poll(() => answers)
+    .toMatchObject([
+      { id: null, error: { code } },
+      { id: 1, result: { serverInfo: { name: "aether" } } },
+    ]);
+  requests.end();
+  await served;
+});

@@ -37,10 +37,14 @@ const callsAtOnce = 4;
 export async function serveTools(tools: readonly Tool[], input: Readable, write: (text: string) => void): Promise<void> {
   const stdio = Stdio.make({
     args: Effect.succeed([]),
-    // The server reads again after a line that it cannot parse, so the stream must outlive its iterator.
-    stdin: Stream.suspend(() =>
-      Stream.fromAsyncIterable<Uint8Array, unknown>(input.iterator({ destroyOnReturn: false }), (error) => error),
-    ).pipe(Stream.orDie),
+    // The server drops all that came in one read with a line that it cannot parse, and answers none of it. So it gets no such line.
+    stdin: Stream.fromAsyncIterable<Uint8Array, unknown>(input, (error) => error).pipe(
+      Stream.orDie,
+      Stream.decodeText,
+      Stream.splitLines,
+      Stream.filter((line) => line.trim() !== "" && admitLine(line, write)),
+      Stream.map((line) => Buffer.from(`${line}\n`)),
+    ),
     stdout: () => Sink.forEach((frame: string | Uint8Array) => Effect.sync(() => write(Buffer.from(frame).toString()))),
     stderr: () => Sink.drain,
   });
@@ -53,6 +57,21 @@ export async function serveTools(tools: readonly Tool[], input: Readable, write:
   );
   // The server ends by interrupting itself.
   if (Exit.isFailure(ended) && !Cause.hasInterruptsOnly(ended.cause)) throw Cause.squash(ended.cause);
+}
+
+/** Answers a line that is no message with JSON-RPC's error for it. */
+function admitLine(line: string, write: (text: string) => void): boolean {
+  const error = findLineError(line);
+  if (error !== null) write(`${JSON.stringify({ jsonrpc: "2.0", id: null, error })}\n`);
+  return error === null;
+}
+
+function findLineError(line: string): { readonly code: number; readonly message: string } | null {
+  try {
+    return JSON.parse(line) instanceof Object ? null : { code: -32_600, message: "Invalid Request" };
+  } catch {
+    return { code: -32_700, message: "Parse error" };
+  }
 }
 
 /** A `Toolkit` would send each answer twice, once quoted as JSON. So the tools are added one by one. */
