@@ -125,6 +125,7 @@ export function stateText(deployment: DeploymentSummary): string {
       if (waitsFor === "paused") return `is ${printable(reason)}, at ${percent(split)}`;
       return `is waiting at ${percent(split)}${because}`;
     case "holding":
+      if (deployment.isUntried) return "is not tried yet, because its service is stopped";
       return isFirstRelease ? "has 100%" : "has 100%; the old instances still run";
     case "draining":
       return isFirstRelease ? "has 100%" : "has 100%; the old instances drain";
@@ -145,7 +146,8 @@ export function stateText(deployment: DeploymentSummary): string {
 export const instanceLine = ({ name, text }: InstanceProgress): string => `${name} ${printable(text)}`;
 
 /** The command that a person can type now. Undefined unless the deployment is holding, waiting or observing. */
-export function nextText({ state, waitsFor, id, isSuspended }: DeploymentSummary): string | undefined {
+export function nextText({ state, waitsFor, id, fullName = id, isSuspended, isUntried }: DeploymentSummary): string | undefined {
+  if (isUntried) return `the start tries it, and rolls it back if it fails: aether app start ${splitEnding(fullName).name}`;
   if (isSuspended)
     return (
       `to go back: aether deploy rollback ${id}; to go on all the same: aether app promote ${id} --force; ` +

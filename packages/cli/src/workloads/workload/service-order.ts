@@ -1,6 +1,8 @@
 /** Stops, starts or restarts an application or one of its services, and follows that to its end. */
 import type { OrderKind } from "@aether/core/internal/delivery/application/events";
-import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import type { DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { isTakenAlong } from "@aether/core/internal/delivery/deployment/joint-rollback";
+import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { shownName } from "@aether/core/internal/workloads/names/words";
 import { clientOf, once } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -32,26 +34,46 @@ export async function orderServices(ordering: Ordering, kind: OrderKind, target:
       `the ${kind} of ${name} is accepted; see: aether app show ${name}`,
     );
   const goal = kind === "stop" ? "stopped" : "running";
+  // The start gives the verdict on each release that was deployed while its service was stopped.
+  const trials = kind === "start" ? target.services.flatMap(listTrial) : [];
+  const trialsIn = (all: readonly ServiceShown[]) =>
+    all.flatMap(({ deployment }) => (deployment !== null && trials.includes(deployment.id) ? deployment : []));
   const services = await followOrder(ordering, `${name} is ${goal}`, `aether app show ${name}`, async () => {
     const all = await read();
+    const [undecided] = trialsIn(all).filter(({ state }) => !isFinal(state) && state !== "queued" && state !== "waiting");
+    if (undecided !== undefined) return { waiting: describeTrial(undecided) };
     const waits = all.flatMap((service) => describeWait(service, kind) ?? []);
     return waits.length === 0 || (kind !== "stop" && all.some(hasFailedAgain)) ? { ready: all } : { waiting: waits.join("; ") };
   });
+  const failed = trialsIn(services).filter(({ state }) => isFinal(state) && state !== "completed");
+  const cause = failed.find(({ reason }) => !isTakenAlong(reason)) ?? failed[0];
+  if (cause !== undefined)
+    throw new Failure(
+      exit.failed,
+      `${cause.fullName ?? cause.id} has failed its first start, and was taken back: ${printable(cause.reason)}`,
+      `see: aether app deployment show ${cause.fullName ?? cause.id}`,
+    );
   const unwell =
     (kind === "stop" ? undefined : services.find(isFailing)) ?? services.find((service) => !hasReached(service, kind));
   if (unwell !== undefined) {
     const label = unwell.fullName ?? unwell.name;
-    const cause = unwell.failing?.reason ?? unwell.trouble;
+    const why = unwell.failing?.reason ?? unwell.trouble;
     const state = isFailing(unwell) ? "failing" : unwell.state;
     throw new Failure(
       exit.failed,
-      `${label} is ${state}${cause === null ? "" : `: ${printable(cause)}`}`,
+      `${label} is ${state}${why === null ? "" : `: ${printable(why)}`}`,
       `see: aether logs ${label}`,
     );
   }
   const next = kind === "stop" ? `; next: aether app start ${name}` : "";
   printResult(call, shell, { name, services }, `${name} is ${goal}${next}`);
 }
+
+const listTrial = ({ state, deployment }: ServiceShown): readonly string[] =>
+  state === "stopped" && deployment !== null && !isFinal(deployment.state) ? [deployment.id] : [];
+
+const describeTrial = ({ id, fullName = id, state }: DeploymentSummary): string =>
+  `${fullName} is ${state === "rolling-back" ? "rolling back" : "being tried"}`;
 
 /** A service whose restart has not had its turn may still be failing for the cause that the restart is to cure. */
 const hasFailedAgain = (service: ServiceShown): boolean => isFailing(service) && service.order?.kind !== "restart";

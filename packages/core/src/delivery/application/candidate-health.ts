@@ -93,16 +93,22 @@ export function unreadyDeadline({ placements }: Side, { rollout }: DeploymentRow
   return first && { at: first.at + rollout.startMs, reason: () => reason(first) };
 }
 
-/** The earliest deadline while a step is prepared: an instance that is not ready in time, or no progress at all. */
-export function preparationDeadline(world: World, side: Side, row: DeploymentRow, now: number): Deadline {
-  const { startMs, deadlineMs } = row.rollout;
-  const late = side.placements
+/** One for each instance that has its node, and is not ready yet. */
+export function startDeadlines(world: World, side: Side, row: DeploymentRow): readonly Deadline[] {
+  const { startMs } = row.rollout;
+  return side.placements
     .filter((each) => isActive(each.row) && !isReady(world, each))
     .map((each) => ({
       at: Math.max(row.since, each.row.placed.at) + startMs,
       reason: () =>
         `${nameOf(each)} was not healthy within ${startMs / 1_000} s: ${explainAwaitedDisk(world, each.row) ?? latenessText(each)}`,
     }));
+}
+
+/** The earliest deadline while a step is prepared: an instance that is not ready in time, or no progress at all. */
+export function preparationDeadline(world: World, side: Side, row: DeploymentRow, now: number): Deadline {
+  const { startMs, deadlineMs } = row.rollout;
+  const late = startDeadlines(world, side, row);
   // An instance that is replaced in place gets no placement while its node cannot load the release.
   const unloaded = world.by(successors, "workload", side.workload).flatMap(({ id, row: { node, report } }) => {
     if (report === null || report.fault === null) return [];

@@ -50,6 +50,7 @@ import { forgottenLeftovers } from "./deployment-retention.ts";
 import { admitJobs, changesJobs, planJobChanges, plannedJob, type JobChange } from "./job-changes.ts";
 import { networkWarnings } from "./network-advice.ts";
 import { passedDataWarnings } from "./passed-data.ts";
+import { isUntried } from "./hold.ts";
 import { chooseRollout, floorWarnings } from "./choose-rollout.ts";
 import { numbered } from "./plan.ts";
 import { listChangedValues, takeProjectValues, withValuesOf } from "./project-values.ts";
@@ -198,17 +199,20 @@ function compareBlueprint(
   // queued behind it. The deployments of all the application's services count, also of those that the blueprint lacks.
   const underWay = existing.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
   const changes = command.services.map((declared) => planChange(world, declared, findReleaseCause(command, declared), underWay));
-  const [first] = underWay;
-  if (first === undefined) return { changes, replaced: [], isRepetition: false };
+  if (underWay.length === 0) return { changes, replaced: [], isRepetition: false };
 
   const changesRelease = changes.some(({ action }) => action === "release" || action === "amend");
   if (!changesRelease && !changesJobs(world, command, jobs)) return { changes, replaced: [], isRepetition: true };
 
   // A pipeline must be able to bring the fix for a suspended release, as it can after a rollback.
   const suspended = underWay.flatMap(({ id, row }) => (isSuspended(row) ? [id, ...row.together] : []));
-  if (command.replace !== true && underWay.some(({ id }) => !suspended.includes(id))) {
+  // An untried release has never run, so its replacement takes nothing from anybody.
+  const untried = existing.flatMap((service) => deploymentsOf(world, service.id, "open").filter(({ row }) => isUntried(service, row)));
+  const replaceable = [...suspended, ...untried.map(({ id }) => id)];
+  const obstacle = underWay.find(({ id }) => !replaceable.includes(id));
+  if (command.replace !== true && obstacle !== undefined) {
     const hint = "wait for it, or add --replace to roll it back and deploy this instead";
-    return reject("conflict", `${first.id} is still ${first.row.state}`, hint);
+    return reject("conflict", `${obstacle.id} is still ${obstacle.row.state}`, hint);
   }
   // All deployments under way will be rolled back, so the services are planned again as if there were none.
   // That would also take back the values that are staged for them, unless a new release takes those over.

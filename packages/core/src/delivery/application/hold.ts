@@ -3,12 +3,12 @@
  * it back.
  */
 import { isInDoubt, siblingsOf } from "../deployment/siblings.ts";
-import { phaseOf, type Deployment } from "../deployment/state.ts";
+import { phaseOf, type Deployment, type DeploymentRow } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import { unreadyDeadline } from "./candidate-health.ts";
 import { computeSides, type Sides } from "./sides.ts";
-import { services } from "./state.ts";
+import { services, type Service } from "./state.ts";
 
 /** Whether the next verdict, or a deadline of its instances, may still roll the service's deployment back. */
 export function mayStillFail({ deployment, stable, candidate }: Sides): boolean {
@@ -18,6 +18,24 @@ export function mayStillFail({ deployment, stable, candidate }: Sides): boolean 
   return hasUnreadyInstance || isDown || isInDoubt(deployment.row);
 }
 
+/**
+ * Whether a stopped service has taken the release, which no instance has run. The earlier release stays its way back until the start.
+ * A first release has no way back, and a rollback or a restore returns to a release that has run.
+ */
+export const isUntried = ({ row: service }: Service, { state, cause, from }: DeploymentRow): boolean =>
+  service.isStopped === true && service.total > 0 && state === "holding" && cause === "deploy" && from !== null;
+
+/** When it and its siblings each have an instance that has run for `healthy_for`. After a start, that time lies ahead in the hold. */
+export function trialEnd(world: World, deployment: Deployment): number {
+  const holding = [deployment, ...siblingsOf(world, deployment)].filter(({ row }) => row.state === "holding");
+  const ends = holding.map(({ id, row }) => {
+    const service = world.get(services, serviceOf(id));
+    const ready = (service && computeSides(world, service).candidate?.ready) ?? [];
+    return ready.length === 0 ? 0 : Math.min(...ready.map(({ at }) => at)) + row.rollout.healthyMs;
+  });
+  return Math.max(0, ...ends);
+}
+
 /** It has done its part, and keeps its way back until all have come this far and none may still fail. */
 export const waitsForSiblings = (world: World, deployment: Deployment): boolean =>
   deployment.row.state === "holding" && siblingsOf(world, deployment).some((sibling) => !isReadyToComplete(world, sibling));
@@ -25,5 +43,5 @@ export const waitsForSiblings = (world: World, deployment: Deployment): boolean 
 function isReadyToComplete(world: World, { id, row }: Deployment): boolean {
   if (phaseOf(row) !== "holding") return row.state === "draining" || row.state === "completed";
   const service = world.get(services, serviceOf(id));
-  return service === undefined || !mayStillFail(computeSides(world, service));
+  return service === undefined || (service.row.order?.kind !== "start" && !mayStillFail(computeSides(world, service)));
 }

@@ -21,9 +21,10 @@ import {
   outageDeadline,
   provenAt,
   stalledAt,
+  startDeadlines,
   unreadyDeadline,
 } from "./candidate-health.ts";
-import { mayStillFail, waitsForSiblings } from "./hold.ts";
+import { isUntried, mayStillFail, trialEnd, waitsForSiblings } from "./hold.ts";
 import { isCareful, type Side, type Sides } from "./sides.ts";
 import { interruptStage } from "./stage-start.ts";
 import type { Service } from "./state.ts";
@@ -86,10 +87,11 @@ function rollbackIfFailed({ world, now, service, sides, deployment, routesFault,
       ? firstHoldDeadline(world, candidate, row, now, service.row.scaled?.at)
       : (outageDeadline(candidate, row, service.row.scaled?.at) ?? unreadyDeadline(candidate, row));
   const crash = sides.stable !== undefined && isCareful(sides) ? firstCrash(sides.stable, candidate, row) : undefined;
-  // A service that is started while it waits for its siblings has no ready instance yet. The start has a deadline of its own.
+  // A service that is started in its hold has no ready instance yet, so each instance gets as long as a start may take.
   const isStarting = row.state === "holding" && service.row.order?.kind === "start";
-  const isOut = outage !== undefined && !isStarting && isDue(outage.at);
-  const reason = routesFault ?? brokenBy(candidate, row) ?? crash ?? (isOut ? outage.reason() : undefined);
+  const deadlines = isStarting ? startDeadlines(world, candidate, row) : [outage];
+  const missed = deadlines.find((deadline) => deadline !== undefined && isDue(deadline.at));
+  const reason = routesFault ?? brokenBy(candidate, row) ?? crash ?? missed?.reason();
   return reason === undefined ? undefined : [advance(deployment, "candidate-failed", "rolling-back", { reason })];
 }
 
@@ -143,8 +145,8 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
   },
 
   holding({ world, service, sides, deployment, isDue }) {
-    if (mayStillFail(sides)) return undefined;
-    const endsAt = Math.max(holdEnd(deployment.row), siblingsHoldEnd(world, deployment));
+    if (isUntried(service, deployment.row) || mayStillFail(sides)) return undefined;
+    const endsAt = Math.max(holdEnd(deployment.row), siblingsHoldEnd(world, deployment), trialEnd(world, deployment));
     return !waitsForSiblings(world, deployment) && isDue(endsAt)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;

@@ -14,6 +14,7 @@ import { preparationDeadline, findBlocker, isPreparedByNodes, preparationText } 
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { findDeploymentLines, findServiceFailure } from "./failure.ts";
+import { isUntried } from "./hold.ts";
 import { showInstanceProgress } from "./instance-progress.ts";
 import { findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
@@ -148,6 +149,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
     state,
     waitsFor: row.waiting?.for ?? null,
     ...(isSuspended(row) && { isSuspended: true }),
+    ...(isUntried(service, row) && { isUntried: true }),
     step: row.step + 1,
     steps: rollout.steps,
     split: keepsSplit && !(isWithheld(row) && hasStableSide) ? (row.split ?? 0) : 0,
@@ -155,7 +157,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
     by,
     requestedAt,
     since,
-    until: until === Infinity ? null : until,
+    until: until === Infinity || isUntried(service, row) ? null : until,
     together,
   };
 }

@@ -13,10 +13,8 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadRestarted, WorkloadSchedulePaused, WorkloadScheduleResumed } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { activeOf, deploymentsOf, type Deployment, isForward } from "../deployment/state.ts";
-import { siblingsHoldEnd } from "../deployment/siblings.ts";
 import { workloadName } from "../release/release.ts";
 import { ServiceOrderBegun, ServiceOrderEnded, type OrderKind } from "./events.ts";
-import { waitsForSiblings } from "./hold.ts";
 import { isBusy, jobsOf } from "./jobs.ts";
 import { computeSides, type Side, type Sides } from "./sides.ts";
 import { endsUpStopped, services, type Service } from "./state.ts";
@@ -53,10 +51,9 @@ export function beginOrder(world: World, service: Service, kind: OrderKind): rea
 /** What a queued order waits for, in words. Undefined when it is its turn. */
 export function findTurnObstacle(world: World, service: Service): string | undefined {
   const kind = service.row.order?.kind;
-  // The deployment of a stopped service ends within moments. An instance that started before that would fail its deadlines.
+  // The deployment of a stopped service reaches its hold within moments. The service then starts with the new release alone.
   const deployment = findForwardDeployment(world, service.id);
-  // Its siblings may take long, or need this very service. So it starts with the new release, and can still be rolled back with them.
-  const isInTheWay = deployment !== undefined && !(kind === "start" && holdsForSiblings(world, deployment));
+  const isInTheWay = deployment !== undefined && !(kind === "start" && deployment.row.state === "holding");
   if (isInTheWay) return `deployment ${deployment.id} to end`;
   const queued = kind === "start" ? findDeploymentBeforeStart(world, service) : undefined;
   if (queued !== undefined) return `deployment ${queued.id} and its jobs to end`;
@@ -71,9 +68,6 @@ export function findTurnObstacle(world: World, service: Service): string | undef
   const hint = `to stop now: aether app stop ${fullNameOf(world, service.id)}`;
   return job && `the run of job ${fullNameOf(world, job.id)} to end; ${hint}`;
 }
-
-const holdsForSiblings = (world: World, deployment: Deployment): boolean =>
-  waitsForSiblings(world, deployment) || (deployment.row.state === "holding" && siblingsHoldEnd(world, deployment) > 0);
 
 /** The deployment that has begun and still heads for its candidate. */
 export function findForwardDeployment(world: World, service: string): Deployment | undefined {

@@ -82,6 +82,8 @@ function makeFiring(world: World, id: string, wanted: Firing, noun: string, patt
 
 export const silenceRules = [
   SilenceAlerts.decidedBy((world, { id: pattern, forMs, because }, { at }) => {
+    if (because !== "" && because.trim() === "")
+      return reject("invalid", "the reason has only spaces", "write why nobody needs to be told");
     if (world.get(silences, pattern) === undefined && world.count(silences) >= silencesMax)
       return reject(
         "too_large",

@@ -8,6 +8,9 @@
  */
 import { agents, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { diskPolicies, enrollmentRules, fixedNodes, installProfiles, networks, nodeClasses } from "../../metal/objects/state.ts";
+import { isUntried } from "../../delivery/application/hold.ts";
+import { services } from "../../delivery/application/state.ts";
+import { serviceOf } from "../../delivery/release/release.ts";
 import { deployments, isSuspended, isWithheld, type DeploymentRow } from "../../delivery/deployment/state.ts";
 import { isFinal, type WaitReason } from "../../delivery/deployment/transitions.ts";
 import { fences, type FenceRow } from "../../fencing/fence/state.ts";
@@ -88,8 +91,11 @@ function source<Row>(
 }
 
 /** A deployment is listed until it is in a final state, so also while it rolls back. */
-function describeDeployment({ id, row }: Stored<DeploymentRow>): Line | null {
+function describeDeployment({ id, row }: Stored<DeploymentRow>, world: World): Line | null {
   if (isFinal(row.state)) return null;
+  const service = world.get(services, serviceOf(id));
+  if (service !== undefined && isUntried(service, row))
+    return { state: row.state, text: `deployment ${id} is not tried yet, because its service is stopped` };
   const trafficShare = row.split === null || isWithheld(row) ? "" : `, ${percentText(row.split)} of the traffic`;
   return {
     state: row.state,

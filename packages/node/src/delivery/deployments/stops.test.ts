@@ -72,13 +72,55 @@ describe("a stopped service", () => {
     expect([shown(site).state, site.split()]).toEqual(["running", "web-r1 100% ×2"]);
   });
 
-  it("takes a release without running it, also a canary", async () => {
+  it("takes a release without running it, also a canary, and completes it once the start has proven it", async () => {
     const site = await servingSite();
     await site.order("StopService", "web");
     await site.deploy(serviceText(2), "canary");
-    expect([site.deployment("web.2").state, shown(site).state, site.running()]).toEqual(["completed", "stopped", ""]);
+    await site.pass(3_600_000);
+    expect([site.deployment("web.2").isUntried, shown(site).state, site.running()]).toEqual([true, "stopped", ""]);
     await site.order("StartService", "web");
-    expect(site.split()).toBe("web-r2 100% ×4");
+    expect([site.deployment("web.2").state, site.split()]).toEqual(["holding", "web-r2 100% ×4"]);
+    await site.pass(15_000);
+    expect([site.deployment("web.2").state, site.running()]).toEqual(["completed", "web-r2 ×4"]);
+  });
+
+  it.each([
+    ["crashes", { restarts: 2, message: "exited with code 1" }, /crashed twice/],
+    ["never becomes healthy", { phase: "starting" }, /was not healthy within/],
+  ] as const)("returns to the last release that has run, if the one that it starts with %s", async (_, report, reason) => {
+    const site = await servingSite();
+    await site.order("StopService", "web");
+    await site.deploy(serviceText(2));
+    await site.deploy(serviceText(3));
+    site.reportOf = ({ row }) => (row.workload === "web-r3" ? report : {});
+    await site.order("StartService", "web");
+    await site.pass(330_000);
+    expect(site.deployment("web.3")).toMatchObject({ state: "rolled-back", reason: expect.stringMatching(reason) });
+    expect([shown(site).state, site.split()]).toEqual(["running", "web-r1 100% ×4"]);
+  });
+
+  it("takes the services that were released with it back, if it crashes soon after the application's start", async () => {
+    const blueprint = (release: number) => database(`environment = { RELEASE = "${release}" }`) + serviceText(release, 'uses = ["db"]');
+    const site = await servingSite(blueprint(1));
+    await site.order("StopApplication", "shop");
+    await site.deploy(blueprint(2));
+    site.reportOf = ({ row }) => (row.workload === "web-r2" ? { phase: "starting" } : {});
+    await site.order("StartApplication", "shop");
+    await site.pass(30_000);
+    site.reportOf = () => ({});
+    await site.pass(2_000);
+    site.reportOf = ({ row }) => (row.workload === "web-r2" ? { restarts: 2 } : {});
+    await site.pass(60_000);
+    expect(["db.2", "web.2"].map((id) => site.deployment(id).state)).toEqual(["rolled-back", "rolled-back"]);
+    expect(site.running()).toBe("db ×1, web-r1 ×4");
+  });
+
+  it("with an untried release does not keep what it uses from stopping", async () => {
+    const site = await servingSite(shop());
+    await site.order("StopService", "web");
+    await site.deploy(shop(2));
+    await site.order("StopApplication", "shop");
+    expect([states(site), site.deployment("web.2").isUntried]).toEqual(["web stopped, db stopped", true]);
   });
 
   it("holds back the deployment of its user, which goes on after the start", async () => {
