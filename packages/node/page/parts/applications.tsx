@@ -1,5 +1,5 @@
 /** Applications with their addresses and state, for the first screen and their list. */
-import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import type { DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { href } from "../data/navigation.ts";
 import type { Application, ShownState } from "../text/applications.ts";
 import { Status } from "./basics.tsx";
@@ -42,5 +42,9 @@ export const ApplicationLink = ({ name }: { readonly name: string }) => (
 /** `empty` means that no release has completed, which is a warning here. */
 export const ServiceState = ({ of }: { readonly of: ShownState }) =>
   of === "empty" ? <Status of="warning">not released</Status> : <Status of={of} />;
+
+export const DeploymentState = ({ of }: { readonly of: DeploymentSummary }) => (
+  <Status of={of.isUntried ? "not tried yet" : of.state} />
+);
 
 export const stateToRank = ({ state }: Pick<Application, "state">): string => (state === "empty" ? "warning" : state);

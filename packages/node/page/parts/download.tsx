@@ -14,7 +14,7 @@ export function Download({ name, instances }: { readonly name: string; readonly 
   const stop = useRef<() => void>(Boolean);
   useEffect(() => () => stop.current(), []);
   const { workload, name: first } = instances[0]!;
-  const command = aether`logs ${workload} --instance ${name === workload ? null : first.slice(workload.length + 1)}`;
+  const command = aether`logs ${workload} --instance ${instances.length > 1 ? null : first.slice(workload.length + 1)}`;
   const download = async (): Promise<void> => {
     const parts: BlobPart[] = [];
     let bytes = 0;
@@ -38,8 +38,9 @@ export function Download({ name, instances }: { readonly name: string; readonly 
       return update({
         notice: { text: `These logs have more than ${sizeText(bytesMax)}. Choose an instance.`, command, tone: "bad" },
       });
-    save(`${name}.log`, new Blob(parts, { type: "text/plain" }));
-    const text = `${name}.log is saved.${missing > 0 ? ` It lacks output of ${counted(missing, "instance")}.` : ""}`;
+    const file = `${name.replace("/", "-")}.log`;
+    save(file, new Blob(parts, { type: "text/plain" }));
+    const text = `${file} is saved.${missing > 0 ? ` It lacks output of ${counted(missing, "instance")}.` : ""}`;
     update({ notice: { text, command, tone: missing > 0 ? "bad" : "good" } });
   };
   const cancel = (): void => {

@@ -6,9 +6,9 @@ import { Card } from "./basics.tsx";
 
 export function LastLines({ of }: { readonly of: LastLinesShown | undefined }) {
   if (of === undefined) return null;
-  const title = `Last lines of ${of.instance}`;
+  const title = `Last lines of ${of.fullName ?? of.instance}`;
   return (
-    <Card title={title} tools={<WorkloadLogsLink workload={of.workload} />}>
+    <Card title={title} tools={<LogLink workload={of.workload} placement={of.placement} />}>
       <pre class="output last-lines" role="log" aria-live="off" aria-label={title} tabIndex={0}>
         {of.lines.join("\n")}
       </pre>
@@ -16,5 +16,8 @@ export function LastLines({ of }: { readonly of: LastLinesShown | undefined }) {
   );
 }
 
-export const WorkloadLogsLink = ({ workload }: { readonly workload: string }) =>
-  isPast() ? null : <a href={href({ view: "logs", id: `workload/${workload}` })}>Logs of {workload}</a>;
+/** The link names the placement, because after a rollback the workload's own log may be that of the earlier release. */
+export function LogLink({ workload, placement }: { readonly workload: string; readonly placement: string | undefined }) {
+  if (isPast() || placement === undefined) return null;
+  return <a href={href({ view: "logs", id: `workload/${workload}`, query: { instance: placement } })}>Its whole log</a>;
+}

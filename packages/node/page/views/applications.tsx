@@ -11,8 +11,16 @@ import { ApplicationBackups } from "../parts/application/backups.tsx";
 import { Graph } from "../parts/application/graph.tsx";
 import { Jobs } from "../parts/application/jobs.tsx";
 import { Traffic } from "../parts/application/traffic.tsx";
-import { Addresses, ApplicationLink, serviceNouns, ServiceState, stateToRank, type ServiceList } from "../parts/applications.tsx";
-import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import {
+  Addresses,
+  ApplicationLink,
+  DeploymentState,
+  serviceNouns,
+  ServiceState,
+  stateToRank,
+  type ServiceList,
+} from "../parts/applications.tsx";
+import { Callout, Card, Empty, Facts, Heading, Loaded, ThingLink, Time } from "../parts/basics.tsx";
 import { LastLines } from "../parts/last-lines.tsx";
 import { WhyCard } from "../parts/why.tsx";
 import { Slot } from "../parts/slot.tsx";
@@ -164,8 +172,24 @@ function Details({ application }: { readonly application: Application }) {
 }
 
 function Condition({ service }: { readonly service: ServiceShown }) {
-  const { state, trouble, failing } = service;
+  const { state, trouble, failing, deployment } = service;
   const name = nameInApplication(service);
+  const details = <ThingLink thing={`deployment/${deployment?.id}`}>Open the deployment</ThingLink>;
+  if (deployment?.isUntried)
+    return (
+      <Callout
+        tone="idle"
+        text={`Release ${deployment.release} of ${name} is not tried yet. Start tries it, and rolls it back if it fails.`}
+      >
+        {details}
+      </Callout>
+    );
+  if (state === "empty" && deployment !== null)
+    return (
+      <Callout tone="bad" text={`${name} was not released: ${deployment.reason}`}>
+        {details}
+      </Callout>
+    );
   if (failing !== undefined)
     return (
       <>
@@ -203,7 +227,7 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
         Release: ({ sides }) =>
           sides.map(({ workload, release, share }) => (
             <div key={release}>
-              <ThingLink thing={`workload/${workload}`}>r{release}</ThingLink>
+              <ThingLink thing={`workload/${workload}`}>{release}</ThingLink>
               {sides.length > 1 && <span class="quiet"> {shareText(share)}</span>}
             </div>
           )),
@@ -238,7 +262,7 @@ function Releases({ application: { name, services } }: { readonly application: A
                 <ThingLink thing={`deployment/${one.id}`}>{withoutApplication(one.fullName ?? one.id)}</ThingLink>,
                 isStable(one) && <span class="count">stable</span>,
               ],
-              State: ({ state }) => <Status of={state} />,
+              State: (one) => <DeploymentState of={one} />,
               Version: ({ version }) => version,
               Strategy: ({ strategy }) => strategy,
               Requested: ({ requestedAt }) => <Time at={requestedAt} />,

@@ -38,16 +38,21 @@ const kinds = [
 
 function Create() {
   const { kind, title, about, text } = kinds.find((each) => each.kind === state.place.query["kind"]) ?? kinds[0]!;
+  // After a first release that has failed, the form begins with the draft of that.
+  const again = state.place.query["again"];
+  const id = again === undefined ? kind : `again application/${again}`;
   const choose = (chosen: string): void => setFilter("kind", kinds.find((each) => each.title === chosen)!.kind);
   return (
     <>
-      <Heading title="Create">
-        <Choice label="What to create" options={kinds.map((each) => each.title)} value={title} onChoose={choose} />
+      <Heading title={again === undefined ? "Create" : `Deploy ${again} again`}>
+        {again === undefined && (
+          <Choice label="What to create" options={kinds.map((each) => each.title)} value={title} onChoose={choose} />
+        )}
       </Heading>
       <p class="quiet about">
         {about} {state.session!.tenant !== null && <Policy tenant={state.session!.tenant} />}
       </p>
-      <Workbench key={kind} id={kind} isNew file={{ text }} />
+      <Workbench key={id} id={id} isNew file={{ text }} />
     </>
   );
 }

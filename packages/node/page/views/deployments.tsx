@@ -23,8 +23,9 @@ import { call } from "../data/api.ts";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
+import { DeploymentState } from "../parts/applications.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
-import { LastLines, WorkloadLogsLink } from "../parts/last-lines.tsx";
+import { LastLines, LogLink } from "../parts/last-lines.tsx";
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { Secrets } from "../parts/workload/definition.tsx";
@@ -45,12 +46,12 @@ interface EvaluatedDeployment {
   readonly judgement: Judgement | null;
 }
 
-type DeploymentState = DeploymentSummary["state"];
+type State = DeploymentSummary["state"];
 
 /** In these states the page asks for the live comparison. */
-const measuredStates: ReadonlySet<DeploymentState> = new Set(["observing", "waiting", "holding"]);
+const measuredStates: ReadonlySet<State> = new Set(["observing", "waiting", "holding"]);
 /** In these states the deployment does not go forward, and a callout says why. */
-const stoppedStates: ReadonlySet<DeploymentState> = new Set(["waiting", "rolling-back", "rolled-back", "failed", "cancelled"]);
+const stoppedStates: ReadonlySet<State> = new Set(["waiting", "rolling-back", "rolled-back", "failed", "cancelled"]);
 /** Measurements are not in the log, so no event announces new ones. The comparison is read again once it is this old. */
 const trafficAgeMsMax = 3_000;
 
@@ -93,8 +94,8 @@ function Deployments() {
               }
               columns={{
                 Deployment: ({ id, fullName }) => <ThingLink thing={`deployment/${id}`}>{shownName(id, fullName)}</ThingLink>,
-                State: ({ state }) => <Status of={state} />,
-                Traffic: (deployment) => isSteerable(deployment) && shareText(deployment.split),
+                State: (deployment) => <DeploymentState of={deployment} />,
+                Traffic: (deployment) => isSteerable(deployment) && !deployment.isUntried && shareText(deployment.split),
                 Application: ({ application }) => application,
                 Version: ({ version }) => version,
                 Strategy: ({ strategy }) => strategy,
@@ -130,7 +131,7 @@ const isSteerable = (deployment: DeploymentSummary): boolean => allowedVerbs(dep
 export function Deployment({ id }: { readonly id: string }) {
   const read = useWorld<DeploymentShown>(apiPaths.deployments.get(id), ["deployment", "placement", "routing"]);
   const deployment = read.value;
-  const isMeasured = !isPast() && deployment !== undefined && measuredStates.has(deployment.state);
+  const isMeasured = !isPast() && deployment !== undefined && measuredStates.has(deployment.state) && !deployment.isUntried;
   // Without a path, `useRead` sends no request and has no value.
   const traffic = useRead<{ readonly judgement: Judgement | null }>(isMeasured ? apiPaths.deployments.traffic(id) : null, {
     nouns: ["deployment"],
@@ -142,19 +143,20 @@ export function Deployment({ id }: { readonly id: string }) {
   const standsAtGate = (verb: Verb): boolean => deployment?.state === "waiting" && verb !== "rollback";
   return (
     <>
-      <Heading title={shownName(id, deployment?.fullName)} status={deployment && <Status of={deployment.state} />}>
+      <Heading title={shownName(id, deployment?.fullName)} status={deployment && <DeploymentState of={deployment} />}>
         <Steering id={id} verbs={verbs.filter((verb) => !standsAtGate(verb))} />
       </Heading>
       <section aria-label="Gate" aria-live="polite">
         {deployment && stoppedStates.has(deployment.state) && (
           <Callout tone={toneOf(deployment.state)} text={sentenceCase(deployment.reason || deployment.state)}>
             <Steering id={id} verbs={verbs.filter(standsAtGate)} />
-            {hasOnlyLogsOnNodes(deployment) && <WorkloadLogsLink workload={deployment.workload} />}
+            {hasOnlyLogsOnNodes(deployment) && <ReleaseLogLink of={deployment} />}
           </Callout>
         )}
+        {deployment?.isUntried && <Untried deployment={deployment} />}
         {deployment && (isStartBlocked(deployment) || isQueuedWithReason(deployment)) && (
           <Callout tone={deployment.state === "queued" ? "busy" : "warn"} text={sentenceCase(deployment.reason)}>
-            {deployment.candidate && <ThingLink thing={`workload/${deployment.workload}`}>Open {deployment.workload}</ThingLink>}
+            {deployment.candidate && <ThingLink thing={`workload/${deployment.workload}`}>Its instances</ThingLink>}
           </Callout>
         )}
       </section>
@@ -172,7 +174,8 @@ export function Deployment({ id }: { readonly id: string }) {
 function offeredVerbs({ deployment, judgement }: EvaluatedDeployment): readonly Verb[] {
   const isJudgedWorse = deployment.judgement?.verdict === "worse" || judgement?.verdict === "worse";
   const needsForce = isJudgedWorse || deployment.isSuspended === true;
-  return allowedVerbs(deployment).filter((verb) => verb !== "promote" || !needsForce);
+  const withheld = [needsForce && "promote", deployment.isUntried && "pause"];
+  return allowedVerbs(deployment).filter((verb) => !withheld.includes(verb));
 }
 
 /** The member sets `rollsBackAt` while something keeps the candidate's instances from starting, and for some suspensions. */
@@ -181,6 +184,23 @@ const isStartBlocked = ({ rollsBackAt, isSuspended }: DeploymentShown): boolean 
 /** A release that was rolled back for its answers has no instance that failed, so the members have kept no lines. */
 const hasOnlyLogsOnNodes = ({ state, lastLines }: DeploymentShown): boolean =>
   lastLines === undefined && (state === "rolled-back" || state === "failed");
+
+/** Leads to the newest instance that was placed before the rollback began. Later ones run the earlier release. */
+function ReleaseLogLink({ of: { workload, requestedAt, since, timeline } }: { readonly of: DeploymentShown }) {
+  const { instances = [], earlier = [] } = useWorld<WorkloadShown>(apiPaths.workloads.get(workload), ["placement"]).value ?? {};
+  const takenBackAt = timeline.find(({ what }) => what === "rolling-back")?.at ?? since;
+  const own = [...instances, ...earlier].find(({ placedAt }) => placedAt >= requestedAt && placedAt <= takenBackAt);
+  return <LogLink workload={workload} placement={own?.placement} />;
+}
+
+function Untried({ deployment: { application, fullName, service } }: { readonly deployment: DeploymentShown }) {
+  const { name } = splitEnding(fullName ?? service);
+  return (
+    <Callout tone="idle" text={`${name} is stopped. Its start tries this release, and rolls it back if it fails.`}>
+      <ThingLink thing={`application/${application}`}>Open {application}</ThingLink>
+    </Callout>
+  );
+}
 
 /** The reason names what the deployment waits for, such as a job that runs before the release. */
 const isQueuedWithReason = ({ state, reason }: DeploymentShown): boolean => state === "queued" && reason !== "";
@@ -216,10 +236,10 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
           }}
         />
         {/* A deployment that was taken back is at no step, and one at "100%" would look complete. */}
-        {!isTakenBack && <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />}
+        {!isTakenBack && !deployment.isUntried && <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />}
       </div>
       {deployment.instances && <Instances of={deployment.instances} />}
-      <div class="columns">
+      <div class={deployment.isUntried ? undefined : "columns"}>
         <Sides deployment={deployment} judgement={judgement} />
         <Card title="Timeline">
           <ol class="lines">
@@ -278,6 +298,7 @@ function stepTitle({ split, observeMs, gate }: DeploymentShown["steps"][number])
 function Sides({ deployment, judgement }: EvaluatedDeployment) {
   const stableShare = deployment.stable?.share ?? 0;
   const candidateShare = deployment.candidate?.share ?? 0;
+  if (deployment.isUntried) return null;
   return (
     <Card title="Both versions" tools={judgement && <Status of={judgement.verdict} />}>
       {stableShare + candidateShare > 0 && (

@@ -1,4 +1,4 @@
-/** The output of a workload or of all services of an application, at `#/logs/KIND%2FNAME`. The filter `service` chooses one. */
+/** The output of a workload or of all services of an application, at `#/logs/KIND%2FNAME`. The filters `service` and `instance` choose one. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useEffect, useState } from "preact/hooks";
@@ -10,7 +10,7 @@ import { serviceNouns, type ServiceList } from "../parts/applications.tsx";
 import { Empty, Failure, Heading, Loaded, ThingLink } from "../parts/basics.tsx";
 import { Output } from "../parts/output.tsx";
 import { withQuery } from "../text/place.ts";
-import { nameInApplication } from "@aether/core/internal/workloads/names/words";
+import { nameInApplication, withoutRelease } from "@aether/core/internal/workloads/names/words";
 
 const LogsLink = ({ id, query = {} }: { readonly id: string; readonly query?: Readonly<Record<string, string>> }) =>
   isPast() ? null : (
@@ -36,12 +36,15 @@ function Logs({ id }: { readonly id: string }) {
   const read = useWorld<ServiceList>(path, serviceNouns);
   const services = read.value?.services.filter(({ application }) => application === name) ?? [];
   const sides = services.flatMap((one) => (service === "" || one.name === service ? one.sides : []));
-  const output = (workloads: readonly string[]) => <Together key={service} name={service || name} workloads={workloads} />;
+  const workload = useWorld<WorkloadShown>(path === null ? apiPaths.workloads.get(name) : null, []).value;
+  const title = withoutRelease(workload?.fullName ?? name);
+  const chosen = services.find((one) => one.name === service)?.fullName ?? title;
+  const output = (workloads: readonly string[]) => <Together key={service} name={chosen} workloads={workloads} />;
   const present =
     path === null ? output([name]) : <Loaded read={read}>{() => output(sides.map((side) => side.workload))}</Loaded>;
   return (
     <>
-      <Heading title={`Logs of ${name}`} status={<ThingLink thing={id}>Back to {name}</ThingLink>}>
+      <Heading title={`Logs of ${title}`} status={<ThingLink thing={id}>Back to {title}</ThingLink>}>
         {services.length > 1 && (
           <select aria-label="Service" value={service} onChange={(event) => setFilter("service", event.currentTarget.value)}>
             <option value="">All services</option>
@@ -66,14 +69,20 @@ function Together({ name, workloads }: { readonly name: string; readonly workloa
       {workloads.map((workload) => (
         <Reader key={workload} workload={workload} onRead={(own) => setKnown((old) => new Map(old).set(workload, own))} />
       ))}
-      {instances.length > 0 ? <Output name={name} instances={instances} /> : <Empty>{name} has no instance.</Empty>}
+      {instances.length > 0 ? <Output name={name} instances={instances} /> : <Empty>No node has a log of {name}.</Empty>}
     </div>
   );
 }
 
-/** Without current instances, as after a stop, the last one still has its output. */
 function Reader({ workload, onRead }: { readonly workload: string; readonly onRead: (own: readonly InstanceShown[]) => void }) {
   const { value, problem } = useWorld<WorkloadShown>(apiPaths.workloads.get(workload), ["workload", "placement"]);
-  useEffect(() => value && onRead(value.instances.length > 0 ? value.instances : value.earlier.slice(0, 1)), [value]);
+  const asked = state.place.query["instance"];
+  useEffect(() => value && onRead(chooseInstances(value, asked)), [value, asked]);
   return problem ? <Failure problem={problem} /> : null;
+}
+
+/** Without current instances, as after a stop, the last one still has its output. */
+function chooseInstances({ instances, earlier }: WorkloadShown, asked: string | undefined): readonly InstanceShown[] {
+  if (asked !== undefined) return [...instances, ...earlier].filter(({ placement }) => placement === asked);
+  return instances.length > 0 ? instances : earlier.slice(0, 1);
 }

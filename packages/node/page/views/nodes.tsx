@@ -3,7 +3,10 @@
  * health].
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
+import { formatClosingEntrance } from "@aether/core/internal/maintenance/drain-plan/steps";
 import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
 import type { NodeLoad } from "@aether/core/internal/monitoring/telemetry/routes";
 import type { NodeInstances } from "@aether/core/internal/scheduling/workload/routes";
@@ -27,7 +30,7 @@ import { WhyCard } from "../parts/why.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { worstFirst } from "../text/tones.ts";
-import { counted, numberText } from "../text/words.ts";
+import { counted, cut, numberText, sentenceCase } from "../text/words.ts";
 import { DrainWarnings } from "../parts/drain-warnings.tsx";
 
 export const view: View = { List: Nodes, One: Node, search };
@@ -132,7 +135,7 @@ function Node({ id }: { readonly id: string }) {
             <Facts
               of={{
                 Role: [roleOf(id), ...(roles.length > 1 ? ["agent"] : [])].join(", "),
-                Duty: duty.replace("-", " "),
+                Duty: dutyWord(duty).replace("-", " "),
                 Contact: contact,
                 Reason: reason,
                 Address: address,
@@ -182,11 +185,21 @@ function Duty({ node: { name, duty, left, member } }: { readonly node: NodeAnswe
         Its instances move to other nodes with their volumes, or stop, and it gets no new ones.
         {member > 0 && " As a member, it no longer leads."}
       </p>
+      <ClosingEntrance node={name} />
       <DrainWarnings nodes={[name]} keepsVolumes={false} />
       <Check label="Leave the volumes here, and stop their instances until it is back on duty" name="keeps" />
       <Field label="Reason, for the log" name="reason" />
     </Action>
   );
+}
+
+function ClosingEntrance({ node }: { readonly node: string }) {
+  const { value } = useWorld<{ readonly entrances: readonly EntranceShown[] }>(apiPaths.entrances.list, ["entrance"]);
+  const serving = value?.entrances.filter((entrance) => entrance.state === "serving").map((entrance) => entrance.node) ?? [];
+  if (!serving.includes(node)) return null;
+  const others = serving.filter((other) => other !== node);
+  const rest = others.length === 0 ? "No other entrance serves." : `Visitors must use ${cut(others.join(", "), 60)}.`;
+  return <Callout tone="warn" text={`${sentenceCase(formatClosingEntrance(node))}. ${rest}`} />;
 }
 
 function Fence({ node }: { readonly node: string }) {

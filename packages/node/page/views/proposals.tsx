@@ -6,7 +6,8 @@ import type { ProposalShown, ProposalSummary, ProposedPlan } from "@aether/core/
 import { noStakes } from "@aether/core/internal/cluster/consent/shapes";
 import { formatStakes } from "@aether/core/internal/storage/consent/text";
 import { call } from "../data/api.ts";
-import { useRead, useWorld } from "../data/use-read.ts";
+import { isPast } from "../data/state.ts";
+import { useRead, useWorld, type Read } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { ReleaseLine } from "../parts/application/acts.tsx";
@@ -77,7 +78,9 @@ function Proposals() {
 function OneProposal({ id }: { readonly id: string }) {
   const nouns = ["proposal", "app-service", "deployment", "workload", "volume"];
   // Each reading plans again, and asks the nodes for bids.
-  const read = useRead<ProposalShown>(apiPaths.proposals.get(id), { nouns, restFactor: 2 });
+  const present = useRead<ProposalShown>(isPast() ? null : apiPaths.proposals.get(id), { nouns, restFactor: 2 });
+  const past = usePastProposal(id);
+  const read = isPast() ? past : present;
   return (
     <>
       <Heading title={`Proposal ${id}`} status={read.value && <State of={read.value} />}>
@@ -86,6 +89,15 @@ function OneProposal({ id }: { readonly id: string }) {
       <Loaded read={read}>{(proposal) => <Details proposal={proposal} />}</Loaded>
     </>
   );
+}
+
+/** Only the present can be planned, so in the past a proposal has just the list of its changes. */
+function usePastProposal(id: string): Read<ProposalShown> {
+  const { value, ...read } = useWorld<Listed>(isPast() ? apiPaths.proposals.list : null, []);
+  if (value === undefined) return read;
+  const found = value.proposals.find((proposal) => proposal.id === id);
+  if (found === undefined) return { problem: { reason: "not_found", message: `there was no proposal ${id} then`, hint: "" } };
+  return { value: { ...found, plan: null, refusal: null } };
 }
 
 function Details({ proposal }: { readonly proposal: ProposalShown }) {

@@ -107,10 +107,11 @@ function RouteTable() {
                   ),
                 State: (row) => <RouteStatus routing={row} hasEntrance={row.url !== undefined} />,
                 Service: (row) => <ThingLink thing={`app-service/${row.service}`}>{serviceName(row)}</ThingLink>,
-                Traffic: ({ sides }) =>
+                Traffic: ({ sides, service }) =>
                   sides.map(({ name, weight, instances }) => (
                     <div key={name}>
-                      {shareText(weight)} to {name} <span class="quiet">({counted(instances.length, "instance")})</span>
+                      {shareText(weight)} to {counted(instances.length, "instance")}
+                      {sides.length > 1 && <span class="quiet"> of {name.replace(`${service}-r`, "release ")}</span>}
                     </div>
                   )),
                 Redirects: ({ route }) => "host" in route && (route.redirectHost ?? (route.redirectHttps && "to HTTPS")),

@@ -4,12 +4,13 @@
  * What is offered for a secret is decided in this order:
  * 1. In the past no secret is read, because the routes of secrets need the member's keys and so have no past.
  * 2. A secret that members use themselves gets no buttons, only the command that sets it.
- * 3. Any other secret can be set, also one that was removed or has never existed.
+ * 3. Any other secret can be set, also one that was removed or has never existed. Access to single applications covers only their own.
  * 4. A secret can be removed only while it exists and nothing uses it. If kept data may need it, the person types its name.
  *
  * Every button is an `Action`, which is not drawn unless `mayChange()`: not for a viewer, in the past, offline or without a quorum.
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { matchesPattern } from "@aether/core/internal/kernel/access-rights";
 import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
 import { purposeOf, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
@@ -33,8 +34,8 @@ interface SecretList {
   readonly secrets: readonly SecretListed[];
 }
 
-/** Secrets are read again when a thing of one of these nouns changes. Workloads and certificates are among the users of secrets. */
-const watchedNouns = ["secret", "workload", "certificate"];
+/** Secrets are read again when a thing of one of these nouns changes. The cluster file is among the users of secrets. */
+const watchedNouns = ["secret", "workload", "certificate", "cluster"];
 const stateTones = { ready: "good", unreadable: "bad", removed: "idle" } as const;
 const listedUsersMax = 3;
 const usersTextCharsMax = 300;
@@ -50,7 +51,7 @@ async function search(): Promise<readonly Hit[]> {
     kind: "Secret",
     name,
     to: { view: "secrets", id: name },
-    actions: isUsedByMembers(name) ? [] : ["Set a new value"],
+    actions: isUsedByMembers(name) || isOfOtherApplication(name) ? [] : ["Set a new value"],
   }));
   return [{ kind: "Action", name: "Set a secret", to: { view: "secrets" }, button: "Set a secret" }, ...hits];
 }
@@ -62,6 +63,13 @@ async function search(): Promise<readonly Hit[]> {
 function isUsedByMembers(name: string): boolean {
   const isTenantSession = pageState.session?.tenant != null;
   return !isTenantSession && purposeOf(name) !== undefined;
+}
+
+function isOfOtherApplication(name: string): boolean {
+  const applications = pageState.session?.applications;
+  if (applications === undefined) return false;
+  const [folder = "", rest] = name.split("/");
+  return rest === undefined || !applications.some((pattern) => matchesPattern(pattern, folder));
 }
 
 const NoPast = () => (
@@ -151,7 +159,8 @@ function Secret({ id }: { readonly id: string }) {
   // reason than "not_found", the secret is neither absent nor present, and gets no button.
   const isAbsent = secret?.state === "removed" || read.problem?.reason === "not_found";
   const isPresent = secret !== undefined && !isAbsent;
-  const canSet = !isReserved && (isPresent || isAbsent);
+  const isForeign = isOfOtherApplication(id) || secret?.isReadOnly === true;
+  const canSet = !isReserved && !isForeign && (isPresent || isAbsent);
   const canRemove = !isReserved && isPresent && secret.usedBy.length === 0;
   const heldBy = secret?.heldBy;
   return (
@@ -266,7 +275,7 @@ function SetSecret({ name, existing }: SetSecretProps) {
     >
       {(answers) => {
         const replaced = existing.find((secret) => secret.name === nameOf(answers));
-        const isBackupPassword = replaced?.usedBy.some((user) => user.startsWith("the backups "));
+        const isBackupPassword = replaced?.usedBy.some((user) => /^the (?:backups|default backup) /.test(user));
         return (
           <>
             {asksForName && <NameField typed={nameOf(answers)} />}

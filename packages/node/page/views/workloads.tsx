@@ -25,7 +25,7 @@ import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { worstFirst } from "../text/tones.ts";
 import { counted } from "../text/words.ts";
-import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
+import { withoutApplication, withoutRelease } from "@aether/core/internal/workloads/names/words";
 import { InstanceStops } from "../parts/stops.tsx";
 import { shownState } from "@aether/core/internal/monitoring/finding/shown-state";
 
@@ -39,7 +39,7 @@ async function search(): Promise<readonly Hit[]> {
     const whileRunning = [nextRunAt === null ? "Restart" : "Run now", "Stop"];
     return {
       kind: "Workload",
-      name: shownName(name, fullName),
+      name: withoutRelease(fullName ?? name),
       to: { view: "workloads", id: name },
       state: now,
       application,
@@ -47,6 +47,16 @@ async function search(): Promise<readonly Hit[]> {
       actions: now === "stopped" || now === "stopping" ? ["Start"] : whileRunning,
     };
   });
+}
+
+type Named = Pick<WorkloadShown, "name" | "fullName">;
+
+const titleOf = ({ name, fullName = name }: Named): string => withoutRelease(fullName);
+
+/** During a deployment a service has one workload for each release. */
+function Release({ of }: { readonly of: Named }) {
+  const number = of.fullName?.slice(`${titleOf(of)}-r`.length);
+  return number ? <span class="quiet"> release {number}</span> : null;
 }
 
 function Workloads() {
@@ -77,7 +87,10 @@ function Workloads() {
                 ) : null
               }
               columns={{
-                Workload: (one) => <ThingLink thing={`workload/${one.name}`}>{nameInApplication(one)}</ThingLink>,
+                Workload: (one) => [
+                  <ThingLink thing={`workload/${one.name}`}>{withoutApplication(titleOf(one))}</ThingLink>,
+                  <Release of={one} />,
+                ],
                 State: (one) => <Status of={shownState(one)} />,
                 Ready: ({ ready, desired }) => `${ready} of ${desired}`,
                 Kind: ({ kind, type }) => `${kind} ${type}`,
@@ -100,7 +113,10 @@ function Workload({ id }: { readonly id: string }) {
   const read = useWorld<WorkloadShown>(apiPaths.workloads.get(id), nouns);
   return (
     <>
-      <Heading title={shownName(id, read.value?.fullName)} status={read.value && <Status of={shownState(read.value)} />}>
+      <Heading
+        title={titleOf(read.value ?? { name: id })}
+        status={read.value && [<Release of={read.value} />, <Status of={shownState(read.value)} />]}
+      >
         {read.value && <Slot name="workload.tools" of={{ workload: read.value }} />}
         {read.value && <Steering workload={read.value} />}
       </Heading>
@@ -160,7 +176,7 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
           {watched.length > 0 && !isPast() && (
             <>
               {watched.some((each) => instances.includes(each)) && <Usage workload={workload} instances={watched} />}
-              <Output name={asked?.name ?? name} instances={watched} />
+              <Output name={asked?.name ?? titleOf(workload)} instances={watched} />
             </>
           )}
           <Volumes workload={workload} />
@@ -199,7 +215,9 @@ const Summary = ({ workload }: { readonly workload: WorkloadShown }) => (
   </div>
 );
 
-function Steering({ workload: { name, state: workloadState, spec, application } }: { readonly workload: WorkloadShown }) {
+function Steering({ workload }: { readonly workload: WorkloadShown }) {
+  const { name, state: workloadState, spec, application } = workload;
+  const title = titleOf(workload);
   const paths = apiPaths.workloads;
   // A release is stopped and started with its service.
   const service = application === undefined ? undefined : spec.service;
@@ -208,9 +226,9 @@ function Steering({ workload: { name, state: workloadState, spec, application } 
     return (
       <Action
         label="Start"
-        command={aether`workload start ${name}`}
+        command={aether`workload start ${title}`}
         path={service ? apiPaths.stops.startService(service) : paths.start(name)}
-        done={`${name} is starting.`}
+        done={`${title} is starting.`}
       />
     );
   return (
@@ -218,10 +236,10 @@ function Steering({ workload: { name, state: workloadState, spec, application } 
       {spec.schedule === undefined ? (
         <Action
           label="Restart"
-          command={aether`workload restart ${name}`}
+          command={aether`workload restart ${workload.fullName ?? name}`}
           path={paths.restart(name)}
-          question={`Restart ${name}?`}
-          done={`${name} is restarting.`}
+          question={`Restart ${title}?`}
+          done={`${title} is restarting.`}
         >
           <p>Its instances are stopped and started again where they are.</p>
         </Action>
@@ -230,11 +248,11 @@ function Steering({ workload: { name, state: workloadState, spec, application } 
       )}
       <Action
         label="Stop"
-        command={aether`workload stop ${name}`}
+        command={aether`workload stop ${title}`}
         path={service ? apiPaths.stops.stopService(service) : paths.stop(name)}
-        question={`Stop ${name}?`}
+        question={`Stop ${title}?`}
         kind="danger"
-        done={`${name} is stopping.`}
+        done={`${title} is stopping.`}
       >
         <p>All its instances end, and give up their places. Its volumes stay.</p>
       </Action>

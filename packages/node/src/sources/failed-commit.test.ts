@@ -76,7 +76,12 @@ describe("the last lines of a release that crashes", () => {
 
   it("show with its deployment and its commit, and in the status if the source allows it", async () => {
     const fleet = await crashed({ forge: { ...forge, logs: true } });
-    const lastLines = { instance: "worker-r2.0", workload: "worker-r2", lines: ["starting", "no queue"] };
+    const lastLines = {
+      instance: "worker-r2.0",
+      workload: "worker-r2",
+      placement: expect.any(String),
+      lines: ["starting", "no queue"],
+    };
     expect(fleet.deployment("worker.2")).toMatchObject({ state: "rolled-back", lastLines });
     expect(fleet.deployment("web.2")).not.toHaveProperty("lastLines");
     expect(fleet.source).toMatchObject({

@@ -1,5 +1,5 @@
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
-import { formatMove, type DrainPlan } from "@aether/core/internal/maintenance/drain-plan/steps";
+import { formatClosingEntrance, formatMove, type DrainPlan } from "@aether/core/internal/maintenance/drain-plan/steps";
 import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
@@ -103,5 +103,5 @@ function refuseUnplannedStops(name: string, { steps }: DrainPlan, down: readonly
 async function describeEntrance(api: Api, name: string): Promise<string> {
   const listed = await orNull(clientOf(api).entrances.list());
   const isServing = listed?.entrances.some(({ node, state }) => node === name && state === "serving") === true;
-  return isServing ? `note: the entrance ${name} takes no visitors until you undrain the node\n` : "";
+  return isServing ? `note: ${formatClosingEntrance(name)}\n` : "";
 }

@@ -91,7 +91,8 @@ async function followDeployments(following: Following, ids: readonly string[], g
         noted.add(one.id);
         tell(`note: ${text}`);
       }
-      const isOver = all.every(({ state, isUntried }) => isFinal(state) || isUntried) || (goal !== "back" && all.some(staysSuspended));
+      const isOver =
+        all.every(({ state, isUntried }) => isFinal(state) || isUntried) || (goal !== "back" && all.some(staysSuspended));
       // Following ends early when at least one deployment rests, and none of the others has a step to go.
       const rests =
         goal === "rest" &&

@@ -1,12 +1,7 @@
 import { expect, it, vi } from "vitest";
 import type { Api } from "../../base/context/api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { listUsersFirst, readSharedStakes, readSharedStakesOrWarn } from "./removal.ts";
-
-it("users are removed first, also where services use each other", () => {
-  const services = [{ name: "db" }, { name: "api", uses: ["db", "web"] }, { name: "web", uses: ["api"] }];
-  expect(listUsersFirst(services)).toEqual(["web", "api", "db"]);
-});
+import { readSharedStakes, readSharedStakesOrWarn } from "./removal.ts";
 
 it("the removal of an application names its shared volumes, with their last backups", async () => {
   const volumes = [

@@ -1,5 +1,4 @@
 /** What the removal of several services needs besides that of each. */
-import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
 import type { VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import type { Api } from "../../base/context/api.ts";
@@ -8,18 +7,6 @@ import { orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readCatalog } from "../../storage/backup/api.ts";
-
-/** The cluster keeps a removed service running only for users whose removal it knows of already. */
-export function listUsersFirst(services: readonly Pick<ServiceShown, "name" | "uses">[]): readonly string[] {
-  const seen = new Set<string>();
-  const withUsers = (name: string): readonly string[] => {
-    if (seen.has(name)) return [];
-    seen.add(name);
-    const users = services.filter(({ uses = [] }) => uses.includes(name));
-    return [...users.flatMap((user) => withUsers(user.name)), name];
-  };
-  return services.flatMap(({ name }) => withUsers(name));
-}
 
 /** A removal deletes no volume, so a failed read does not stop it. */
 export async function readSharedStakesOrWarn(

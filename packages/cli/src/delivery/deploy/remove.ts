@@ -12,7 +12,8 @@ import { RemoveService } from "@aether/core/internal/delivery/application/comman
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import type { VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
-import { listUsersFirst, readSharedStakesOrWarn } from "./removal.ts";
+import { describeLeftUsers, listUsersFirst } from "@aether/core/internal/delivery/application/removal";
+import { readSharedStakesOrWarn } from "./removal.ts";
 
 const patienceMs = 600_000;
 
@@ -36,6 +37,7 @@ export const run: Run = (call, shell) =>
     // The question below says what stops serving.
     const stakes = { volumes: [...volumes, ...unlisted].filter((stake) => !isWhole || !losesBackups(stake)), serving: [] };
     shell.err(stakesText(stakes));
+    for (const line of describeLeftUsers(all, named)) shell.err(`warning: ${line}\n`);
     if (!isWhole) await askForConsent(shell, stakes, confirmedVolumes(call));
     await confirmByName(shell, `this stops ${stopped.join(", ")} and removes the routes`, name, call.switched("yes"));
     for (const service of listUsersFirst(named)) await removeService(api, service);

@@ -125,14 +125,14 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     expect(await output.textContent()).not.toContain("warming");
     const [download] = await Promise.all([tab.page.waitForEvent("download"), tab.button("Download").click()]);
     const saved = readFileSync(await download.path(), "utf8");
-    expect(download.suggestedFilename()).toBe("web-r1.log");
+    expect(download.suggestedFilename()).toBe("market-web.log");
     expect(saved.match(/^==> web-r1\.\d on n1 <==\nthe very first line$/gm)).toHaveLength(2);
     expect(saved.match(/^warming up \d+$/gm)).toHaveLength(600);
   });
 
   it("the list of nodes has the load and what runs", async () => {
     await tab.link("Nodes").click();
-    await tab.sees(/^n1.* \d+% \d+%3 instances: db, web-r1/, tab.page.getByRole("row"));
+    await tab.sees(/^n1.* \d+% \d+%3 instances: market\/db, market\/web/, tab.page.getByRole("row"));
   });
 
   it("the search finds an object and an action by keyboard, and changes nothing by itself", async () => {
@@ -140,9 +140,9 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     expect(await tab.barriers()).toEqual([]);
     await tab.page.keyboard.press("Enter");
     await tab.sees("market", tab.page.getByRole("heading", { level: 1 }));
-    await tab.find("restart web", /^Restart web-r1/);
+    await tab.find("restart web", /^Restart market\/web/);
     await tab.page.keyboard.press("Enter");
-    await tab.sees("Restart web-r1?", tab.page.getByRole("dialog"));
+    await tab.sees("Restart market/web?", tab.page.getByRole("dialog"));
     await tab.page.keyboard.press("Escape");
     await tab.page.getByRole("dialog").waitFor({ state: "detached" });
     await tab.find("back up state", /^Back up the cluster's state/);

@@ -207,7 +207,9 @@ function compareBlueprint(
   // A pipeline must be able to bring the fix for a suspended release, as it can after a rollback.
   const suspended = underWay.flatMap(({ id, row }) => (isSuspended(row) ? [id, ...row.together] : []));
   // An untried release has never run, so its replacement takes nothing from anybody.
-  const untried = existing.flatMap((service) => deploymentsOf(world, service.id, "open").filter(({ row }) => isUntried(service, row)));
+  const untried = existing.flatMap((service) =>
+    deploymentsOf(world, service.id, "open").filter(({ row }) => isUntried(service, row)),
+  );
   const replaceable = [...suspended, ...untried.map(({ id }) => id)];
   const obstacle = underWay.find(({ id }) => !replaceable.includes(id));
   if (command.replace !== true && obstacle !== undefined) {

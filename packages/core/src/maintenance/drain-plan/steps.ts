@@ -96,6 +96,9 @@ export function formatMove({ volumes, to, whyNot, movesDisk }: PlannedMove): str
   return `${names} ${verb} to ${to ?? "a new node in the same zone"} with the cloud disk, and nothing is copied`;
 }
 
+export const formatClosingEntrance = (node: string): string =>
+  `the entrance ${node} takes no visitors until you undrain the node`;
+
 const needsWarning = ({ kind, action, staysDown, stayingSnapshots }: DrainStep): boolean =>
   staysDown === true || stayingSnapshots !== undefined || (kind === "vm" && action === "stop");
 

@@ -39,6 +39,10 @@ it("without a quorum offers no button, and no silence hides that", () => {
   });
 });
 
+it("a silence refuses a reason of spaces", () => {
+  expect(new AlertBench().try(SilenceAlerts.of("*:*", { forMs: 60_000, because: "  " }))).toMatchObject({ reason: "invalid" });
+});
+
 it("brings a member back as its kind of cluster does", () => {
   expect(downFinding("n2", "hetzner")).toMatchObject({
     next: { command: "aether node power n2 on" },

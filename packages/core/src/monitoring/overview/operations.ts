@@ -9,6 +9,7 @@
 import { agents, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { diskPolicies, enrollmentRules, fixedNodes, installProfiles, networks, nodeClasses } from "../../metal/objects/state.ts";
 import { isUntried } from "../../delivery/application/hold.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 import { services } from "../../delivery/application/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
 import { deployments, isSuspended, isWithheld, type DeploymentRow } from "../../delivery/deployment/state.ts";
@@ -95,7 +96,7 @@ function describeDeployment({ id, row }: Stored<DeploymentRow>, world: World): L
   if (isFinal(row.state)) return null;
   const service = world.get(services, serviceOf(id));
   if (service !== undefined && isUntried(service, row))
-    return { state: row.state, text: `deployment ${id} is not tried yet, because its service is stopped` };
+    return { state: row.state, text: `deployment ${nameOfWorkload(world, id)} is not tried yet` };
   const trafficShare = row.split === null || isWithheld(row) ? "" : `, ${percentText(row.split)} of the traffic`;
   return {
     state: row.state,

@@ -42,6 +42,9 @@ export function splitEnding(word: string): { readonly name: string; readonly end
   return dot < 0 ? { name: word, ending: "" } : { name: word.slice(0, dot), ending: word.slice(dot) };
 }
 
+/** "shop/web" of the release "shop/web-r3", for where people mean the service. A name outside an application is never a release's. */
+export const withoutRelease = (fullName: string): string => fullName.replace(/^(.+\/.+)-r\d+$/, "$1");
+
 /** "db.0" of "shop/db.0". */
 export const withoutApplication = (fullName: string): string => fullName.slice(fullName.indexOf("/") + 1);
 

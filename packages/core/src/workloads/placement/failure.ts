@@ -11,6 +11,8 @@ export const LastLinesShown = named(
     /** Of the instance, with its application. */
     fullName: Schema.optionalKey(Schema.String),
     workload: Schema.String,
+    /** Whose log the lines are from. After a rollback in place, the instance has another placement. */
+    placement: Schema.optionalKey(Schema.String),
     lines: Schema.Array(Schema.String),
   }),
 );
@@ -21,8 +23,8 @@ export function showLastLines(all: readonly Placement[], reason = ""): LastLines
   const words = new Set(reason.split(/[\s:;]/));
   const found = all
     .toSorted((a, b) => b.row.placed.index - a.row.placed.index)
-    .flatMap(({ row: { workload, slot, lastLines } }) =>
-      lastLines === undefined ? [] : { instance: `${workload}.${slot}`, workload, lines: lastLines.lines },
+    .flatMap(({ id, row: { workload, slot, lastLines } }) =>
+      lastLines === undefined ? [] : { instance: `${workload}.${slot}`, workload, placement: id, lines: lastLines.lines },
     );
   return found.find(({ instance }) => words.has(instance)) ?? found[0];
 }

@@ -36,6 +36,8 @@ const SecretShown = named(
     onChange: Schema.Record(Schema.String, Schema.String),
     /** The volumes whose data may hold its value. Absent if there are none. */
     heldBy: Schema.optionalKey(Schema.Array(Schema.String)),
+    /** The caller's applications use it, and its value is not theirs to set. Absent otherwise. */
+    isReadOnly: Schema.optionalKey(Schema.Literal(true)),
     /** Newest first. */
     history: Schema.Array(Change),
     /** Who was given the value, newest first. Absent if nobody was. From 0.9.0 on. */

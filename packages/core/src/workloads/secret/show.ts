@@ -4,13 +4,14 @@ import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { fullNameOfPart } from "../names/resolve.ts";
-import { shownName } from "../names/words.ts";
+import { shownName, withoutRelease } from "../names/words.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { listHoldingVolumes } from "./holders.ts";
 import { chooseReaction } from "./restart-on-change.ts";
+import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { usersOf } from "./grants.ts";
 import type { SecretListed, SecretShown } from "./routes.ts";
 import { secrets, type SecretRow } from "./state.ts";
@@ -49,8 +50,10 @@ function listed(
   const isVisible = (user: string): boolean =>
     sees(caller, world.get(workloads, user.replace(/^workload /, ""))?.row.spec.tenant);
   const usedBy = usersOf(grants, world, id).filter(isVisible);
+  // Backups outlast the file that has named their password.
+  if (usedBy.length === 0 && repositoryPasswordRefusal(world, id, null) !== null) usedBy.push("the backups in a repository");
   const userNames = usedBy.flatMap((user) => {
-    const named = user.replace(/(?<=workload |routes of )\S+$/, (part) => shownName(part, fullNameOfPart(world, part)));
+    const named = user.replace(/(?<=workload |routes of )\S+$/, (part) => nameService(part, fullNameOfPart(world, part)));
     return named === user ? [] : [[user, named] as const];
   });
   return {
@@ -63,6 +66,11 @@ function listed(
     ...(project && { project: project.application }),
     ...(userNames.length > 0 && { userNames: Object.fromEntries(userNames) }),
   };
+}
+
+function nameService(id: string, fullName: string | undefined): string {
+  const service = withoutRelease(fullName ?? id);
+  return service === fullName ? shownName(id, fullName) : service;
 }
 
 function deriveState(sealed: SecretRow["sealed"], keyIds: Reader["keyIds"]): SecretListed["state"] {

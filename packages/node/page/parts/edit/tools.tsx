@@ -1,16 +1,19 @@
 /** The buttons that change workloads and applications, for the slots of their views. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { describeLeftUsers, listUsersFirst } from "@aether/core/internal/delivery/application/removal";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { useState } from "preact/hooks";
 import { call, failure, request } from "../../data/api.ts";
 import { goTo, href } from "../../data/navigation.ts";
 import { mayChange, shown, state } from "../../data/state.ts";
+import { useWorld } from "../../data/use-read.ts";
 import type { Slots } from "../../data/views.ts";
 import { randomHex } from "../../text/bytes.ts";
 import { aether } from "../../text/command.ts";
-import { placeOfThing, type Place } from "../../text/place.ts";
+import { placeOfThing, withQuery, type Place } from "../../text/place.ts";
 import { counted } from "../../text/words.ts";
 import { Action } from "../action.tsx";
+import type { ServiceList } from "../applications.tsx";
 import { Callout, type Children } from "../basics.tsx";
 import { Check, Field, Select, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
@@ -182,13 +185,21 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
   if (live.length === 0) return null;
   const meant = ({ service }: Answers) => live.filter((each) => !service || nameInApplication(each) === service);
   const remove = async (answers: Answers): Promise<void> => {
-    for (const service of meant(answers)) await request(apiPaths.applications.remove(service.name), { method: "DELETE" });
+    const consent = { confirmVolumes: answers["agreed"] };
+    for (const service of listUsersFirst(meant(answers)))
+      await request(withQuery(apiPaths.applications.remove(service), consent), { method: "DELETE" });
   };
   return (
     <>
       {owned !== null && <OwnerBadge of={owned} />}
-      <PlanLink to={{ view: "edit", id }}>New release</PlanLink>
-      <PlanLink to={{ view: "edit", id, query: { as: "file" } }}>Edit</PlanLink>
+      {live.every((service) => service.state === "empty") ? (
+        <PlanLink to={{ view: "create", query: { again: name } }}>Edit and try again</PlanLink>
+      ) : (
+        <>
+          <PlanLink to={{ view: "edit", id }}>New release</PlanLink>
+          <PlanLink to={{ view: "edit", id, query: { as: "file" } }}>Edit</PlanLink>
+        </>
+      )}
       <Action
         label="Remove"
         command={({ service }) => aether`app remove ${name} --service ${service}`}
@@ -215,6 +226,7 @@ function Removal({ name, services, chosen }: RemovalProps) {
   // As they were when the dialog opened. Else "Only X" would become the whole application once X is being removed.
   const [offered] = useState(services);
   const meant = offered.filter((each) => !chosen || nameInApplication(each) === chosen);
+  const all = useWorld<ServiceList>(apiPaths.applications.list, []).value?.services ?? offered;
   return (
     <>
       <p>
@@ -232,6 +244,9 @@ function Removal({ name, services, chosen }: RemovalProps) {
         />
       )}
       <StakesOf commands={meant.map((each) => ({ type: "RemoveService", id: each.name }))} />
+      {describeLeftUsers(all, meant).map((line) => (
+        <Callout tone="warn" text={`${line}.`} />
+      ))}
       <TypedName name={chosen || name} />
     </>
   );

@@ -6,7 +6,7 @@ import { problemOf } from "../../data/api.ts";
 import { fileNameOf, planDraft, variablesOf, type Draft } from "../../data/draft.ts";
 import { readText } from "../../data/local-files.ts";
 import { goTo, setFilter } from "../../data/navigation.ts";
-import { mayChange, state, type Problem } from "../../data/state.ts";
+import { isPast, mayChange, state, type Problem } from "../../data/state.ts";
 import { placeOfThing } from "../../text/place.ts";
 import { counted } from "../../text/words.ts";
 import { Callout, Choice, Failure } from "../basics.tsx";
@@ -18,6 +18,9 @@ import { Review } from "./review.tsx";
 /** Changed drafts outlast a visit to another view, such as to set a secret. They may hold passwords, so they are in memory only. */
 const drafts = new Map<string, Draft>();
 addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefault());
+
+/** By application: the draft that has made it. If its first release fails, the cluster has no file of it to edit. */
+const firstDrafts = new Map<string, Draft>();
 
 const staleText = "It was changed since you began. Your file would undo that change: check the plan, or discard yours.";
 
@@ -41,6 +44,7 @@ export function Workbench({ id, isNew, file }: Props) {
   useEffect(() => void (isStale && !isChanged && !isReviewing && restart()), [isStale, isReviewing]);
   const mode = state.place.query["as"] === "file" ? "File" : "Form";
   const onApplied = (changes: readonly FileChange[], command: string): void => {
+    if (isNew) firstDrafts.set(keyOf(`again ${thingOf(changes)}`), draft);
     restart();
     setReviewing(false);
     goTo(placeOfThing(thingOf(changes)), {
@@ -80,7 +84,7 @@ export function Workbench({ id, isNew, file }: Props) {
               Show the plan
             </button>
           ) : (
-            <span class="quiet">Nothing can be changed at the moment.</span>
+            <span class="quiet">{explainNoChange()}</span>
           )}
         </footer>
       </section>
@@ -94,6 +98,11 @@ export function Workbench({ id, isNew, file }: Props) {
       )}
     </>
   );
+}
+
+function explainNoChange(): string {
+  if (state.session!.role === "viewer") return "You are a viewer. Only an operator can change this.";
+  return isPast() ? "The past cannot be changed." : "Nothing can be changed until a leader answers.";
 }
 
 /** A release is followed on the page of its deployment. */
@@ -113,10 +122,12 @@ const OpenButtons = ({ onChoose }: { readonly onChoose: (files: readonly File[])
   </div>
 );
 
+const keyOf = (id: string): string => `${state.session!.name} ${id}`;
+
 function useDraft(id: string, file: Props["file"]) {
-  const key = `${state.session!.name} ${id}`;
+  const key = keyOf(id);
   const fresh = { ...file, original: file.text, files: new Map(), env: {} };
-  const [draft, setDraft] = useState<Draft>(drafts.get(key) ?? fresh);
+  const [draft, setDraft] = useState<Draft>(drafts.get(key) ?? { ...fresh, ...firstDrafts.get(key), original: file.text });
   /** Counts the times that the text was replaced. The form and the editor begin again then. */
   const [generation, setGeneration] = useState(0);
   const store = (next: Draft): Draft => {

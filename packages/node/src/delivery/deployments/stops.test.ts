@@ -100,7 +100,8 @@ describe("a stopped service", () => {
   });
 
   it("takes the services that were released with it back, if it crashes soon after the application's start", async () => {
-    const blueprint = (release: number) => database(`environment = { RELEASE = "${release}" }`) + serviceText(release, 'uses = ["db"]');
+    const blueprint = (release: number) =>
+      database(`environment = { RELEASE = "${release}" }`) + serviceText(release, 'uses = ["db"]');
     const site = await servingSite(blueprint(1));
     await site.order("StopApplication", "shop");
     await site.deploy(blueprint(2));

@@ -7,6 +7,8 @@ import { recentTimes } from "@aether/core/internal/kernel/recent-series";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { SampleRound } from "@aether/core/internal/monitoring/telemetry/measures";
 import { Column, telemetryRoutes, type NodeLoad } from "@aether/core/internal/monitoring/telemetry/routes";
+import { nameOfWorkload } from "@aether/core/internal/workloads/names/resolve";
+import { withoutRelease } from "@aether/core/internal/workloads/names/words";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { noWorkload, visibleWorkload } from "@aether/core/internal/workloads/tenant/tenant-visibility";
 import {
@@ -60,7 +62,7 @@ function* listLoads(world: World, latest: SampleRound | null): Generator<void, r
   for (const { id: name } of world.by(agents, "standing", "active")) {
     const { cpu = null, memory = null } = latest?.samples.get(name)?.measures ?? {};
     const placed = world.by(placements, "node", name);
-    const workloads = [...new Set(placed.map(({ row }) => row.workload))];
+    const workloads = [...new Set(placed.map(({ row }) => withoutRelease(nameOfWorkload(world, row.workload))))];
     const named = workloads.toSorted().slice(0, namedPerNode);
     loads.push({
       name,

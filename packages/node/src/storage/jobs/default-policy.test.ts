@@ -1,4 +1,6 @@
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { secretGrants } from "@aether/core/internal/registry";
+import { listSecrets } from "@aether/core/internal/workloads/secret/show";
 import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { parseDefaultPolicy } from "@aether/core/internal/workloads/spec/default-backup";
@@ -39,6 +41,25 @@ describe("the default backup policy", () => {
     });
     await report(market, job!.id, { outcome: made });
     expect(refusal(market, "SetSecret", "backup/password", { sealed: sealedSample("B") })).toContain("password of a repository");
+  });
+
+  it("is listed as the user of its password, and so are backups that outlast their own policy", async () => {
+    const repository = { location: "/own", password: "${secrets:own/password}" };
+    const market = await runWith({ backup: { ...defaultBackupPolicy, repository } });
+    for (const path of ["backup/password", "own/password"]) market.must("SetSecret", path, { sealed: sealedSample("A") });
+    await market.pass(61_000);
+    await report(market, ordered(market)[0]!.id, { outcome: made });
+    await market.order("RemoveWorkload", "db");
+    const reader = {
+      world: market.world,
+      caller: { name: "admin", role: "operator" },
+      grants: secretGrants,
+      keyIds: [],
+    } as const;
+    expect(listSecrets(reader, undefined).map(({ usedBy }) => usedBy)).toEqual([
+      ["the default backup policy"],
+      ["the backups in a repository"],
+    ]);
   });
 
   it("skips a workload that lists no volume", async () => {

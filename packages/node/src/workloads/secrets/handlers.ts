@@ -13,7 +13,9 @@ import { purposeOf, secretBytesMax } from "@aether/core/internal/workloads/secre
 import { pathFor, secretRoutes, type OfferAnswer, type Resealed } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
-import { secretGrants } from "@aether/core/internal/registry";
+import { scopeOfCaller } from "@aether/core/internal/identity/scope/rights";
+import { registry, secretGrants } from "@aether/core/internal/registry";
+import { isOwnSecret } from "@aether/core/internal/sources/scope/secrets";
 import { readPoint, submitCommand, type Asked, type Consistency, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import type { Keys } from "./keyring.ts";
@@ -40,7 +42,10 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     const reader = await openReader(d, caller, query.consistency);
     if ("rejected" in reader) return reader;
     const secret = reader.world.get(secrets, pathFor(caller, params.name));
-    return secret === undefined ? noSecret(params.name) : showSecret(reader, secret);
+    if (secret === undefined) return noSecret(params.name);
+    const scope = scopeOfCaller(d.store.world, caller);
+    const isReadOnly = scope !== undefined && !isOwnSecret(registry, d.store.world, scope, secret.id);
+    return { ...showSecret(reader, secret), ...(isReadOnly && { isReadOnly }) };
   }),
   handle(routes.set, async (d, request) => {
     const path = pathFor(request.caller, request.params.name);
