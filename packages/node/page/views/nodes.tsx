@@ -206,7 +206,22 @@ function Fence({ node }: { readonly node: string }) {
   const { value } = useWorld<FenceShown>(apiPaths.fences.get(node), ["fence", "agent"]);
   if (value === undefined || ["none", "closed", "cancelled"].includes(value.state)) return null;
   const text = value.status.startsWith(value.state) ? value.status : `${value.state}: ${value.status}`;
-  return <Callout tone={value.state === "proven" ? "idle" : "warn"} text={`Its fence is ${text}`} />;
+  return (
+    <section aria-label="Fence">
+      <Callout tone={value.state === "proven" ? "idle" : "warn"} text={`Its fence is ${text}`}>
+        {value.next?.command === aether`node power ${node} on` && (
+          <Action
+            label="Switch on"
+            command={value.next.command}
+            path={apiPaths.power.set(node)}
+            body={() => ({ action: "on" })}
+            question={`Switch ${node} on?`}
+            done={`${node} is being switched on.`}
+          />
+        )}
+      </Callout>
+    </section>
+  );
 }
 
 function Work({ node }: { readonly node: string }) {

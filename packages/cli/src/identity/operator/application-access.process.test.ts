@@ -171,6 +171,11 @@ describe("access to one application", { timeout: 400_000 }, () => {
       await tab.goTo(view);
       expect.soft(await tab.page.locator("body").innerText(), view).not.toMatch(/bank|ledger|not open to you|your access is to/i);
     }
+    for (const [secret, buttons] of Object.entries({ "shop%2Fnew": 1, "bank%2Fkey": 0 })) {
+      await tab.goTo(`#/secrets/${secret}`);
+      await tab.sees("There is no secret");
+      expect(await tab.button("Set a new value…").count(), secret).toBe(buttons);
+    }
     const token = await tab.page.evaluate<string>('localStorage.getItem("aether-token")');
     const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
     const body = JSON.stringify({ total: 3, cause: "a test" });
