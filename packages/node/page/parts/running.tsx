@@ -7,7 +7,15 @@ import { groupApplications } from "../text/applications.ts";
 import { withQuery } from "../text/place.ts";
 import { worstFirst } from "../text/tones.ts";
 import { counted, numberText } from "../text/words.ts";
-import { Addresses, ApplicationLink, serviceNouns, ServiceState, stateToRank, type ServiceList } from "./applications.tsx";
+import {
+  Addresses,
+  ApplicationLink,
+  serviceNouns,
+  ServiceState,
+  stateToRank,
+  useServing,
+  type ServiceList,
+} from "./applications.tsx";
 import { Card, Empty, Loaded, Status } from "./basics.tsx";
 import { Slot } from "./slot.tsx";
 
@@ -23,12 +31,13 @@ export function Running() {
     Infinity,
     restFactor,
   );
+  const serving = useServing(undefined, restFactor);
   const tools = [<Slot name="overview.tools" of={{}} />, <a href={href({ view: "applications" })}>All applications</a>];
   return (
     <Card title="Applications" tools={tools}>
       <Loaded read={read}>
         {({ services, next }) => {
-          const applications = worstFirst(groupApplications(services), stateToRank);
+          const applications = worstFirst(groupApplications(services, serving?.outages), stateToRank);
           if (applications.length === 0) return <Empty>No application is deployed.</Empty>;
           const others = applications.length - linesMax;
           return (

@@ -65,6 +65,17 @@ export function ServiceStops({ scope, id, services: all }: ServiceStopsProps) {
   );
 }
 
+/** `id` is the service's. */
+export const EndMaintenance = ({ id, name }: { readonly id: string; readonly name: string }) => (
+  <Action
+    label="End maintenance"
+    command={aether`ingress maintenance off ${name}`}
+    path={apiPaths.routings.endMaintenance(id)}
+    method="DELETE"
+    done={`The maintenance of ${name} has ended.`}
+  />
+);
+
 function BelowMinimum({ service, left }: { readonly service: ServiceShown; readonly left: number }) {
   const { name, fullName = name, minAvailable = 0 } = service;
   return left >= minAvailable ? null : (

@@ -1,25 +1,29 @@
 /** An application is the services that name it. This sums them up, and lays out who uses whom. */
+import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
-export type ShownState = ReturnType<typeof shownServiceState>;
+export type ShownState = ReturnType<typeof shownServiceState> | "in-maintenance" | "serves";
 
 export interface Application {
   readonly name: string;
   readonly tenant: string | null;
-  /** That of its worst service. */
+  /** That of its worst service, unless it has one of `outages`. */
   readonly state: ShownState;
   readonly services: readonly ServiceShown[];
   readonly addresses: readonly string[];
   readonly versions: readonly string[];
   readonly ready: number;
   readonly total: number;
+  /** Those that the states of its services do not tell: their instances are ready, and visitors are not served all the same. */
+  readonly outages: readonly Outage[];
 }
 
 const worstStates: readonly ShownState[] = [
   "failing",
   "down",
   "unreachable",
+  "in-maintenance",
   "degraded",
   "empty",
   "deploying",
@@ -30,12 +34,25 @@ const worstStates: readonly ShownState[] = [
   "stopped",
 ];
 
-export function groupApplications(all: readonly ServiceShown[]): readonly Application[] {
+export function stateOfService(service: ServiceShown): ShownState {
+  const state = shownServiceState(service);
+  return service.isInMaintenance && ["running", "degraded", "deploying"].includes(state) ? "in-maintenance" : state;
+}
+
+/** `outages` are those of the cluster's verdict on what serves. */
+export function groupApplications(all: readonly ServiceShown[], outages: readonly Outage[] = []): readonly Application[] {
   const groups = [...Map.groupBy(all, ({ application }) => application)].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  const lasting = new Map(outages.filter(({ outlook }) => outlook !== "starting").map((outage) => [outage.id, outage]));
+  const findHiddenOutage = (service: ServiceShown): Outage | undefined => {
+    const outage = lasting.get(service.name);
+    return outage?.rule === "route-failing" || shownServiceState(service) === "running" ? outage : undefined;
+  };
+  const stateOf = (service: ServiceShown): ShownState => (findHiddenOutage(service) ? "down" : stateOfService(service));
   return groups.map(([name, services]) => ({
     name,
     tenant: services[0]!.tenant,
-    state: worstStates.find((worst) => services.some((one) => shownServiceState(one) === worst)) ?? services[0]!.state,
+    state: worstStates.find((worst) => services.some((one) => stateOf(one) === worst)) ?? services[0]!.state,
+    outages: services.flatMap((one) => findHiddenOutage(one) ?? []),
     services,
     addresses: [...new Set(services.flatMap(({ addresses }) => addresses))],
     versions: [...new Set(services.flatMap(({ version }) => version || []))],

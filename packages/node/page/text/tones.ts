@@ -11,11 +11,11 @@ export const shapes: Readonly<Record<Tone, string>> = {
 };
 
 const states: Readonly<Record<Exclude<Tone, "idle">, string>> = {
-  good: "ok running healthy completed succeeded fine reachable on-duty ready proven resolved active",
+  good: "ok running serves healthy completed succeeded fine reachable on-duty ready proven resolved active",
   busy:
     "deploying removing joining draining starting placed stopping queued preparing shifting observing " +
     "holding requested acting scheduled installing installed",
-  warn: "suspected warning degraded unreachable waiting restarting rolling-back rolled-back little-traffic stable-unhealthy held",
+  warn: "suspected warning degraded unreachable waiting restarting rolling-back rolled-back little-traffic stable-unhealthy held in-maintenance",
   bad: "lost fenced critical failed failing refused unhealthy broken worse unproven abandoned down",
 };
 const tones = new Map(Object.entries(states).flatMap(([tone, all]) => all.split(" ").map((state) => [state, tone as Tone])));

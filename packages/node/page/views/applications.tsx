@@ -18,6 +18,7 @@ import {
   serviceNouns,
   ServiceState,
   stateToRank,
+  useServing,
   type ServiceList,
 } from "../parts/applications.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, ThingLink, Time } from "../parts/basics.tsx";
@@ -26,13 +27,13 @@ import { WhyCard } from "../parts/why.tsx";
 import { Slot } from "../parts/slot.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
-import { groupApplications, type Application } from "../text/applications.ts";
+import { groupApplications, stateOfService, type Application } from "../text/applications.ts";
 import { withQuery } from "../text/place.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
 import { cut, shareText } from "../text/words.ts";
 import { nameInApplication, withoutApplication } from "@aether/core/internal/workloads/names/words";
-import { ServiceStops } from "../parts/stops.tsx";
+import { EndMaintenance, ServiceStops } from "../parts/stops.tsx";
 import { shownServiceState } from "@aether/core/internal/monitoring/finding/shown-state";
 
 export const view: View = { List: Applications, One: OneApplication, search };
@@ -47,7 +48,7 @@ async function search(): Promise<readonly Hit[]> {
         kind: "Service",
         name: nameInApplication(service),
         to,
-        state: shownServiceState(service),
+        state: stateOfService(service),
         detail: `of ${name}`,
         isRow: true,
       })),
@@ -65,7 +66,8 @@ const wordsOf = ({ name, state, tenant, addresses, services }: Application): rea
 
 function Applications() {
   const read = useWorld<ServiceList>(apiPaths.applications.list, serviceNouns);
-  const all = useMemo(() => groupApplications(read.value?.services ?? []), [read.value]);
+  const serving = useServing();
+  const all = useMemo(() => groupApplications(read.value?.services ?? [], serving?.outages), [read.value, serving]);
   return (
     <>
       <Heading title="Applications">
@@ -102,10 +104,12 @@ function Applications() {
 
 function OneApplication({ id }: { readonly id: string }) {
   const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { application: id }), serviceNouns);
-  const application = groupApplications(read.value?.services ?? []).find(({ name }) => name === id);
+  const serving = useServing(id);
+  const application = groupApplications(read.value?.services ?? [], serving?.outages).find(({ name }) => name === id);
+  const serves = application?.state === "running" && serving?.state === "serves";
   return (
     <>
-      <Heading title={id} status={application && <ServiceState of={application.state} />}>
+      <Heading title={id} status={application && <ServiceState of={serves ? "serves" : application.state} />}>
         {application && <ServiceStops scope="Application" id={id} services={application.services} />}
         {application && <Slot name="application.tools" of={{ name: id, services: application.services }} />}
       </Heading>
@@ -134,14 +138,15 @@ function Details({ application }: { readonly application: Application }) {
       <ApplicationActs application={application} />
       <FindingsAbout things={things} />
       <WhyCard thing={`app/${name}`} />
+      {application.outages.map(({ id, name: service, why }) => (
+        <Callout key={id} tone="bad" text={`${service} does not serve: ${why}.`} />
+      ))}
       {services
         .filter((one) => one.isInMaintenance)
         .map((one) => (
-          <Callout
-            key={one.name}
-            tone="warn"
-            text={`${nameInApplication(one)} is in maintenance: visitors get 503. End it on the page Routes.`}
-          />
+          <Callout key={one.name} tone="warn" text={`${nameInApplication(one)} is in maintenance: visitors get 503.`}>
+            <EndMaintenance id={one.name} name={one.fullName ?? one.name} />
+          </Callout>
         ))}
       {services.map((one) => (
         <Condition key={one.name} service={one} />
@@ -217,10 +222,10 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
         State: (one) =>
           one.state === "deploying" && one.deployment !== null ? (
             <ThingLink thing={`deployment/${one.deployment.id}`}>
-              <ServiceState of={shownServiceState(one)} />
+              <ServiceState of={stateOfService(one)} />
             </ThingLink>
           ) : (
-            <ServiceState of={shownServiceState(one)} />
+            <ServiceState of={stateOfService(one)} />
           ),
         Ready: ({ ready, total, stoppedInstances }) =>
           `${ready} of ${total}${stoppedInstances ? `, ${stoppedInstances.length} stopped` : ""}`,

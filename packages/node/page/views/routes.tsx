@@ -12,6 +12,7 @@ import { Action } from "../parts/action.tsx";
 import { Card, Empty, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { rowTools } from "../parts/guards.tsx";
 import { NodeLink } from "../parts/instances.tsx";
+import { EndMaintenance } from "../parts/stops.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
@@ -134,26 +135,18 @@ function RouteTable() {
   );
 }
 
-function MaintenanceSwitch({ routing: { service, maintenance } }: { readonly routing: RoutingShown }) {
-  if (maintenance !== undefined)
-    return (
-      <Action
-        label="End maintenance"
-        command={aether`ingress maintenance off ${service}`}
-        path={apiPaths.routings.endMaintenance(service)}
-        method="DELETE"
-        done={`${service} serves its visitors again.`}
-      />
-    );
+function MaintenanceSwitch({ routing }: { readonly routing: RoutingShown }) {
+  const { service, fullName: name = service, maintenance } = routing;
+  if (maintenance !== undefined) return <EndMaintenance id={service} name={name} />;
   return (
     <Action
       label="Maintenance"
-      question={`Put ${service} into maintenance?`}
-      command={aether`ingress maintenance on ${service}`}
+      question={`Put ${name} into maintenance?`}
+      command={aether`ingress maintenance on ${name}`}
       path={apiPaths.routings.beginMaintenance(service)}
       method="PUT"
       body={() => ({ retryAfterMs: 300_000 })}
-      done={`${service} is in maintenance.`}
+      done={`${name} is in maintenance.`}
     >
       <p>All its routes answer with 503 and their maintenance page, and take no new TCP connections. Its instances run on.</p>
     </Action>

@@ -187,7 +187,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     expect(await typed("aether artifact list")).not.toContain("web");
     const command = await sameCommand();
     await confirm("Apply");
-    await tab.sees("running", headingState());
+    await tab.sees("serves", headingState());
     expect(command).not.toContain("NUMBER");
     expect(await typed(`cd shop && NUMBER=1 ${command}`)).toContain("no changes");
 

@@ -16,7 +16,7 @@ const serving = (status: number): string =>
 const small = 'cpu = 0.05\nmemory = "128MiB"';
 
 /** Its path. The database has a volume, so its releases replace each other in place. */
-function shop({ web = serving(200), db = "echo the first database; exec sleep 900" } = {}): string {
+function shop({ web = serving(200), db = `echo the first database; ${serving(200)}` } = {}): string {
   return desk.write(
     "shop.toml",
     `name = "shop"
@@ -150,14 +150,18 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     expect(await desk.aether("app remove shop --service db", exit.rejected)).toContain(warning);
   });
 
-  it("says that a drain closes the entrance, and calls the node drained afterwards", async () => {
+  it("says that a drain closes the entrance", async () => {
     await tab.goTo("#/nodes/n1");
     await tab.button("Drain…").click();
     await tab.sees("The entrance n1 takes no visitors until you undrain the node. No other entrance serves.", dialog());
     expect(await tab.barriers()).toEqual([]);
     await tab.page.keyboard.press("Escape");
-    await Promise.all(["shop", "blog"].map((name) => desk.aether(`app stop ${name}`)));
-    await desk.aether("node drain n1 --keep-volumes --yes");
+  });
+
+  it("gives the duty of a drained node as drained", async () => {
+    await desk.aether("cluster scale --agents 1");
+    await desk.aether("node drain a1 --yes");
+    await tab.goTo("#/nodes/a1");
     await tab.sees("Dutydrained");
   });
 });

@@ -64,7 +64,9 @@ describe.skipIf(chromiumPath === undefined)("the dashboard of a local cluster", 
     writeFileSync(desk.operator.file, `[cluster]\nname = "local"\nsize = 1\n[cloud]\nprovider = "local"\n${sections}\n`);
     await desk.aether(`cluster bootstrap --config ${desk.operator.file}`);
     await once(receiver.listen(0, "127.0.0.1"), "listening");
-    await desk.aether(`alert receiver set hook --type webhook --url http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`);
+    await desk.aether(
+      `alert receiver set hook --type webhook --url http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`,
+    );
     await desk.aether("alert rule set receiver-failing --for 0s");
     tab = await desk.signIn("--direct");
   }, 400_000);

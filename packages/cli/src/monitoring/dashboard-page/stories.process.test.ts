@@ -64,7 +64,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     const asked = tab.requests
       .map((request) => request.replace(/http:\/\/[^/]+/, ""))
       .filter((path) => /\/v1\/|session/.test(path));
-    expect(asked.filter((path) => !/app-services|workload-states/.test(path))).toEqual([
+    expect(asked.filter((path) => !/app-services|workload-states|serving/.test(path))).toEqual([
       "POST /session",
       "GET /v1/overview/stream",
     ]);

@@ -82,7 +82,7 @@ for (const [name, path, open] of browsers)
       for (const variable of ["DB_USER", "DB_PROGRAMS"]) await field(variable).fill(journey.operator.env[variable]!);
       await apply("Adds the application guestbook");
       await tab.sees(/Ready8 of 8/);
-      await tab.sees("running", state());
+      await tab.sees("serves", state());
       await tab.keep("deployed");
     });
 

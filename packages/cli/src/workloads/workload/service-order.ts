@@ -40,7 +40,7 @@ export async function orderServices(ordering: Ordering, kind: OrderKind, target:
     all.flatMap(({ deployment }) => (deployment !== null && trials.includes(deployment.id) ? deployment : []));
   const services = await followOrder(ordering, `${name} is ${goal}`, `aether app show ${name}`, async () => {
     const all = await read();
-    const [undecided] = trialsIn(all).filter(({ state }) => !isFinal(state) && state !== "queued" && state !== "waiting");
+    const undecided = trialsIn(all).find(({ state }) => !isFinal(state) && state !== "queued" && state !== "waiting");
     if (undecided !== undefined) return { waiting: describeTrial(undecided) };
     const waits = all.flatMap((service) => describeWait(service, kind) ?? []);
     return waits.length === 0 || (kind !== "stop" && all.some(hasFailedAgain)) ? { ready: all } : { waiting: waits.join("; ") };

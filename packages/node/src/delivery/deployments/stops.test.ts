@@ -87,12 +87,12 @@ describe("a stopped service", () => {
   it.each([
     ["crashes", { restarts: 2, message: "exited with code 1" }, /crashed twice/],
     ["never becomes healthy", { phase: "starting" }, /was not healthy within/],
-  ] as const)("returns to the last release that has run, if the one that it starts with %s", async (_, report, reason) => {
+  ] as const)("returns to the last release that has run, if the one that it starts with %s", async (_, fault, reason) => {
     const site = await servingSite();
     await site.order("StopService", "web");
     await site.deploy(serviceText(2));
     await site.deploy(serviceText(3));
-    site.reportOf = ({ row }) => (row.workload === "web-r3" ? report : {});
+    site.reportOf = ({ row }) => (row.workload === "web-r3" ? fault : {});
     await site.order("StartService", "web");
     await site.pass(330_000);
     expect(site.deployment("web.3")).toMatchObject({ state: "rolled-back", reason: expect.stringMatching(reason) });
