@@ -306,6 +306,7 @@ const entries = [
   ["PlacementLinesKept", { noun: "placement", times: [] }],
   ["PlacementAdmitted", { noun: "placement", times: [] }],
   ["PlacementFilesReleased", { noun: "placement", times: [] }],
+  ["PlacementStopRequested", { noun: "placement", times: [] }],
   ["AuctionWon", { noun: "auction", times: [] }],
   ["AuctionFailed", { noun: "auction", times: [] }],
   ["AuctionClosed", { noun: "auction", times: [] }],

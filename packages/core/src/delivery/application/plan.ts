@@ -24,7 +24,8 @@ import { findJobGate } from "./job-gate.ts";
 import { planJobEvents } from "./jobs.ts";
 import { advanceDeployment } from "./progress.ts";
 import { sizeReturned } from "./resizing.ts";
-import { computeSides } from "./sides.ts";
+import { heldDrainMs, withHold } from "./restart-hold.ts";
+import { computeSides, type Sides } from "./sides.ts";
 import { settleSecrets } from "./staged-secrets.ts";
 import { services, type Service } from "./state.ts";
 import { planRouting } from "./traffic-plan.ts";
@@ -50,17 +51,8 @@ export function planService(world: World, service: Service, now: number): Servic
   };
   const sides = computeSides(world, service);
   const { deployment } = sides;
-  // Orders that take down instances with traffic. Each instance first leaves the routing, and its order is written once it is drained.
-  const afterDrain = sides.running.flatMap(({ workload: name }) => {
-    const workload = world.get(workloads, name);
-    const plan = workload?.row.spec.service === service.id ? planWorkload(world, workload, now) : undefined;
-    isDue(plan?.againAt ?? Infinity);
-    return plan?.afterDrain ?? [];
-  });
-  const leaving = afterDrain.map(({ id }) => id);
-  const drained = filterDrained(world, service.id, leaving);
-  const takeDowns = afterDrain.filter(({ id }) => drained.includes(id));
-  const { events: routed, fault: routesFault } = planRoutingEvents(world, service, planRouting(world, service, sides, leaving));
+  const { routing, takeDowns } = planTraffic(world, service, sides, now, isDue);
+  const { events: routed, fault: routesFault } = planRoutingEvents(world, service, routing);
   const next =
     deployment === undefined
       ? betweenDeployments(world, service, now, isDue)
@@ -75,6 +67,24 @@ export function planService(world: World, service: Service, now: number): Servic
     events: [...settled, ...routed, ...takeDowns, ...sized, ...stops, ...planJobEvents(world, service.row), ...next],
     againAt,
   };
+}
+
+/** An instance with traffic first leaves the routing. The order that takes it down is written once it is drained. */
+function planTraffic(world: World, service: Service, sides: Sides, now: number, isDue: (at: number) => boolean) {
+  const { running } = sides;
+  const plans = running.flatMap(({ workload: name }) => {
+    const workload = world.get(workloads, name);
+    return workload?.row.spec.service === service.id ? planWorkload(world, workload, now) : [];
+  });
+  for (const { againAt = Infinity } of plans) isDue(againAt);
+  const orders = plans.flatMap(({ afterDrain }) => afterDrain);
+  const leaving = orders.map(({ id }) => id);
+  const isRestarting = plans.some((plan) => plan.isRestarting);
+  const situation = { world, service: service.id, running, isRestarting, now, isDue };
+  const routing = withHold(planRouting(world, service, sides, leaving), situation);
+  const isOverdue = isRestarting && routing.heldSince !== undefined && isDue(routing.heldSince + heldDrainMs);
+  const drained = isOverdue ? leaving : filterDrained(world, service.id, leaving);
+  return { routing, takeDowns: orders.filter(({ id }) => drained.includes(id)) };
 }
 
 function planRoutingEvents(

@@ -39,6 +39,10 @@ export function planTrafficSplit({ sides, rules }: Pick<Routing, "sides" | "rule
   };
 }
 
+/** Whether requests wait for an instance that is about to come. */
+export const isHeld = (routing: Routing): boolean =>
+  routing.heldSince !== undefined && planTrafficSplit(routing).shares.length === 0;
+
 /**
  * The sides that take over a request when no instance of this side accepts a connection. A side without a share has no fallback, and is
  * none.

@@ -1,7 +1,7 @@
 /** How the entrances send one service's traffic to its instances. The rules are in docs/internals/delivery/routing.md. */
 import * as Schema from "effect/Schema";
 import { IpAddress, Network, Port } from "../ingress/settings.ts";
-import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
+import { between, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 import { drainingMax, sidesMax, wholeWeight } from "./bounds.ts";
 
@@ -145,6 +145,8 @@ export const Routing = Schema.Struct({
   drain: Schema.Struct({ requestsMs: DrainMs, connectionsMs: DrainMs }),
   /** Requests that an entrance sends to one instance at a time; more wait in its queue. 0: no limit. */
   concurrency: between(0, 100_000),
+  /** Since when the service restarts. While no instance serves, requests then wait for one, and are not answered with 503 at once. */
+  heldSince: Schema.optionalKey(Timestamp),
 });
 export type Routing = typeof Routing.Type;
 

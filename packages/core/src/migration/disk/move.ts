@@ -27,7 +27,7 @@ import { volumeJobs } from "../../storage/job/state.ts";
 import { VolumeMoved } from "../../storage/volume/events.ts";
 import { Ledger, reservationIn } from "../../workloads/capacity/ledger.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
-import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
+import { stopForMove } from "../../workloads/placement/stop-for-move.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
 import { fixedPortKeys } from "../../workloads/spec/fixed-ports.ts";
 import { SuccessorChosen } from "../../workloads/successor/events.ts";
@@ -67,12 +67,10 @@ export function planDiskStep(world: World, id: string, now: number): DiskStep | 
   }
   if (set.placements.length === 0) return { events: assign(world, set, target) };
   const active = set.placements.filter(({ row }) => isActive(row));
-  if (active.length === 0) return { waits: "its instances stop" };
+  if (active.every(({ row }) => row.stopRequested === true)) return { waits: "its instances stop" };
   // A person who asks for the move has accepted the stop, as with any migration.
   const hold = explainLoading(world, set) ?? (request === undefined ? whyUsersRunOn(world, active, now) : null);
-  return hold === null
-    ? { events: active.map((user) => PlacementStopOrdered.of(user.id, { reason: "moved" })) }
-    : { waits: hold };
+  return hold === null ? { events: stopForMove(world, active) } : { waits: hold };
 }
 
 export function decideDiskStep(world: World, command: typeof MoveCloudDisks.Type, { at: now }: DecideContext): Decision {

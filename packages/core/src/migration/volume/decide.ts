@@ -33,6 +33,7 @@ import { evolveVolumeMigration, holdingRoles, keptUntil, rolesOf, volumeMigratio
 import { VolumeMigrated, VolumeRebound, VolumeReopened } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { PlacementStopOrdered, PlacementVolumeRebound } from "../../workloads/placement/events.ts";
+import { stopForMove } from "../../workloads/placement/stop-for-move.ts";
 import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { relistSnapshots } from "../../scheduling/mobility/travelling-snapshots.ts";
@@ -145,7 +146,7 @@ function stopWritersThenSeal(world: World, id: string, row: VolumeMigrationRow):
   const users = findUsers(world, row.volumes);
   if (row.mode === "mirror" || users.length === 0) return [events.VolumeMigrationSealOrdered.of(id, {})];
   const entersStopping = row.phase === "copying" ? [events.VolumeMigrationStopOrdered.of(id, {})] : [];
-  return [...entersStopping, ...orderStops(users)];
+  return [...entersStopping, ...stopForMove(world, users)];
 }
 
 /** Waits until both sides have sealed their data. Equal checksums commit; different or missing ones abort. */

@@ -19,7 +19,7 @@ import { successors } from "../../workloads/successor/state.ts";
 import type { Hold } from "./availability-budget.ts";
 import { inTakeDownOrder } from "./careful-update.ts";
 import { cleanUp } from "./clean-up.ts";
-import { drainedFirst, isRouted } from "./drained-first.ts";
+import { drainedFirst, noneDrained, type DrainedFirst } from "./drained-first.ts";
 import { listInstances, type Instance, type Workload } from "../../workloads/placement/instances.ts";
 import { advanceRun } from "./job-runs.ts";
 import type { Obstacle, PendingInstance } from "./pending-instance.ts";
@@ -27,12 +27,10 @@ import { planPeers } from "./peers.ts";
 import { Planner } from "./planner.ts";
 import { followUsers } from "../../storage/claim/application-volumes.ts";
 
-export interface Plan {
+export interface Plan extends DrainedFirst {
   readonly instances: readonly Instance[];
   /** Any prefix of this list may be committed without the rest. */
   readonly events: readonly DomainEvent[];
-  /** Orders for instances that have traffic. Their service takes them out of its routing, and writes each order when its instance is drained. */
-  readonly afterDrain: readonly DomainEvent[];
   /** The instances that need a node: for a placement now, or for a successor while they run on. */
   readonly vacancies: readonly PendingInstance[];
   /** Machines that must leave their nodes, and for which a live migration is to be asked for now. */
@@ -61,7 +59,7 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
   for (const { id } of world.by(successors, "workload", workload.id))
     if (!planner.keptSuccessors.has(id)) events.push(SuccessorReleased.of(id, {}));
 
-  const afterDrain = ordersAfterDrain(world, workload, instances, planner);
+  const { afterDrain, isRestarting } = drainedFirst(world, workload, instances, planner);
   events.push(...[...takeDowns, ...restoreStops].filter((order) => !afterDrain.includes(order)));
 
   const peers = planPeers(world, workload, instances, now);
@@ -71,7 +69,9 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
   events.push(...followUsers(world, workload.row.spec.template));
 
   // A workload has a row in `auctions` while its last auction has failed. The row goes when no instance needs a node any more.
-  if (vacancies.length === 0 && world.get(auctions, workload.id) !== undefined) events.push(AuctionClosed.of(workload.id, {}));
+  // An order that waits for a drain may rest on that failure, and would be taken back without the row.
+  if (vacancies.length + afterDrain.length === 0 && world.get(auctions, workload.id) !== undefined)
+    events.push(AuctionClosed.of(workload.id, {}));
 
   // `planNics` keeps the addresses of bridged machines, `advanceRun` begins and ends the runs of a job, and `cleanUp` ends the
   // placements of fenced and removed nodes, and removes rows that are no longer needed.
@@ -81,6 +81,7 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
     instances,
     events: [...nics.events, ...events, ...advanceRun(workload, instances, now), ...removals],
     afterDrain,
+    isRestarting,
     vacancies,
     departures,
     obstacles,
@@ -108,25 +109,10 @@ function planWhileUnsettled(
   return {
     instances,
     events,
-    afterDrain: [],
+    ...noneDrained,
     vacancies: [],
     departures: [],
     holds: new Map(),
     obstacles: [...planner.obstacles, ...planner.vacancies.map(() => unsettledObstacle)],
   };
-}
-
-/**
- * The orders that wait until the proxies have drained their instances. Only a release of an application's service that has a routing has any.
- * The take-downs of ready instances wait, unless they would leave no instance ready: the drain would then only lengthen the outage.
- */
-function ordersAfterDrain(
-  world: World,
-  workload: Workload,
-  instances: readonly Instance[],
-  { takeDowns, restoreStops }: Planner,
-): readonly DomainEvent[] {
-  // A restore drains also the last instance, because the request that the stop would cut may be a write.
-  const drainedForRestore = isRouted(world, workload) ? restoreStops : [];
-  return [...drainedFirst(world, workload, instances, takeDowns), ...drainedForRestore];
 }

@@ -3,7 +3,8 @@
  *
  * 1. The instance is not wanted. All its placements stop, once it has left its peers.
  * 2. The instance has no active placement. It needs a node, unless it has finished its run.
- * 3. A restore is about to replace its data, or a recovery has left it with data that may be stale. Its placement stops.
+ * 3. A restore is about to replace its data, its data is about to move, or a recovery has left it with data that may be stale.
+ *    Its placement stops.
  * 4. Its node is lost or gone. It needs another node.
  * 5. Its placement is behind the workload. The placement is carried over, replaced or restarted.
  * 6. A service's instance must leave its node. It migrates live, starts elsewhere first, or stops first.
@@ -96,6 +97,8 @@ export class Planner {
   readonly events: DomainEvent[] = [];
   /** Orders that stop or restart an instance which is still wanted. */
   readonly takeDowns: DomainEvent[] = [];
+  /** The placements among the take-downs whose instances have no node to go on at. */
+  readonly leavingForGood = new Set<string>();
   /** Orders that stop an instance whose data is to be replaced. */
   readonly restoreStops: DomainEvent[] = [];
   readonly vacancies: PendingInstance[] = [];
@@ -144,7 +147,10 @@ export class Planner {
       // A service drains the instances that it gives up. It does not decide which nodes its daemon leaves, so these orders wait for the proxies.
       const { type, service } = this.#workload.row.spec;
       const orders = !instance.inSpec && type === "daemon" && service !== undefined ? this.takeDowns : this.events;
-      for (const placement of instance.active) orders.push(stopOrder(placement, "unwanted"));
+      for (const placement of instance.active) {
+        orders.push(stopOrder(placement, "unwanted"));
+        this.leavingForGood.add(placement.id);
+      }
       return;
     }
     const refusal = instance.finished === undefined ? this.#accessRefusal(this.#workload.row.spec.template) : null;
@@ -156,6 +162,11 @@ export class Planner {
     if (current === undefined) return this.#seekNode(instance);
     if (this.#mustStopForRestore(current, instance.slot)) {
       this.restoreStops.push(stopOrder(current, "updated"));
+      return;
+    }
+    if (current.row.stopRequested === true) {
+      this.#keepSuccessor(instance);
+      this.takeDowns.push(stopOrder(current, "moved"));
       return;
     }
     if (mayHaveStaleData(this.#world, this.#workload, current)) {
@@ -367,6 +378,7 @@ export class Planner {
     }
     if (this.#waitForSuccessor(instance, current) !== "none") return;
     if (mustOutstayClients(this.#world, this.#workload, current)) return this.#planAgainAt(this.#now + clientsPollMs);
+    if (findSuccessor(this.#world, this.#workload, instance) === undefined) this.leavingForGood.add(current.id);
     if (this.#budget.tryTakeDown(current, "move")) this.takeDowns.push(stopOrder(current, "moved"));
   }
 

@@ -8,8 +8,8 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { Ledger } from "../../workloads/capacity/ledger.ts";
 import { findCandidate, ineligibility, mayKeepWork } from "../../workloads/placement/eligibility.ts";
-import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
-import { instanceOf, isActive, type Placement } from "../../workloads/placement/state.ts";
+import { stopForMove } from "../../workloads/placement/stop-for-move.ts";
+import { instanceOf, type Placement } from "../../workloads/placement/state.ts";
 import { wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import { findMismatch } from "../claim/volume-group.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
@@ -49,8 +49,7 @@ export function reviewSwitchover(world: World, volume: Volume, standby: StandbyR
       (role) => answerOf(standby, role)?.preparedFor === switchover.index,
     );
     if (!isPrepared && now < switchover.until) return [];
-    const stops = users.filter(({ row }) => isActive(row)).map((user) => PlacementStopOrdered.of(user.id, { reason: "moved" }));
-    return [StandbySwitchoverBegun.of(id, {}), ...stops];
+    return [StandbySwitchoverBegun.of(id, {}), ...stopForMove(world, users)];
   }
   if (users.length === 0 && disks.every((disk) => !isCopied(world, disk) || isCopiedSinceStop(world, disk)))
     return [StandbySwitchoverEnded.of(id, { why: null }), ...disks.map((disk) => promotionOrder(world, disk, 0))];

@@ -90,6 +90,12 @@ export const PlacementStopOrdered = defineEvent({
   type: "PlacementStopOrdered",
   fields: { reason: StopReason, by: optional(Name) },
 });
+/** Its data is about to move. The scheduler stops it once the entrances hold its requests. */
+export const PlacementStopRequested = defineEvent({
+  type: "PlacementStopRequested",
+  level: levelFor("heldRequests"),
+  fields: {},
+});
 export const PlacementRestartOrdered = defineEvent({ type: "PlacementRestartOrdered", fields: { run: Index } });
 /** A secret in its files was changed at `at`. Its node rewrites them, and signals it. */
 export const PlacementSecretsChanged = defineEvent({
@@ -190,5 +196,6 @@ export const placementEvents = [
   PlacementLinesKept,
   PlacementAdmitted,
   PlacementFilesReleased,
+  PlacementStopRequested,
 ];
 export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

@@ -20,6 +20,7 @@ export interface PlacementRow extends Made {
   readonly placed: { readonly index: number; readonly at: number };
   /** Why it was ordered to stop, or null. */
   readonly stop: StopReason | null;
+  readonly stopRequested?: true;
   readonly secretsChanged?: NonNullable<Assignment["secretsChanged"]>;
   /** A stored row may have it. Nothing reads it. */
   readonly preload?: object;
@@ -211,6 +212,8 @@ export function evolvePlacement(
       return { ...row, lastLines: { run: row.run, lines: event.lines } };
     case "PlacementStopOrdered":
       return { ...row, stop: event.reason };
+    case "PlacementStopRequested":
+      return { ...row, stopRequested: true };
     case "PlacementRestartOrdered": {
       const { runOnNode: _runOnNode, ...rest } = row;
       return { ...rest, run: event.run };

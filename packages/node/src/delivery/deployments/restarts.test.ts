@@ -206,13 +206,13 @@ describe("a release's last ready instance", () => {
   it.each([
     ["no node takes a second one", "", { process: "it is full" }],
     ["there must never be two", "singleton = true", undefined],
-  ])("restarts in place, without a drain, if %s", async (_why, more, lacks) => {
+  ])("restarts in place, after a short drain, if %s", async (_why, more, lacks) => {
     const site = await servingSite(single(more));
     const name = site.routing()?.sides[0]?.name ?? "";
     if (lacks !== undefined) for (const node of ["a1", "a2"]) site.box(node).lacks = lacks;
     for (const id of listed(site)) site.busy.add(id);
     await site.order("RestartWorkload", name);
-    await site.pass(5_000);
+    await site.pass(7_000);
     expect([site.events("PlacementRestartOrdered").length, site.running(), site.show(name).state]).toEqual([
       1,
       `${name} ×1`,

@@ -51,6 +51,7 @@ export const samples = [
   }),
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),
+  events.PlacementStopRequested.of(id, {}),
   events.PlacementFenced.of(id, {}),
   events.PlacementFilesReleased.of(id, {}),
   events.PlacementForgotten.of(id, {}),

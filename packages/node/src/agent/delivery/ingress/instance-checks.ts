@@ -55,15 +55,17 @@ export class InstanceChecks {
     return failing;
   }
 
-  /** While the routings are stale (the lease has ended), it removes the failing instances from them. */
+  /** While the routings are stale (the lease has ended), it removes their failing instances, and their holds, which nobody would end. */
   filter(routings: Readonly<Record<string, RoutingView>>, isStale: boolean): Readonly<Record<string, Routing>> {
     const all = Object.values(isStale ? routings : {}).flatMap(({ sides, checks = [] }) =>
       sides.flatMap(({ instances }) => instances.map((one) => ({ ...one, check: checkOf(checks, one.id) }))),
     );
     const failing = new Set(this.failing(all).map(keyOf));
     const filtered: Record<string, Routing> = Object.create(null);
-    for (const [id, { checks: _checks, ...routing }] of Object.entries(routings))
+    for (const [id, { checks: _checks, heldSince, ...unheld }] of Object.entries(routings)) {
+      const routing = isStale || heldSince === undefined ? unheld : { ...unheld, heldSince };
       filtered[id] = failing.size === 0 ? routing : withOnly(routing, (one) => !failing.has(keyOf(one)));
+    }
     return filtered;
   }
 

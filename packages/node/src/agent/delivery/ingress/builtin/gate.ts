@@ -66,7 +66,7 @@ function validatePassword(credentials: Credentials, authorization: string, addre
   if (credentials.digests.includes(digestOfToken(token, credentials.salt))) return undefined;
   const verdict = hashChecker.check(credentials, token, address);
   if (typeof verdict === "string") return refusals[verdict];
-  return { ...refusals.busy, afterCheck: verdict.then((found) => refusals[found]) };
+  return { ...refusals.busy, afterWait: verdict.then((found) => refusals[found]) };
 }
 
 function answerPreflight(asked: IncomingMessage["headers"]): OwnAnswer {

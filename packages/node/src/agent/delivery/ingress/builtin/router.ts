@@ -9,6 +9,7 @@ import { http2Key, usesHttp2 } from "@aether/core/internal/delivery/routing/feat
 import {
   anyHost,
   fallbacksOf,
+  isHeld,
   isHttp,
   planTrafficSplit,
   routeText,
@@ -26,11 +27,13 @@ import type { Cut, Draining, ProxyReading, ProxyTable } from "../ports.ts";
 import { bucketOf, cookieAttributes, digestOf } from "../sticky-sessions.ts";
 import { GateCheck, withPage } from "./gate.ts";
 import { isTooLarge } from "./headers.ts";
+import { Holds } from "./holds.ts";
 import { Pool } from "./pool.ts";
 import { redirectOrigin, Visitors } from "./visitor.ts";
 
 /** A routing, prepared for requests. Its `Plan` has the rules, and each side's share of the traffic. */
 interface Service extends Plan {
+  readonly id: string;
   /** What a visitor's id is hashed with, so that the visitor stays on one side. Null: the side is drawn at random each time. */
   readonly salt: string | null;
   readonly pools: ReadonlyMap<string, Pool>;
@@ -46,8 +49,8 @@ export interface OwnAnswer {
   readonly location?: string;
   /** By lower-case name. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** The password is still being checked. This gives the real answer, or undefined if the request is to be routed again. */
-  readonly afterCheck?: Promise<OwnAnswer | undefined>;
+  /** The password is still being checked, or the service restarts. This gives the real answer, or undefined if the request is to be routed again. */
+  readonly afterWait?: Promise<OwnAnswer | undefined>;
 }
 
 /** `cookie`: for a visitor who has none yet. `fallback`: for when all instances of `pool` have failed. */
@@ -82,6 +85,9 @@ export class Router {
   #ports = new Map<number, readonly [Service, GateCheck | undefined]>();
   /** The answers to ACME's HTTP-01 challenges, by token. */
   #challenges = new Map<string, string>();
+  /** The routings whose requests wait for an instance. */
+  #held = new Set<string>();
+  readonly #holds = new Holds();
   #visitors = new Visitors();
   #limits: Limits = defaultLimits;
   #httpsPort = 443;
@@ -110,6 +116,7 @@ export class Router {
       const plan = planTrafficSplit(routing);
       const service = {
         ...plan,
+        id,
         pools,
         limits: this.#limits,
         isHttp2: usesHttp2(routing),
@@ -129,6 +136,8 @@ export class Router {
     }
     for (const prefixes of this.#hosts.values()) prefixes.sort(([a], [b]) => b.length - a.length);
     for (const pools of this.#pools.values()) for (const pool of pools.values()) if (!this.#listed.has(pool)) pool.list([], 0);
+    this.#held = new Set(Object.entries(routings).flatMap(([id, routing]) => (isHeld(routing) ? id : [])));
+    this.#holds.keepOnly(this.#held);
   }
 
   ofRequest(request: IncomingMessage): Destination | OwnAnswer {
@@ -159,7 +168,7 @@ export class Router {
     const url = stripped === "" ? undefined : (path.slice(stripped.length) || "/") + query;
     const destination = chooseSide(request, service);
     const errorPage = check?.gate.errorPage;
-    if (destination === undefined) return withPage(noInstance, errorPage);
+    if (destination === undefined) return this.#hold(service, withPage(noInstance, errorPage));
     return {
       ...destination,
       url,
@@ -172,9 +181,17 @@ export class Router {
     };
   }
 
-  ofConnection(port: number, client: string): Destination | undefined {
+  /** Any answer only closes the connection. */
+  ofConnection(port: number, client: string): Destination | OwnAnswer {
     const [service, check] = this.#ports.get(port) ?? [];
-    return service === undefined || check?.admitsConnection(client) === false ? undefined : draw(service, client);
+    if (service === undefined || check?.admitsConnection(client) === false) return noInstance;
+    return draw(service, client) ?? this.#hold(service, noInstance);
+  }
+
+  /** Puts the refusal off while the service restarts. The request has no pool yet, so its wait counts for no release. */
+  #hold({ id, limits }: Service, refusal: OwnAnswer): OwnAnswer {
+    if (!this.#held.has(id)) return refusal;
+    return { ...refusal, afterWait: this.#holds.wait(id, limits.queueMs).then((isOver) => (isOver ? undefined : refusal)) };
   }
 
   /** Returns the unlisted instances that still have something open. It also forgets the unlisted pools that have none. */

@@ -192,22 +192,28 @@ class BuiltinServer {
     });
   }
 
-  /** A request whose password had to be checked is routed again, because the routes may have changed meanwhile. */
   #route(request: IncomingMessage, use: (found: Destination | OwnAnswer) => void): void {
-    const found = this.#router.ofRequest(request);
-    if ("pool" in found || found.afterCheck === undefined) return use(found);
-    void found.afterCheck.then((refusal) => {
-      if (request.socket.destroyed) return undefined;
-      return refusal === undefined ? this.#route(request, use) : use(refusal);
-    });
+    route(request.socket, () => this.#router.ofRequest(request), use);
   }
 
   #tcpServer(port: number): Server {
     return createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
-      const found = this.#router.ofConnection(port, clientAddress(client));
       client.on("error", () => undefined);
-      if (found === undefined) client.destroy();
-      else forwardConnection(client, found);
+      route(
+        client,
+        () => this.#router.ofConnection(port, clientAddress(client)),
+        (found) => ("pool" in found ? forwardConnection(client, found) : client.destroy()),
+      );
     });
   }
+}
+
+/** What had to wait is routed again, because the routes may have changed meanwhile. */
+function route(client: Socket, find: () => Destination | OwnAnswer, use: (found: Destination | OwnAnswer) => void): void {
+  const found = find();
+  if ("pool" in found || found.afterWait === undefined) return use(found);
+  void found.afterWait.then((refusal) => {
+    if (client.destroyed) return undefined;
+    return refusal === undefined ? route(client, find, use) : use(refusal);
+  });
 }

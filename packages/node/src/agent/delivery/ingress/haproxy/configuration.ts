@@ -19,6 +19,7 @@ import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from 
 import { cookieAttributes, digestOf } from "../sticky-sessions.ts";
 import { connectionGateRules, errorBody, errorTypeRule, hashScript, hashScriptFile, plainText } from "./gate-rules.ts";
 import { grpcHeaderRule, grpcScript, grpcScriptFile, http2ServerOptions } from "./grpc.ts";
+import { holdRules, holdScript, holdScriptFile } from "./hold.ts";
 import { backupPrefix, http2Lane, isRequestLane, lanesOf, mapNames, type Server } from "./layout.ts";
 import { cfg } from "./template.ts";
 import { connectionRules, forwardingRules, optionRules, visitorRules, visitorScope } from "./visitor-rules.ts";
@@ -88,7 +89,7 @@ const roles = {
  */
 export function rulesDigest(settings: EntranceSettings): string {
   const configuration = renderConfiguration(settings, { pools: 1, tcpPorts: [1], http2: "judged", hashes: "checked" }, new Map());
-  return digestOf(configuration.replaceAll(/^ *(#.*)?\n/gm, "") + grpcScript + hashScript);
+  return digestOf(configuration.replaceAll(/^ *(#.*)?\n/gm, "") + grpcScript + hashScript + holdScript);
 }
 
 export function renderConfiguration(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
@@ -179,6 +180,9 @@ const globalAndDefaults = (limits: Limits, { http2, hashes, uid = nobody }: Fram
       tune.memory.hot-size ${cacheBytes}
       tune.bufsize.small ${smallBufferBytes}
     .endif
+    .if feature(LUA)
+      lua-load ${holdScriptFile}
+    .endif
     ${http2 === "judged" && `lua-load-per-thread ${grpcScriptFile}`}
     ${hashes === "checked" && `lua-load ${hashScriptFile}`}
     ${process.getuid?.() === 0 && [`uid ${uid}`, `gid ${nobody}`]}
@@ -254,6 +258,8 @@ const requestRules = (settings: EntranceSettings, limits: Limits, { hashes }: Fr
   http-request allow if { var(txn.pool) -m len le 6 }
 
   ${optionRules(settings, hashes === "checked")}
+
+  ${holdRules("http-request", limits.queueMs)}
 
   acl sticky var(txn.salt) -m len gt 1
   ${planRules("http-request", "allow")}
@@ -348,6 +354,10 @@ const tcpFrontend = (settings: EntranceSettings, frame: Frame): string => cfg`
     ${connectionRules(settings)}
     tcp-request content set-var(txn.pool) var(sess.port),map_int(ports.map)
     ${connectionGateRules()}
+
+    # No rule here waits for data, but only this delay lets a rule wait at all.
+    tcp-request inspect-delay ${2 * limitsOf(settings).queueMs}
+    ${holdRules("tcp-request content", limitsOf(settings).queueMs)}
 
     acl sticky var(txn.salt) -m len gt 1
     ${planRules("tcp-request content", "accept")}

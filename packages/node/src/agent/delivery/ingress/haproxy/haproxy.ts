@@ -25,6 +25,7 @@ import { renderConfiguration, latencyMap, reloadingVariable, rulesDigest, type F
 import { poolOfRow, poolTraffic, routesTraffic } from "./counters.ts";
 import { hashScript, hashScriptFile } from "./gate-rules.ts";
 import { grpcScript, grpcScriptFile } from "./grpc.ts";
+import { holdScript, holdScriptFile } from "./hold.ts";
 import { isRequestLane, lanesOf, buildLayout, mapNames, tagRoutes, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, sumByKey, type AnswerRow, type Stat } from "./runtime-api.ts";
@@ -224,6 +225,7 @@ export class Haproxy implements ProxyProgram {
     this.#folder.write("latency.map", latencyMap);
     this.#folder.write(grpcScriptFile, grpcScript);
     this.#folder.write(hashScriptFile, hashScript);
+    this.#folder.write(holdScriptFile, holdScript);
     this.#folder.write("haproxy.cfg", this.#role.render(settings, frame, servers));
   }
 

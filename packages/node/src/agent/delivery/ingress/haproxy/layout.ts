@@ -3,12 +3,13 @@
  * Users' text gets here only as hex digits, Base64, `\xHH` or a digest, so that no host, path or header can become configuration or a command.
  */
 import { addressText } from "@aether/core/internal/kernel/address";
-import { anyHost, fallbacksOf, isHttp, planTrafficSplit, routeText } from "@aether/core/internal/delivery/routing/plan";
+import { anyHost, fallbacksOf, isHeld, isHttp, planTrafficSplit, routeText } from "@aether/core/internal/delivery/routing/plan";
 import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/internal/delivery/routing/spec";
 import type { Dialled } from "../network-ports.ts";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../sticky-sessions.ts";
 import { addGate } from "./gate-rules.ts";
+import { heldPrefix } from "./hold.ts";
 
 /**
  * A lane is a kind of connection: HTTP requests (h), upgraded connections (u) and TCP (t). A pool has one backend for each, such as `h3`,
@@ -19,7 +20,7 @@ export const lanes = ["h", "u", "t"] as const;
 export const http2Lane = "g";
 export const lanesOf = ({ http2 }: Pick<Server, "http2">): readonly string[] => (http2 ? [http2Lane, "t"] : lanes);
 export const isRequestLane = (lane: string): boolean => lane === "h" || lane === http2Lane;
-export const mapNames = ["lanes", "pages", "gates", "rules", "routes", "ports", "challenges"] as const;
+export const mapNames = ["lanes", "pages", "gates", "rules", "holds", "routes", "ports", "challenges"] as const;
 export type MapName = (typeof mapNames)[number];
 
 export interface Server {
@@ -64,6 +65,7 @@ export function buildLayout(
   const servers = new Map<string, Server>();
   const maps = { rules: new Map<string, string>(), routes: new Map<string, string>(), ports: new Map<string, string>() };
   const gateMaps = { gates: new Map<string, string>(), pages: new Map<string, string>() };
+  const holds = new Map<string, string>();
   const http2Pools = new Map<string, string>();
   for (const [id, routing] of Object.entries(routings)) {
     const poolOf = (side: string): number => pools.get(sideKey(id, side)) ?? 0;
@@ -91,7 +93,7 @@ export function buildLayout(
       for (const instance of instances) add(instance, backups.length > 0 ? "watched" : undefined);
       for (const instance of backups.slice(0, backupsMax)) add(instance, "backup");
     }
-    const row = formatMapRow(routing, poolOf, maps.rules);
+    const row = withHold(id, routing, formatMapRow(routing, poolOf, maps.rules), holds);
     const tags = countsRoutes ? tagRoutes(routing) : undefined;
     for (const route of routing.routes) {
       const tag = tags?.get(routeText(route));
@@ -108,7 +110,14 @@ export function buildLayout(
   const answers = Object.entries(challenges).map(
     ([token, answer]) => [hex(token), Buffer.from(answer).toString("base64")] as const,
   );
-  return { servers, maps: { ...maps, ...gateMaps, lanes: http2Pools, challenges: new Map(answers) } };
+  return { servers, maps: { ...maps, ...gateMaps, holds, lanes: http2Pools, challenges: new Map(answers) } };
+}
+
+/** Adds the routing's row to `holds`, and returns the row for its routes (hold.ts). */
+function withHold(id: string, routing: Routing, row: string, holds: Map<string, string>): string {
+  const key = heldPrefix + digestOf(id);
+  holds.set(key, isHeld(routing) ? `${heldPrefix}${routing.heldSince}` : row);
+  return isHeld(routing) ? key : row;
 }
 
 /**
