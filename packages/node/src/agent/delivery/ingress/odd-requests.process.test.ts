@@ -1,9 +1,9 @@
 /** Requests that few clients send, and moments that few meet. HAProxy is the reference for the built-in proxy. */
 import { once } from "node:events";
 import { createServer } from "node:http";
-import { connect } from "node:net";
+import { connect, createServer as createTcpServer } from "node:net";
 import { text } from "node:stream/consumers";
-import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { proxyKinds } from "@aether/core/internal/delivery/ingress/settings";
 import { haproxyObstacle } from "./haproxy/haproxy.ts";
 import { freePort, routingOf, sideOf } from "./testing/instance.ts";
@@ -57,6 +57,19 @@ describe.each(proxyKinds.filter((proxy) => proxy !== "haproxy" || noHaproxy === 
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, await s.start("a"))]));
     const heads = [head("GET /", "Host: x", "Host: y"), head("GET http://y/", "Host: x"), head("GET http://x/", "Host: x")];
     expect(await Promise.all(heads.map(statusOf))).toEqual(["400", "400", "200"]);
+  });
+
+  it("passes a rare method or says that it cannot, and refuses a URL that is not ASCII", async () => {
+    const port = await freePort();
+    const server = createTcpServer((socket) => socket.once("data", () => socket.end("HTTP/1.1 204 No Content\r\n\r\n")));
+    onTestFinished(() => void server.close());
+    await once(server.listen(port, "127.0.0.1"), "listening");
+    await s.rig.route("shop", routingOf([sideOf("r1", 10_000, { id: "a", host: "127.0.0.1", port })]));
+    const ask = (start: string) => text(send(head(start, "Host: x", "Connection: close")));
+    for (const method of ["BAN", "VERSION-CONTROL"])
+      expect(await ask(`${method} /`)).toMatch(proxy === "haproxy" ? / 204 / : new RegExp(` 501 .*the method ${method};`, "s"));
+    expect(await ask("GET /?q=ü")).toMatch(proxy === "haproxy" ? / 400 / : / 400 .*not ASCII; percent-encode it/s);
+    expect(await ask("\u0016\u0003 /")).toMatch(/ 400 .*malformed/s);
   });
 
   it("loses no request of busy connections when TCP ports come and go", async () => {

@@ -16,12 +16,12 @@ import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
 import { proxyLevel } from "../../../old-data/helper-marks.ts";
 import { reasonOf } from "../../../workloads/tasks/record.ts";
 import { ipv6Faults, ipv6Socket, listenFault } from "../free-port.ts";
-import { limitAnswers } from "../own-paths.ts";
 import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
 import { controlSocket, type Order } from "./client.ts";
 import { answer, answerRaw, clientAddress, forwardConnection, forwardRequest, forwardUpgrade, hasBody } from "./forward.ts";
 import { noHttp2, Router, type Destination, type OwnAnswer } from "./router.ts";
+import { answerUnparsed } from "./unparsed.ts";
 
 const connectionsMax = 50_000;
 const httpOptions = {
@@ -150,19 +150,8 @@ class BuiltinServer {
     server.setTimeout(silenceMs + queueMs);
   }
 
-  /** Answers a request that Node could not parse. Node's default answers have no text. */
-  #refuse({ code }: NodeJS.ErrnoException, client: Socket, isAnswering: boolean): void {
-    const { largeRequest, lateRequest, badRequest } = limitAnswers(this.#limits);
-    let status: number = 400;
-    let words: string = badRequest;
-    if (code === "HPE_HEADER_OVERFLOW") {
-      status = 431;
-      words = largeRequest;
-    } else if (code === "ERR_HTTP_REQUEST_TIMEOUT") {
-      status = 408;
-      words = lateRequest;
-    }
-    if (client.writable && !isAnswering) answerRaw(client, { status, text: `${words}\n` });
+  #refuse(error: Error, client: Socket, isAnswering: boolean): void {
+    if (client.writable && !isAnswering) answerRaw(client, answerUnparsed(error, this.#limits));
     else if (!client.writableEnded) client.destroy();
   }
 
