@@ -29,6 +29,7 @@ import { holdScript, holdScriptFile } from "./hold.ts";
 import { isRequestLane, lanesOf, buildLayout, mapNames, tagRoutes, type Layout } from "./layout.ts";
 import { Pools, sideKeys } from "./pools.ts";
 import { RuntimeApi, sumByKey, type AnswerRow, type Stat } from "./runtime-api.ts";
+import { sharedRead } from "./shared-read.ts";
 
 /** Before a reload, answers carry `Connection: close` for this long. */
 const noticeMs = 500;
@@ -68,6 +69,8 @@ export class Haproxy implements ProxyProgram {
   #state: WorkerState | null = null;
   #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string>; readonly table: ProxyTable } | null = null;
   #mayHaveOldWorkers = true;
+  /** A member asks for many routings in many questions at once. */
+  readonly #readCounters = sharedRead(() => this.#counters());
 
   constructor(folder: ProxyFolder, role: Role = { render: renderConfiguration, uid: proxyUids.entrance, countsRoutes: true }) {
     this.#role = role;
@@ -159,7 +162,7 @@ export class Haproxy implements ProxyProgram {
   }
 
   async traffic(routings: readonly string[]): Promise<readonly ProxyReading[]> {
-    const { worker, totalOf, rows } = await this.#counters();
+    const { worker, totalOf, rows } = await this.#readCounters();
     const rowsByTag = Map.groupBy(rows, ({ tag }) => tag);
     const failures = routings.includes(byClientMark) ? await this.#api.failures() : undefined;
     return [...this.#pools.bySide].flatMap(([key, pool]) => {
@@ -307,19 +310,19 @@ export class Haproxy implements ProxyProgram {
     readonly rows: readonly AnswerRow[];
   }> {
     const worker = await this.#api.workerPid();
-    const [all, rows] = await Promise.all([this.#allStats(), this.#api.answerRows()]);
+    const [all, rows] = await Promise.all([this.#allStats("backends"), this.#api.answerRows()]);
     const answers = sumByKey(rows.filter((row) => !isUncounted(row)));
     if (worker !== (await this.#api.workerPid())) throw new Error("HAProxy has reloaded meanwhile");
-    const backends = all.flatMap(({ old, stats }) => stats.flatMap((stat) => (stat.server === null ? [{ ...stat, old }] : [])));
+    const backends = all.flatMap(({ old, stats }) => stats.map((stat) => ({ ...stat, old })));
     const byPool = Map.groupBy(backends, ({ pool }) => pool);
     const totalOf = (pool: number): Traffic => poolTraffic(pool, byPool.get(pool) ?? [], answers);
     return { worker, totalOf, rows };
   }
 
   /** The statistics of every worker. `old` is the pid of an old worker, and undefined for the current one. */
-  async #allStats(): Promise<readonly { readonly old: number | undefined; readonly stats: readonly Stat[] }[]> {
+  async #allStats(of?: "backends"): Promise<readonly { readonly old: number | undefined; readonly stats: readonly Stat[] }[]> {
     const all = [];
-    for (const old of [undefined, ...(await this.#oldWorkers())]) all.push({ old, stats: await this.#api.stats(old) });
+    for (const old of [undefined, ...(await this.#oldWorkers())]) all.push({ old, stats: await this.#api.stats(old, of) });
     return all;
   }
 

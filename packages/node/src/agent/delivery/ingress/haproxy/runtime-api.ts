@@ -55,6 +55,8 @@ export interface AnswerRow extends Required<Answers> {
 
 /** Well below the smallest buffer, which the row of one page almost fills. */
 const lineCharsMax = 12_000;
+/** The second argument of `show stat`. The other two select all proxies and all servers. */
+const statTypes = { backends: 2, backendsAndServers: 6 };
 const successes = /^(?:|New server registered\.|Server deleted\.|Done\.)$/;
 
 export class RuntimeApi {
@@ -94,10 +96,9 @@ export class RuntimeApi {
     return { current: pids(current)[0] ?? null, old: pids(old) };
   }
 
-  /** The statistics of the pools' backends and servers. `old`: the pid of an old worker; if that has just ended, the list is empty. */
-  async stats(old?: number): Promise<readonly Stat[]> {
-    // The arguments select all proxies, their backends (2) and servers (4), and all servers.
-    const text = await this.ask("show stat -1 6 -1", old);
+  /** The statistics of the pools. `old`: the pid of an old worker; if that has just ended, the list is empty. */
+  async stats(old?: number, of: keyof typeof statTypes = "backendsAndServers"): Promise<readonly Stat[]> {
+    const text = await this.ask(`show stat -1 ${statTypes[of]} -1`, old);
     if (text.startsWith("# pxname,")) return parseStats(text);
     if (old !== undefined && !(await this.workers()).old.includes(old)) return [];
     throw new Error("HAProxy does not tell its statistics");
@@ -179,12 +180,16 @@ function joinIntoLines(commands: readonly string[]): readonly string[] {
   return lines;
 }
 
+/** Most backends have never been given anything: `qcur`, `qmax`, `scur`, `smax`, and after `slim` also `stot`, are 0. */
+const unusedBackend = /^\w+,BACKEND,0,0,0,0,\d*,0,/;
+
+/** Unused backends are left out, since to split their 200 cells would be most of an idle entrance's work. */
 function parseStats(text: string): readonly Stat[] {
   const [header = "", ...lines] = text.slice(2).split("\n");
   const columns = new Map(header.split(",").map((name, at) => [name, at]));
   return lines.flatMap((line) => {
     const [, lane, pool] = /^([hugt])([1-9]\d*),/.exec(line) ?? [];
-    if (lane === undefined) return [];
+    if (lane === undefined || unusedBackend.test(line)) return [];
     const cells = line.split(",");
     const cell = (name: string): string => cells[columns.get(name) ?? -1] ?? "";
     const count = (name: string): number => Number(cell(name));
