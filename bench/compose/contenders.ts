@@ -29,6 +29,7 @@ export function aether(title: string, machine: Machine, operator: Operator): Con
       // The lab has no package source, and the project needs neither restic nor HAProxy.
       writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("[cloud]\n", "$&standard_packages = false\n"));
       await operator.succeed("cluster", "bootstrap", "--config", operator.file);
+      await operator.succeed("ingress", "open", "n1", "--proxy", "builtin");
     },
     deploy(project) {
       const file = join(operator.folder, "compose.yaml");

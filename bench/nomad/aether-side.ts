@@ -20,7 +20,7 @@ export function aetherSide(folder: string, root: string, hasEntrances: boolean):
       writeFileSync(join(folder, "cluster.toml"), `${started}\n[members]\nentrances = ${hasEntrances}\n`);
       await aether("cluster", "bootstrap", join(folder, "cluster.toml"));
       if (hasEntrances) {
-        const entrances = await aether("ingress", "list");
+        const entrances = await aether("ingress", "open", "--all", "--proxy", "haproxy");
         if (entrances.match(/ serving +haproxy /g)?.length !== 3) throw new Error(`three HAProxies should serve:\n${entrances}`);
       }
       // `cpu` is also an instance's limit, so a small one would slow its start.

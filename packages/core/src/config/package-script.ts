@@ -10,7 +10,7 @@ import type { WantedPackages } from "./package-settings.ts";
 
 const installSource = embed(import.meta.url, "./packages/install.sh");
 
-/** Holds `failed.PACKAGE` with the cause of a failure, and `added.PACKAGE` for what Aether has installed since the boot. */
+/** Holds `failed.PACKAGE` with the cause of a failure. */
 export const packageStateFolder = "/run/aetherd-packages";
 /** Exists in that folder during a new machine's first attempt. */
 export const firstAttemptFile = "first-attempt";

@@ -50,6 +50,7 @@ export const featureTable = {
   standby: { level: 9, agents: true, title: "standbys of databases" },
   cloudDisks: { level: 9, agents: true, title: "volumes on a cloud's disks" },
   machineLabels: { level: 9, agents: true, title: "labels for the zone, size and spot of a cloud's nodes" },
+  fixedProxies: { level: 9, agents: true, title: "entrances whose kind of proxy does not depend on what is installed" },
   heldRequests: { level: 9, title: "requests that the entrances hold while a service restarts" },
   nodeScaling: { level: 9, title: "pools whose nodes follow demand" },
   folderModes: { level: 9, agents: true, title: "volumes whose mode has setgid or sticky" },

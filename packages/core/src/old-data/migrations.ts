@@ -3,7 +3,8 @@
  * an old meaning down as an ordinary setting. Add new steps at the end.
  */
 import type { Migration } from "../kernel/migration.ts";
+import { writeDownProxies } from "./fallback-proxies.ts";
 import { stopForgeLogs } from "./forge-logs.ts";
 import { writeDownPruning } from "./source-pruning.ts";
 
-export const migrations: readonly Migration[] = [writeDownPruning, stopForgeLogs];
+export const migrations: readonly Migration[] = [writeDownPruning, stopForgeLogs, writeDownProxies];

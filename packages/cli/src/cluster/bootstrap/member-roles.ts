@@ -92,7 +92,7 @@ async function awaitEntrances(w: AgentWork, names: readonly string[]): Promise<R
 /** Its URL for this computer, which in a cloud has the public address; none, with a warning, when it is not reached. */
 async function reach(b: Bootstrap, node: JournalNode, entrance: EntranceShown | undefined): Promise<readonly string[]> {
   if (entrance?.state !== "serving") {
-    const remedy = `choose other ports: aether ingress open ${node.name} --http-port N --https-port N`;
+    const remedy = `if a port is taken, choose others: aether ingress open ${node.name} --http-port N --https-port N`;
     b.steps.warn(`the entrance ${node.name} does not serve: ${printable(entrance?.message ?? "")}; ${remedy}`);
     return [];
   }

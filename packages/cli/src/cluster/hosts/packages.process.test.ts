@@ -22,7 +22,8 @@ it.skipIf(labObstacle() !== null)(
       .toMatch(/packages: haproxy, restic, xfsprogs could not be installed: E: .*node check --fix/);
     expect.soft(await rented.aether("node check --only packages", exit.failed)).toContain("Unable to locate package haproxy");
     const proxy = async () => /"proxy":\s*"(builtin|haproxy)"/.exec(await rented.aether("ingress list -o json"))?.[1];
-    expect.soft(await proxy()).toBe("builtin");
+    expect.soft(await proxy()).toBeUndefined();
+    expect.soft(await rented.aether("ingress list")).toContain("haproxy is not installed; to install it: aether node check");
 
     await offerPackages(rented.lab, ["alpha"]);
     writeFileSync(file, readFileSync(file, "utf8").replace(/^# packages = .*$/m, 'packages = ["gti", "java-common"]'));

@@ -23,7 +23,6 @@ import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { findChangingEntrances, fixInTurn } from "./fix-entrances.ts";
 import { withConnection } from "../../base/context/connection.ts";
 
 /** The steps of each node that has some. */
@@ -116,10 +115,6 @@ async function fix(
   const alike = Map.groupBy(plan, ([, steps]) => steps.map(stepText).join(", "));
   const lines = [...alike].map(([steps, entries]) => `  on ${entries.map(([node]) => node).join(", ")}: ${printable(steps)}\n`);
   shell.err(`plan:\n${lines.join("")}`);
-  const listEntrances = async () => (await clientOf(api).entrances.list()).entrances;
-  const changing = findChangingEntrances(await listEntrances(), plan);
-  if (changing.length > 0)
-    shell.err("note: the entrances change to HAProxy one at a time, and each takes no connection for a few seconds\n");
   if (call.switched("dry-run")) {
     shell.err("nothing was changed; to carry the plan out, leave out --dry-run\n");
     return found;
@@ -129,9 +124,7 @@ async function fix(
     const begun = await clientOf(api).hostChecks.fix(name, { body: { steps: plan.get(name) ?? [] } });
     return begun.fault === undefined ? followCheck(api, name, false, call.duration("timeout") ?? fixMs) : begun;
   };
-  const others = [...plan.keys()].filter((name) => !changing.includes(name));
-  const fixed = others.length === 0 ? [] : [...(await withProgress(shell, "fixing", others, fixNode))];
-  fixed.push(...(await fixInTurn(changing, { fixNode, listEntrances, report: (text) => shell.err(`${text}\n`) })));
+  const fixed = await withProgress(shell, "fixing", [...plan.keys()], fixNode);
   const byName = new Map(fixed.map((report) => [report.name, report]));
   return found.map((report) => byName.get(report.name) ?? report);
 }

@@ -71,11 +71,7 @@ export async function followRoutes(
       return { waiting: error.message };
     }),
   );
-  for (const node of lost)
-    shell.err(
-      `warning: the entrance ${node} is lost. If it still runs, it serves its earlier routes, without a new password or allow list; ` +
-        "see: aether ingress list\n",
-    );
+  warnOfLostEntrances(shell, lost);
 }
 
 /**
@@ -98,12 +94,23 @@ export async function warnOfUnconfirmedProtection(
     await sleep(unchangedMs);
     guarded = await readGuarded();
   }
-  const lost = (await orNull(listLostEntrances(api))) ?? [];
-  for (const { service, behind } of guarded) {
-    const risk = `may serve earlier routes of ${service}, without a new password or allow list; see: aether ingress list`;
-    for (const node of lost) shell.err(`warning: the entrance ${node} is lost. If it still runs, it ${risk}\n`);
-    for (const node of behind) shell.err(`warning: the entrance ${node} has not confirmed the change. It ${risk}\n`);
-  }
+  warnOfLostEntrances(
+    shell,
+    (await orNull(listLostEntrances(api))) ?? [],
+    guarded.map(({ service }) => service),
+  );
+  for (const { service, behind } of guarded)
+    for (const node of behind)
+      shell.err(`warning: the entrance ${node} has not confirmed the change. It ${describeRisk([service])}\n`);
+}
+
+export function warnOfLostEntrances(shell: Following["shell"], lost: readonly string[], services: readonly string[] = []): void {
+  for (const node of lost) shell.err(`warning: the entrance ${node} is lost. If it still runs, it ${describeRisk(services)}\n`);
+}
+
+function describeRisk(services: readonly string[]): string {
+  const routes = services.length === 0 ? "earlier routes" : `earlier routes of ${services.join(", ")}`;
+  return `may serve ${routes}, without a new password, allow list or maintenance; see: aether ingress list`;
 }
 
 /** No routing counts these as behind, though they may still serve. */

@@ -67,7 +67,7 @@ export const routeCommands: readonly CommandSpec[] = [
       integer("http-port", "PORT", "default 80"),
       integer("https-port", "PORT", "default 443"),
       {
-        ...text("proxy", "KIND", "haproxy, builtin, or auto: HAProxy if it is installed"),
+        ...text("proxy", "KIND", "haproxy, builtin, or auto: HAProxy, except on a local cluster"),
         completion: ["auto", "haproxy", "builtin"],
       },
       text("virtual-address", "IP", "moves to a healthy entrance, by keepalived; none: remove it"),

@@ -24,7 +24,7 @@ export async function localDefaults(others: readonly EntranceSettings[]): Promis
 export function withFlags(call: Invocation, { virtual: before, ...base }: EntranceSettings): EntranceSettings {
   checkFlags(call);
   const proxy = (["auto", "haproxy", "builtin"] as const).find((kind) => kind === (call.text("proxy") ?? base.proxy));
-  if (proxy === undefined) throw usage("--proxy must be auto, haproxy or builtin", "auto takes HAProxy if it is installed");
+  if (proxy === undefined) throw usage("--proxy must be auto, haproxy or builtin", "auto is HAProxy, except on a local cluster");
   const named = call.texts("load-balancer");
   const loadBalancers = named.length === 0 ? (base.loadBalancers ?? []) : named.filter((name) => name !== "none");
   const settings = {

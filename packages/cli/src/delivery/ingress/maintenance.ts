@@ -10,7 +10,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { listLostEntrances } from "../deploy/follow-routes.ts";
+import { listLostEntrances, warnOfLostEntrances } from "../deploy/follow-routes.ts";
 import type { Following } from "../deploy/follow.ts";
 import { readRoutings, readServices, servicesNamed } from "../deploy/targets.ts";
 
@@ -56,10 +56,7 @@ export async function orderMaintenance(
       const behind = new Set((await own()).flatMap((routing) => routing.behind));
       return behind.size === 0 ? { ready: true } : { waiting: `${[...behind].join(", ")} has not confirmed it` };
     });
-  for (const node of (await orNull(listLostEntrances(api))) ?? [])
-    shell.err(
-      `warning: the entrance ${node} is lost. If it still runs, it serves as before this change; see: aether ingress list\n`,
-    );
+  warnOfLostEntrances(shell, (await orNull(listLostEntrances(api))) ?? [], services);
   const state =
     maintenance === null ? "visitors are served" : `in maintenance; to end it: aether ingress maintenance off ${given}`;
   printResult(call, shell, { services, maintenance }, `${services.join(", ")}: ${state}`);

@@ -15,7 +15,7 @@ cause() { printf '%s\n' "$output" | grep -Em1 '^(E:|W: Failed|Error|No match)' |
 add() {
   # No package is removed for another.
   if has dnf; then output=$(LC_ALL=C dnf -qy install "$@" 2>&1); else run_apt install --no-install-recommends --no-remove "$@"; fi || return 1
-  for added; do rm -f "$state/failed.$added"; : >"$state/added.$added"; done
+  for added; do rm -f "$state/failed.$added"; done
 }
 install_packages() {
   [ $# -gt 0 ] || return 0

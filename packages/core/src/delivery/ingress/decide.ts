@@ -9,6 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { routings } from "../routing/state.ts";
 import { CloseEntrance, OpenEntrance, ReportEntrance } from "./commands.ts";
 import { EntranceClosed, EntranceCloseOrdered, EntranceOpened, EntranceReported } from "./events.ts";
+import { proxyOf } from "./proxy-kind.ts";
 import { distrustsItsBalancer, trustReason, type EntranceSettings } from "./settings.ts";
 import { entrances, entrancesMax, mayServe } from "./state.ts";
 import { hiddenVisitorRefusal, trustedByEntrance } from "./hidden-visitors.ts";
@@ -82,7 +83,7 @@ export function unfitForCloudTls(world: World, id: string, settings: EntranceSet
 
 /** Refuses an entrance whose proxy could not serve its own settings or the existing routes. Every entrance serves every route. */
 function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejection | undefined {
-  const { proxy, proxyProtocol, trustedProxies = [] } = settings;
+  const { proxyProtocol, trustedProxies = [] } = settings;
   // Whoever may send a PROXY protocol header can claim any client address.
   if (proxyProtocol === true && trustedProxies.length === 0)
     return reject("invalid", "the PROXY protocol is taken only from trusted proxies", "add --trusted-proxy NETWORK");
@@ -92,7 +93,9 @@ function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejec
     .toSorted();
   const needsHaproxy =
     proxyProtocol === true ? "the PROXY protocol" : http2Routing && `gRPC or HTTP/2 to the instances of ${http2Routing}`;
-  const runs = proxy === "auto" ? world.get(entrances, id)?.row.report?.state.proxy : proxy;
+  const row = world.get(entrances, id)?.row;
+  const proxy = proxyOf(world, { ...row, settings });
+  const runs = proxy === "auto" ? row?.report?.state.proxy : proxy;
   return runs === "builtin" && needsHaproxy !== undefined
     ? reject("conflict", `the built-in proxy cannot serve ${needsHaproxy}`, `install HAProxy on ${id}, and give --proxy haproxy`)
     : undefined;

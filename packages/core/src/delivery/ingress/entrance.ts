@@ -4,10 +4,14 @@ import { agents, isGone } from "../../cluster/agent/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
+import { levelSupports } from "../../kernel/features.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
+import type { World } from "../../kernel/world.ts";
 import { CloseEntrance, ReportEntrance } from "./commands.ts";
 import { entranceRules, unfitTrust } from "./decide.ts";
 import { EntranceCloseOrdered, entranceEvents, EntranceOpened } from "./events.ts";
+import { entranceFailed } from "./failed.ts";
+import { proxyOf } from "./proxy-kind.ts";
 import { entranceRoutes } from "./routes.ts";
 import { EntranceSettings, type EntranceView } from "./settings.ts";
 import { entrances, evolveEntrance, mayServe, type EntranceRow } from "./state.ts";
@@ -37,7 +41,7 @@ const backup: BackupCodec<EntranceRow> = {
   v: 1,
   upcast: {},
   wanted: ({ settings, ipv6, closing }) => ({ settings, ...(ipv6 && { ipv6 }), closing }),
-  observed: ({ opened, report }) => ({ opened, report }),
+  observed: ({ keptProxy, opened, report }) => ({ ...(keptProxy && { keptProxy }), opened, report }),
   row: (wanted, observed) => ({ ...(wanted as object), ...(observed as object) }) as EntranceRow,
   restore: (id, now, wanted, world) => {
     const close = now?.closing === false ? [EntranceCloseOrdered.of(id, {})] : [];
@@ -69,17 +73,19 @@ export const entrance = defineNoun({
   controller,
   backup,
   routes: [entranceRoutes],
-  conditions: [entranceAddressChanged],
+  conditions: [entranceAddressChanged, entranceFailed],
   view: {
     key: entrancesInView,
     to: "self",
-    render: ({ settings: { loadBalancers: _leaders, ...settings }, ipv6, closing, opened }): EntranceView => ({
-      ...settings,
-      ...(ipv6 && { ipv6 }),
-      closing,
-      opened,
-      lasting: true,
-    }),
+    render: renderEntrance,
     receipt: ReportEntrance.type,
   },
 });
+
+function renderEntrance(row: EntranceRow, level: number, world: World): EntranceView {
+  const { loadBalancers: _leaders, ...settings } = row.settings;
+  const { ipv6, closing, opened } = row;
+  // An older agent would restart its proxy for the other word.
+  const proxy = levelSupports(level, "fixedProxies") ? proxyOf(world, row) : settings.proxy;
+  return { ...settings, proxy, ...(ipv6 && { ipv6 }), closing, opened, lasting: true };
+}

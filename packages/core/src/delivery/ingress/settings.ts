@@ -57,7 +57,7 @@ export const EntranceSettings = Schema.Struct({
   address: IpAddress,
   httpPort: Port,
   httpsPort: Port,
-  /** `auto`: HAProxy if it is installed. */
+  /** `auto`: the built-in proxy on a local cluster, and HAProxy on any other. */
   proxy: Schema.Literals(["auto", ...proxyKinds]),
   virtual: Schema.optionalKey(VirtualAddress),
   /** Existing load balancers of the cloud. The leader adds this entrance's machine to their targets. */

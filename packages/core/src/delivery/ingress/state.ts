@@ -4,12 +4,14 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { EntranceEvent } from "./events.ts";
-import type { EntranceReport, EntranceSettings } from "./settings.ts";
+import type { EntranceReport, EntranceSettings, ProxyKind } from "./settings.ts";
 
 export interface EntranceRow {
   readonly settings: EntranceSettings;
   /** Its address 0.0.0.0 includes IPv6. */
   readonly ipv6?: true;
+  /** What `auto` means for an entrance that has run this proxy since before an upgrade. */
+  readonly keptProxy?: ProxyKind;
   /** Index of the entry that last opened it. */
   readonly opened: number;
   readonly closing: boolean;
@@ -52,8 +54,11 @@ export function evolveEntrance(
   event: EntranceEvent,
   { index }: EventContext,
 ): EntranceRow | undefined {
-  if (event.type === "EntranceOpened")
-    return { settings: event.settings, ...(event.ipv6 && { ipv6: true }), opened: index, closing: false, report: null };
+  if (event.type === "EntranceOpened") {
+    const { settings, ipv6 } = event;
+    const keptProxy = settings.proxy === "auto" ? row?.keptProxy : undefined;
+    return { settings, ...(ipv6 && { ipv6 }), ...(keptProxy && { keptProxy }), opened: index, closing: false, report: null };
+  }
   if (row === undefined) throw new Error(`${event.type} of entrance ${event.id}, which does not exist`);
   switch (event.type) {
     case "EntranceReported":

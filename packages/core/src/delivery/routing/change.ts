@@ -10,6 +10,7 @@
  * The first refusal is the answer. A routing whose `tenant` is null belongs to the cluster's operators. It may have hosts and ports
  * that a tenant may not.
  */
+import { proxyOf } from "../ingress/proxy-kind.ts";
 import { isIpAddress } from "../ingress/settings.ts";
 import { entrances } from "../ingress/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -238,7 +239,7 @@ const openEntrances = (world: World) =>
 function http2Refusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
   if (!usesHttp2(routing)) return undefined;
   // The proxy that the entrance reports counts, and its setting only while it has reported none.
-  const builtin = openEntrances(world).find(({ row }) => (row.report?.state.proxy ?? row.settings.proxy) === "builtin");
+  const builtin = openEntrances(world).find(({ row }) => (row.report?.state.proxy ?? proxyOf(world, row)) === "builtin");
   if (builtin === undefined) return undefined;
   return reject(
     "conflict",

@@ -100,13 +100,18 @@ describe("what an entrance cannot do is refused by name", () => {
     expect(open("new", { proxy: "builtin" })).toMatch(/^conflict: the built-in proxy cannot serve gRPC.*shop/);
   });
 
+  it("gRPC on a local cluster, whose entrances have the built-in proxy unless they ask for HAProxy", () => {
+    open("new");
+    expect(routed("shop", null, { protocol: "grpc" })).toMatch(/runs the built-in proxy/);
+  });
+
   it("the PROXY protocol from anybody, or in the built-in proxy", () => {
     const trusting = { proxyProtocol: true, trustedProxies: ["10.0.0.0/8"] } as const;
     expect(open("new", { proxyProtocol: true })).toMatch(/^invalid: .*only from trusted proxies/);
     expect(open("new", { ...trusting, proxy: "builtin" })).toMatch(
       /^conflict: the built-in proxy cannot serve the PROXY protocol/,
     );
-    expect(open("new", trusting)).toBe("done");
+    expect(open("new", { ...trusting, proxy: "haproxy" })).toBe("done");
   });
 });
 

@@ -135,7 +135,7 @@ const entrances = defineTable({
     address: defaulted(plain(fields.address, "an IP address"), defaultSettings.address, '"10.0.0.7"', "It listens here."),
     httpPort: defaulted(port, defaultSettings.httpPort, "8080", "For HTTP."),
     httpsPort: defaulted(port, defaultSettings.httpsPort, "8443", "For HTTPS."),
-    proxy: defaulted(choice("auto", "haproxy", "builtin"), "auto", '"haproxy"', "`auto` takes HAProxy if it is installed."),
+    proxy: defaulted(choice("auto", "haproxy", "builtin"), "auto", '"haproxy"', "`auto` is HAProxy, except on a local cluster."),
     virtual: optional(
       table({
         address: required(plain(VirtualAddress.fields.address, "an IPv4 address"), '"10.0.0.100"', "A free one of the network."),

@@ -143,6 +143,16 @@ describe("routes", () => {
     expect(site.findings).toEqual([]);
   });
 
+  it("lack one entrance of two, which has no HAProxy", async () => {
+    const site = await serving();
+    site.must("OpenEntrance", "a1", { settings: defaultSettings });
+    site.receipt("a1", "ReportEntrance", "a1", { phase: "failed", proxy: null, host: "", message: "haproxy is not installed" });
+    await site.pass(35_000);
+    expect(listFindings(site.world, operator)).toMatchObject([
+      { rule: "entrance-failed", summary: expect.stringContaining("a1 does not serve: haproxy is not installed") },
+    ]);
+  });
+
   it("lead nowhere when their entrance fails, is drained or is lost, and only the drain is no emergency", async () => {
     const site = await serving();
     site.reportEntrance("failed", "the port is taken");

@@ -15,6 +15,7 @@ export async function formCluster(machine: ProbeMachine, engine: Engine): Promis
   // The lab has no packages for a later Debian, and no project needs restic or HAProxy.
   writeFileSync(operator.file, readFileSync(operator.file, "utf8").replace("[cloud]\n", "$&standard_packages = false\n"));
   await rented.aether(`cluster bootstrap --config ${operator.file}`);
+  await rented.aether("ingress open n1 --proxy builtin");
   await rented.aether("node label n1 allow-member-access=yes");
   await rented.aether("tenant set blue --cpu 1");
   // The operator's computer has no engine, so the machine's builds.

@@ -210,7 +210,7 @@ export class Entrance implements Work {
       if (mayStartUntil > 0) proxy.renew(until);
       return null;
     }
-    const isDue = this.#applied === null || clock.now() >= this.#applied.againAt || proxy.awaitsHandover?.() === true;
+    const isDue = this.#applied === null || clock.now() >= this.#applied.againAt;
     if (isDue || !isDeepStrictEqual(this.#applied?.table, table)) {
       await this.#describeToNetwork(table);
       const faults = await this.#twice(() => proxy.apply(table, this.#interruption.signal));

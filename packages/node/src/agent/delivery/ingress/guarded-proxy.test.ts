@@ -1,11 +1,12 @@
 /** An entrance whose proxy never answers. `sleep` stands in for it. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { Entrance } from "./entrance.ts";
 import { GuardedProxy } from "./guarded-proxy.ts";
+import { forever } from "./ports.ts";
 import { ProxyFolder } from "./proxy-folder.ts";
 import { freePort } from "./testing/instance.ts";
 
@@ -49,4 +50,15 @@ it("nor does the order to close the entrance", { timeout: 20_000 }, async () => 
   const { entrance, obey } = await startHungProxy();
   obey(true);
   await expect.poll(() => entrance.observe().states["entrance/edge"], soon).toMatchObject({ phase: "closed" });
+});
+
+it("an unusable HAProxy is a failure with a remedy, and no other proxy steps in", async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), "entrance-"));
+  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  writeFileSync(join(dataDir, "haproxy"), "#!/bin/sh\necho HAProxy version 2.4\n", { mode: 0o755 });
+  vi.stubEnv("PATH", dataDir);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const proxy = new GuardedProxy(new ProxyFolder(dataDir), ["false"]);
+  const table = { settings: { ...defaultSettings, proxy: "haproxy" }, routings: {}, certificates: {}, challenges: {} } as const;
+  await expect(proxy.start(table, forever)).rejects.toThrow(/must be 2.6 or later.*; to install it: aether node check/);
 });

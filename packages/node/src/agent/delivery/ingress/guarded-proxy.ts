@@ -1,9 +1,8 @@
 /** Runs HAProxy or the built-in proxy under a guard: a shell script that kills it when its lease ends, even if the agent is gone. */
 import { addAbortListener } from "node:events";
-import { existsSync } from "node:fs";
-import { packageStateFolder } from "@aether/core/internal/config/package-script";
 import type { ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { findUndecidedProxy } from "../../old-data/undecided-proxy.ts";
 import { signalGroup } from "../../workloads/runtime/processes.ts";
 import { BuiltinProxy } from "./builtin/client.ts";
 import { answerMs } from "./control-socket.ts";
@@ -39,12 +38,13 @@ const startMsMax = 300_000;
 /** An interrupted start may go on for this long, so that a proxy which starts as usual serves while its agent restarts. */
 const interruptedStartMs = 2_000;
 
-/** Exists once Aether has installed HAProxy. One that the owner installs is used from the next start, which the owner can time. */
-const haproxyMark = `${packageStateFolder}/added.haproxy`;
+const haproxyRemedy = "to install it: aether node check --only haproxy --fix";
 
 /** A change of these settings needs a restart. A running proxy can take all others. */
-const isSameListener = (a: Started["settings"], b: Started["settings"]): boolean =>
-  a.ipv6 === b.ipv6 && (["address", "httpPort", "httpsPort", "proxy"] as const).every((key) => a[key] === b[key]);
+function canTake({ kind, settings }: Started, wanted: Started["settings"]): boolean {
+  const isSameKind = wanted.proxy === kind || wanted.proxy === "auto";
+  return isSameKind && (["address", "ipv6", "httpPort", "httpsPort"] as const).every((key) => settings[key] === wanted[key]);
+}
 
 export class GuardedProxy implements ProxyProcess {
   readonly #folder: ProxyFolder;
@@ -54,7 +54,6 @@ export class GuardedProxy implements ProxyProcess {
   readonly #hashHelper: HashHelper;
   #started: (Started & { readonly program: ProxyProgram }) | null = null;
   #table: ProxyTable | null = null;
-  #hasSeenMark = false;
 
   /** It adopts the proxy that an earlier agent has started. */
   constructor(folder: ProxyFolder, builtinCommand: readonly string[]) {
@@ -73,12 +72,10 @@ export class GuardedProxy implements ProxyProcess {
     const { virtual: _virtual, ...settings } = table.settings;
     const folder = this.#folder;
     await this.stop(0);
-    // Why HAProxy is not used: null if it can be, and empty if the settings ask for the built-in proxy. Where the settings demand neither,
-    // the built-in proxy steps in.
-    const obstacle = settings.proxy === "builtin" ? "" : await haproxyObstacle();
-    if (obstacle !== null && settings.proxy === "haproxy") throw new Error(obstacle);
-    if (obstacle !== null && settings.proxyProtocol) throw new Error(`the PROXY protocol needs HAProxy. ${obstacle}`);
-    const kind = obstacle === null ? "haproxy" : "builtin";
+    const kind = settings.proxy === "auto" ? await findUndecidedProxy() : settings.proxy;
+    if (kind === "builtin" && settings.proxyProtocol) throw new Error(`the PROXY protocol needs HAProxy; ${haproxyRemedy}`);
+    const obstacle = kind === "haproxy" ? await haproxyObstacle() : null;
+    if (obstacle !== null) throw new Error(`${obstacle}; ${haproxyRemedy}`);
     await this.#awaitPorts(settings);
     const program = this.#programOf(kind);
     const command = await program.prepare(table);
@@ -127,11 +124,7 @@ export class GuardedProxy implements ProxyProcess {
 
   async apply(table: ProxyTable, interruption?: AbortSignal): Promise<readonly string[]> {
     const { virtual, ...settings } = table.settings;
-    const handsOver = this.awaitsHandover() && (await this.#acceptsHaproxy());
-    if (
-      this.#started !== null &&
-      (handsOver || !isSameListener(settings, this.#started.settings) || (await this.#program.isOutdated?.(table)))
-    ) {
+    if (this.#started !== null && (!canTake(this.#started, settings) || (await this.#program.isOutdated?.(table)))) {
       const { until } = this.#started;
       await this.stop(answerMs / 2);
       await this.start(table, until, interruption);
@@ -140,17 +133,6 @@ export class GuardedProxy implements ProxyProcess {
     if (this.#started?.kind === "haproxy") await this.#hashHelper.follow(table);
     const faults = await this.#program.apply(table);
     return [...faults, ...(await this.#virtualAddress.keep(virtual))];
-  }
-
-  awaitsHandover(): boolean {
-    const standsIn = this.#started?.kind === "builtin" && this.#started.settings.proxy !== "builtin";
-    return standsIn && !this.#hasSeenMark && existsSync(haproxyMark);
-  }
-
-  /** It is asked once, so that an HAProxy which is too old costs neither restarts nor a probe at each poll. */
-  async #acceptsHaproxy(): Promise<boolean> {
-    this.#hasSeenMark = true;
-    return (await haproxyObstacle()) === null;
   }
 
   async draining(): ReturnType<Proxy["draining"]> {

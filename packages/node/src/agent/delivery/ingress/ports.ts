@@ -73,8 +73,6 @@ export interface ProxyProcess extends Proxy {
   start(table: ProxyTable, until: number, interruption?: AbortSignal): Promise<void>;
   /** It starts a new proxy if the running one cannot take the table. */
   apply(table: ProxyTable, interruption?: AbortSignal): Promise<readonly string[]>;
-  /** The built-in proxy stands in for an HAProxy that Aether has installed since. The next `apply` changes over. */
-  awaitsHandover?(): boolean;
   renew(until: number): void;
   /** Its routes count as fresh until this time. That decides who holds a virtual address. */
   markFresh?(until: number): void;

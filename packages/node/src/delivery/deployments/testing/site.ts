@@ -94,7 +94,7 @@ export class Site extends Market {
       log,
     });
     this.reportAgent("edge", { version: "0.8.0", level: 8 });
-    this.must("OpenEntrance", "edge", { settings: defaultSettings });
+    this.must("OpenEntrance", "edge", { settings: { ...defaultSettings, proxy: "haproxy" } });
     this.box("edge").lacks = { process: "it only routes" };
     this.onEntry = () => this.#checkRouted();
     this.#tick();
