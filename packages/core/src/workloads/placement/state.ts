@@ -4,7 +4,7 @@ import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
 import type { Nic } from "../network/nic.ts";
 import type { Assignment } from "./assignment.ts";
-import type { Admission, PlacementDiskOrdered, PlacementEvent, PlacementMade, StopReason } from "./events.ts";
+import type { Admission, PlacementDiskOrdered, PlacementEvent, PlacementMade, PlacementReported, StopReason } from "./events.ts";
 import type { PlacementReport } from "./report.ts";
 import { isFinal, livePhases, type finalPhases } from "./transitions.ts";
 import type { Template } from "../spec/spec.ts";
@@ -202,12 +202,8 @@ export function evolvePlacement(
   }
   if (row === undefined) throw new Error(`${event.type} of placement ${event.id}, which does not exist`);
   switch (event.type) {
-    case "PlacementReported": {
-      const { stamp } = event;
-      const state = event.state.run === row.runOnNode ? { ...event.state, run: row.run } : event.state;
-      const since = row.report?.state.phase === state.phase ? row.since : at;
-      return { ...row, report: { stamp, state }, ended: isFinal(state.phase) ? state.phase : null, since };
-    }
+    case "PlacementReported":
+      return withReport(row, event, at);
     case "PlacementLinesKept":
       return { ...row, lastLines: { run: row.run, lines: event.lines } };
     case "PlacementStopOrdered":
@@ -262,6 +258,13 @@ export function evolvePlacement(
     default:
       throw foreignEvent("placement", event);
   }
+}
+
+function withReport(row: PlacementRow, event: typeof PlacementReported.Type, at: number): PlacementRow {
+  const { stamp } = event;
+  const state = event.state.run === row.runOnNode ? { ...event.state, run: row.run } : event.state;
+  const since = row.report?.state.phase === state.phase ? row.since : at;
+  return { ...row, report: { stamp, state }, ended: isFinal(state.phase) ? state.phase : null, since };
 }
 
 function withDiskOrder(row: PlacementRow, event: typeof PlacementDiskOrdered.Type, index: number): PlacementRow {
