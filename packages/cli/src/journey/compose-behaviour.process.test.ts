@@ -51,7 +51,7 @@ function testEngine(engine: Engine, outcome: string, expectRules: (machine: Prob
   }, 900_000);
   afterAll(() => machine.rented.close());
 
-  it("a program sees what it sees under Compose, or the deployment has named the difference", inTurn, async () => {
+  it("a program sees what it sees under Compose, or the difference is a known one", inTurn, async () => {
     await machine.start(runner, projects.filter(machine.canRun));
     const faults = [...machine.failures, ...(await untilNone(() => listUnexplained(machine, runner)))];
     process.stderr.write(`${machine.printed.size} projects with ${machine.version}${faults.join("\n")}\n`);

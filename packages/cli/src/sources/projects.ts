@@ -27,7 +27,6 @@ export interface ProjectSession {
 /** Prints the warnings. `ofSops`: the secrets that a commit would set. */
 export async function addProjects(files: Files, session: ProjectSession, ofSops: readonly string[]): Promise<Files> {
   const { call, shell, connection } = session;
-  const isDeploying = connection !== undefined && call.command.path.includes("apply") && !call.switched("dry-run");
   const objects = [...files.objects];
   const warnings = [...files.warnings];
   const projects: ComposeBlueprint[] = [];
@@ -38,8 +37,8 @@ export async function addProjects(files: Files, session: ProjectSession, ofSops:
       connection === undefined ? project : await project.forCluster(connection.api, await ownTenant(connection.context));
     projects.push(project);
     objects.push(...declareComposeProject(file, blueprint).objects);
-    const own = fileWarnings(blueprint);
-    warnings.push(...(isDeploying ? await project.warnOfNew(own, connection.context.cluster.id) : warn(shell, own)));
+    warnings.push(...warn(shell, fileWarnings(blueprint)));
+    if (connection !== undefined) for (const line of project.listPlanLines()) shell.err(`${line}\n`);
   }
   const faults = repeatedObjects(objects);
   if (faults.length > 0) throw faultsFailure(faults, exit.usage, "docs/guides/delivery/compose-keys.md");

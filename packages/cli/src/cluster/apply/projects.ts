@@ -14,9 +14,6 @@ export async function commitWithSecrets<Written>(
   const only = [...newSecrets, ...(values.changedSecrets ?? [])];
   for (const project of projects) await project.storeSecrets(api, { only });
   const written = await commit();
-  for (const project of projects) {
-    await project.storeSecrets(api, { atOnce: true });
-    await project.rememberWarnings();
-  }
+  for (const project of projects) await project.storeSecrets(api, { atOnce: true });
   return written;
 }

@@ -56,7 +56,10 @@ it(
     operator.env["AETHER_BUILD_ENGINE"] = engine;
     expectExit(await operator.bootstrap(), 0);
 
-    await aether(0, "deploy", file, "--dry-run");
+    // The secrets are not set yet, but the deployment would set them.
+    const dryRun = await aether(0, "deploy", file, "--dry-run");
+    expect(dryRun).toContain("./html is uploaded, and read-only at /www");
+    expect(dryRun).not.toMatch(/has no secret|secret:/);
     expect(await operator.json("secret", "list")).toMatchObject({ secrets: [] });
     expect(await aether(0, "deploy", file, "--detach")).toContain("compose.yaml:7: services.web.logging is left out");
     const container = async () => {
@@ -77,7 +80,7 @@ it(
           { name: "shop/web.DB_PASSWORD", revision: 1 },
         ],
       });
-    expect(await aether(0, "deploy", file, "--detach")).not.toMatch(/the secret|logging is left out/);
+    expect(await aether(0, "deploy", file, "--detach")).not.toContain("the secret");
     writeFileSync(join(folder, "token.txt"), "second");
     expect(await aether(0, "deploy", file, "--dry-run")).toContain("shop/token would get a new value");
     await expectRevision(1);
@@ -148,7 +151,7 @@ it.skipIf(!hasRegistry())(
     });
     // The node need not run containers, so the first release may never complete.
     expect(await deploy("new", "--dry-run", "--replace")).toContain(
-      "an earlier image had VOLUME /data, so the volume image-data keeps it",
+      "an earlier image of pages had VOLUME /data, so the volume image-data keeps it",
     );
   },
 );

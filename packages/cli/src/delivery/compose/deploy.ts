@@ -12,13 +12,17 @@ import { confirmEmptyStart } from "./empty-start.ts";
 import { storeSecrets, type StoredSecret, type StoreOptions } from "./secrets.ts";
 import { findDroppedVariables } from "@aether/node/internal/delivery/compose/dropped-variables";
 import { convertDraft, convertForCluster } from "@aether/node/internal/delivery/compose/for-cluster";
-import { listWarnedNotes, type ComposeInput, type Imported } from "@aether/node/internal/delivery/compose/to-blueprint";
+import {
+  listPlanLines,
+  listWarnedNotes,
+  type ComposeInput,
+  type Imported,
+} from "@aether/node/internal/delivery/compose/to-blueprint";
 import { warn } from "../../workloads/workload/warnings.ts";
 import { readClusterState } from "./cluster-state.ts";
 import { readSecretVariables } from "./cluster-secrets.ts";
 import { thisComputer } from "./computer.ts";
 import { readImages } from "./images.ts";
-import { warnOfNew } from "./known-warnings.ts";
 import { findingText, locateBlueprint, nameFiles, orRefuse, readInput, refuseUnset } from "./load.ts";
 
 export interface ComposeBlueprint extends Blueprint {
@@ -28,10 +32,8 @@ export interface ComposeBlueprint extends Blueprint {
   readonly confirmEmptyStart: () => Promise<void>;
   /** Asks before a host loses a route that its labels no longer give. Call it after `forCluster`. */
   readonly confirmClosedRoutes: (isAgreed: boolean) => Promise<void>;
-  /** Prints those that are new since the last deployment. Call it after `forCluster`. */
-  readonly warnOfNew: (warnings: readonly string[], clusterId: string) => Promise<readonly string[]>;
-  /** Call it once the cluster has taken the deployment. */
-  readonly rememberWarnings: () => Promise<void>;
+  /** What has become of binds, ports and names. Call it after `forCluster`. */
+  readonly listPlanLines: () => readonly string[];
   /** The blueprint as this cluster can take it. Only its warnings hold there. */
   readonly forCluster: (api: Api, ownTenant?: string) => Promise<Blueprint>;
 }
@@ -65,20 +67,15 @@ export function prepareProject(
 ): ComposeBlueprint {
   let imported = orRefuse(() => convertDraft(input));
   const draft = completeBlueprint(imported);
-  let isNew = true;
   const convert = async (api: Api, ownTenant: string | undefined): Promise<Blueprint> => {
     const cluster = await readClusterState(api, draft, ownTenant);
     refuseUnset([...input.project.unset, ...findDroppedVariables(input, cluster)]);
-    isNew = cluster.specs.size === 0;
     const images = await findImages(locateBlueprint(imported), shell, { api, tenant: draft.tenant ?? ownTenant });
-    const converted = orRefuse(() => convertForCluster({ input, draft: imported, cluster }, images));
-    if (converted.limitsNote !== undefined) shell.err(`note: ${converted.limitsNote}\n`);
-    imported = converted;
+    imported = orRefuse(() => convertForCluster({ input, draft: imported, cluster }, images));
     const blueprint = completeBlueprint(imported);
     if (hasPrivateKey(blueprint)) await warnOfClearTraffic(api, shell);
     return blueprint;
   };
-  let remember: (() => Promise<void>) | undefined;
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...draft,
@@ -88,11 +85,7 @@ export function prepareProject(
       const closed = imported.routeChanges.filter(({ kind }) => kind === "closed");
       if (closed.length > 0) await confirm(shell, printable(closed.map(({ text }) => text).join("; ")), isAgreed);
     },
-    warnOfNew: async (warnings, clusterId) => {
-      remember = await warnOfNew(shell, `${clusterId} ${draft.name} ${input.path}`, warnings, isNew);
-      return warnings;
-    },
-    rememberWarnings: async () => remember?.(),
+    listPlanLines: () => listPlanLines(imported).map(printable),
     forCluster: (api, ownTenant) => (fitted ??= convert(api, ownTenant)),
   };
 }

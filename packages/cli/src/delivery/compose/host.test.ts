@@ -18,7 +18,7 @@ function importWeb(keys: string) {
 /** "reserved/limit" of MiB, and of thousandths of a core. */
 function deployWeb(keys: string, { isTenant = false } = {}) {
   const { blueprint } = importWeb(keys);
-  const { services } = isTenant ? fitLimitsToTenant(blueprint).blueprint : blueprint;
+  const { services } = isTenant ? fitLimitsToTenant(blueprint) : blueprint;
   const { template } = toSpec(services[0]!.workload.file, {});
   const limits = limitsOf(template);
   return `${template.resources.memoryBytes / MiB}/${limits.memoryBytes / MiB} ${template.resources.cpuMillis}/${limits.cpuMillis}`;

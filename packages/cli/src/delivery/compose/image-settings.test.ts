@@ -79,6 +79,31 @@ describe("VOLUME", () => {
     expect(blueprint.services[0]!.workload.file.require_volumes).toBe(required);
   });
 
+  const ofPostgres = declaring("/var/lib/postgresql/data");
+
+  it.each(["command: pgbench --host db", `entrypoint: [sh, -c, "while sleep 1h; do pg_dump -h postgres -U postgres; done"]`])(
+    "is no volume of a database's client, which cannot write there either: %s",
+    (keys) => {
+      const { volumes, container } = convert(keys, ofPostgres, {}, "postgres:17");
+      expect(volumes).toEqual([]);
+      expect(container?.tmpfs).toMatchObject([{ path: "/var/lib/postgresql/data", readOnly: true }]);
+    },
+  );
+
+  it.each([
+    "command: /start.sh",
+    `command: [sh, -c, "pg_isready -h db && docker-entrypoint.sh postgres"]`,
+    `command: [sh, -c, "psql -h db -f /init.sql; exec postgres -c port=5433"]`,
+    "command: pg_dump --file /var/lib/postgresql/data/dump",
+  ])("is a volume of a service that may write there: %s", (keys) => {
+    expect(convert(keys, ofPostgres, {}, "postgres:17").volumes).toHaveLength(1);
+  });
+
+  it("stays mounted when a server becomes a client", () => {
+    const { volumes: mounted } = convert("", ofPostgres, {}, "postgres:17");
+    expect(convert("command: psql", ofPostgres, { mounted }, "postgres:17").volumes).toEqual(mounted);
+  });
+
   it("stays mounted when the next image drops it, or cannot be read", () => {
     const { volumes: mounted } = convert("", declaring("/data"));
     expect(convert("", {}, { mounted }).volumes).toEqual(mounted);

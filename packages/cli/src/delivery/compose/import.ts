@@ -35,8 +35,8 @@ export const run: Run = async (call, shell) => {
   const images = call.switched("offline") ? unreadImages(first, "--offline is given") : await readImages(first, shell);
   const imported = convert(images);
   const { name, path, text, secrets, blueprint } = imported;
-  // Whoever keeps the blueprint has to set its secrets, which is not as in Compose.
-  const notes = imported.notes.map((note): Note => (note.kind === "secret" ? { ...note, kind: "changed" } : note));
+  // Whoever keeps the blueprint has to set its secrets.
+  const notes = imported.notes.map((note): Note => (note.kind === "secret" ? { ...note, kind: "assumed" } : note));
   if (!isDry)
     await writeFile(path, text, { flag: "wx" }).catch((error: unknown) => {
       const isThere = errnoOf(error) === "EEXIST";
@@ -55,8 +55,8 @@ export const run: Run = async (call, shell) => {
   const ofKind = (wanted: string) => findingLines(notes.filter(({ kind }) => kind === wanted));
   const lines = [
     ...(isDry ? text.split("\n") : [`wrote ${shownPath(path)}: the application ${name}`]).map(printable),
+    ...list("converted like this:", ofKind("assumed")),
     ...list("not as in Compose:", ofKind("changed")),
-    ...list("assumed:", ofKind("assumed")),
     ...list("before you commit the blueprint:", ofKind("local")),
     ...(grant === undefined ? [] : [`it can take over its nodes, so it runs only after: ${grant}`]),
     ...list("next:", steps.flatMap(stepLines)),

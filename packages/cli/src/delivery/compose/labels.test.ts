@@ -23,7 +23,7 @@ describe("Traefik's labels", () => {
     const { routes, ports, told } = importing([...site, "traefik.http.services.web.loadBalancer.server.port=3000"]);
     expect(routes).toEqual([secure]);
     expect(ports).toEqual([{ name: "tcp-3000", protocol: "tcp", to: 3_000, private: true }]);
-    expect(told).toContain("shop.example.com becomes a route to port 3000 of services.web");
+    expect(told).toContain("shop.example.com becomes a route to port 3000 of web");
   });
 
   it("have several hosts, a prefix that is stripped, and allowed addresses", () => {
@@ -90,7 +90,7 @@ describe("Traefik's labels", () => {
   });
 
   it("say where a route's path is narrower than PathPrefix", () => {
-    expect(importing([enable, `${router}.rule=PathPrefix(\`/api\`)`]).told).toContain("it takes /api/… and not /api2");
+    expect(importing([enable, `${router}.rule=PathPrefix(\`/api\`)`]).told).toContain("takes /api/… and not /api2");
     expect(importing([enable, `${router}.rule=PathPrefix(\`/api/\`)`]).told).not.toContain("PathPrefix");
   });
 

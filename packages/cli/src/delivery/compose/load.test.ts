@@ -4,10 +4,11 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import { parse } from "smol-toml";
 import { describe, expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { thisComputer } from "./computer.ts";
+import { readAsCommit, thisComputer } from "./computer.ts";
 import { convertProject } from "@aether/node/internal/delivery/compose/convert/blueprint";
 import { readProxies } from "@aether/node/internal/delivery/compose/convert/labels/proxies";
-import { importProject } from "./load.ts";
+import { importProject, readInput } from "./load.ts";
+import { toBlueprint } from "@aether/node/internal/delivery/compose/to-blueprint";
 import { readProject } from "@aether/node/internal/delivery/compose/read/project";
 import { projectWith } from "./testing/folder.ts";
 
@@ -54,19 +55,11 @@ describe("a service", () => {
     expect(importing(web("entrypoint: []\ncommand: [now]")).templates["web"]?.command).toEqual(["now"]);
   });
 
-  it("is told of each limit that its file does not have", () => {
-    expect(importing(web("")).told).toContain("1: web: 64MiB of memory is reserved, and it may use what is free");
-    const { templates, told } = importing(
+  it("has the limits of its file", () => {
+    const { templates } = importing(
       web("mem_limit: 512m\ndeploy: { resources: { limits: { cpus: '1.5' } } }\nrestart: on-failure:3"),
     );
     expect(templates["web"]).toMatchObject({ resources: { cpuMillis: 1_500, memoryBytes: 2 ** 29 }, restart: { attempts: 3 } });
-    expect(told.join()).not.toMatch(/reserved|restarted/);
-  });
-
-  it("is told in whole sentences of restarts and capabilities", () => {
-    const told = importing(web("")).told.join("\n");
-    expect(told).toContain("web: a container that fails is restarted, because restart is not set");
-    expect(told).toContain("containers cannot create device files (MKNOD)");
   });
 
   it("is not restarted by a check, as in Compose", () => {
@@ -145,6 +138,16 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
       "  web: { build: 'https://git.test/web.git', image: web }\n  own: { build: ., platform: '' }",
     ).blueprint;
     expect(services.map(({ workload }) => workload.sources[0]?.from)).toEqual(["registry", "build"]);
+  });
+
+  it("in a commit pulls the image that it would build, if that names its registry", async () => {
+    async function convertCommit(image: string) {
+      const folder = projectWith({ "compose.yaml": `services: { web: { build: ., image: "${image}" } }`, Dockerfile: "" });
+      const files = [join(folder, "compose.yaml")];
+      return toBlueprint(readInput({ files, envFiles: [], profiles: [] }, await readAsCommit(folder), {})).text;
+    }
+    expect(await convertCommit("ghcr.io/team/web:7")).toContain('image = "ghcr.io/team/web:7"');
+    await expect(convertCommit("team/web:7")).rejects.toThrow("a git source refuses services.web.build");
   });
 
   it("builds the image that another builds, and pulls none of that name", () => {
@@ -262,8 +265,8 @@ describe("a bind", () => {
     });
     expect(told).toEqual(
       expect.arrayContaining([
-        "4: ./html is uploaded, and read-only at /www",
-        "4: ./run.sh is uploaded, and read-only at /run.sh",
+        "4: ./html is uploaded, and read-only at /www; the cluster's viewers can read it",
+        "4: ./run.sh is uploaded, and read-only at /run.sh; the cluster's viewers can read it",
         expect.stringContaining("4: ./pg becomes the volume var-lib-postgresql, which gets NONE of its files"),
       ]),
     );

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { emptyValues } from "./testing/empty-values.ts";
 import { projectWith } from "./testing/folder.ts";
 import { hasOracle, readByAether, readByCompose } from "./testing/oracle.ts";
 
@@ -37,7 +38,12 @@ services:
   seed: { image: seed, profiles: [once] }
 `;
 
+const withEmptyValues = emptyValues.map(([keys], at) => `  web${at}: { image: web, ${keys} }`);
+
 const cases: Readonly<Record<string, Case>> = {
+  "empty values": {
+    files: { "compose.yaml": `services:\n${withEmptyValues.join("\n")}\nsecrets: { token: { file: token } }`, token: "hush" },
+  },
   variables: { files: { "compose.yaml": variables, ...envFiles } },
   "the shell's variables": { files: { "compose.yaml": `name: My-$A\n${variables}`, ...envFiles }, env: { A: "shell" } },
   "another env file": { files: { "compose.yaml": variables, ...envFiles }, envFiles: ["prod.env"] },

@@ -3,8 +3,6 @@ import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { StoredVolume } from "@aether/node/internal/delivery/compose/convert/stored-volumes";
 import { expect, it } from "vitest";
 import type { Invocation } from "../../base/terminal/command.ts";
-import type { Shell } from "../../base/terminal/shell.ts";
-import { warnOfNew } from "./known-warnings.ts";
 import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 
@@ -114,31 +112,8 @@ it.each([
   expect(() => convert(keys, { others: `vpn: { image: vpn, ${ofVpn} }` })).toThrow(message);
 });
 
-it("a web service with uploads is told the setting that avoids its outage", () => {
-  expect(convert('ports: ["80:80"], volumes: [data:/uploads]').told).toContain("scale: 2");
-  expect(convert('ports: ["80:80"], volumes: [data:/uploads], scale: 2').told).not.toContain("scale: 2");
-});
-
 it("a fault of a volume's own key stands at that key", () => {
   expect(() => convert("volumes: [data:/a]", { data: "x-aether: { size: much }" })).toThrow(":4: volumes.data.x-aether.size");
-});
-
-it("a warning is printed once, wherever its line moves, and again for a project that starts anew", async () => {
-  const home = projectWith({ "compose.yaml": "" });
-  async function deploy(isNew: boolean, ...warnings: readonly string[]) {
-    const lines: string[] = [];
-    const remember = await warnOfNew(
-      { home, err: (text: string) => lines.push(text) } as unknown as Shell,
-      "shop",
-      warnings,
-      isNew,
-    );
-    await remember();
-    return lines.join("");
-  }
-  expect(await deploy(false, "a.yaml:1: old")).toBe("warning: a.yaml:1: old\n");
-  expect(await deploy(false, "a.yaml:2: old", "a.yaml:3: new")).toMatch(/^warning: a.yaml:3: new\nnote: 1 warning as before/);
-  expect(await deploy(true, "a.yaml:2: old")).toContain("old");
 });
 
 it("a misspelt mode, key of deploy or condition is told what to write", () => {

@@ -26,7 +26,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
 import { beside, faultsFailure, fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
-import { listBackupWarnings, listFitWarnings, listWaiting } from "../../workloads/workload/fit-warnings.ts";
+import { listBackupWarnings, listFitWarnings, listWaiting, type Planned } from "../../workloads/workload/fit-warnings.ts";
 import { checkLocalArtifact, pinnedSpec, readClusterFacts, type Pins } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
@@ -52,10 +52,7 @@ export const run: Run = async (call, shell) => {
   return withConnection(call, shell, async (connection) => {
     const fitted =
       "forCluster" in blueprint ? await blueprint.forCluster(connection.api, await ownTenant(connection.context)) : blueprint;
-    const warningsOfFile =
-      "warnOfNew" in blueprint && !isDry
-        ? await blueprint.warnOfNew(fileWarnings(fitted), connection.context.cluster.id)
-        : (earlyWarnings ?? warn(shell, fileWarnings(fitted)));
+    const warningsOfFile = earlyWarnings ?? warn(shell, fileWarnings(fitted));
     // What would be refused is refused before anything is uploaded.
     const requests = prepareRequests(fitted, { connection, call, shell });
     const compared =
@@ -66,7 +63,9 @@ export const run: Run = async (call, shell) => {
     const answers = await answerQuestions(shell, name, planned, isDry);
     const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
     const request = { ...unanswered, ...answered };
-    if ("forCluster" in blueprint) await requireFreePorts(connection, name, request, planned);
+    const newSecrets = (compared ?? []).flatMap((secret) => (secret.outcome === "created" ? secret.name : []));
+    const toFit = toPlanned(name, request, newSecrets);
+    if ("forCluster" in blueprint) await requireFreePorts(connection, toFit, planned);
     if ("forCluster" in blueprint && !isDry) await blueprint.confirmEmptyStart();
     if ("forCluster" in blueprint && !isDry) await blueprint.confirmClosedRoutes(call.switched("yes"));
     if (planned.shortfalls !== undefined && !isDry) await confirm(shell, planned.shortfalls.join("; "), call.switched("yes"));
@@ -76,18 +75,17 @@ export const run: Run = async (call, shell) => {
     const preview = buildPreview(fitted, planned);
     const requireAgents = () => checkAgents({ connection, call, shell }, planned);
     const upload = requests.forDeployment;
-    // A changed secret restarts its users. So a Compose project's are stored after the last refusal and the uploads, and before missing
-    // secrets are warned of.
+    // A changed secret restarts its users. So a Compose project's are stored after the last refusal and the uploads.
     const storesSecrets = !isDry && "storeSecrets" in blueprint;
     const uploaded = storesSecrets ? await requireAgents().then(upload) : undefined;
     const stored = storesSecrets ? await blueprint.storeSecrets(connection.api, {}) : compared;
     const secrets = stored?.flatMap(({ sealed: _sealed, ...secret }) => (holdsOtherVariables(secret.name) ? [] : secret));
     const decided = { ...answered, ...toProjectValues(stored ?? []) };
-    const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant, copy.generatedSecrets);
+    const comingSecrets = [...newSecrets, ...(copy.generatedSecrets ?? [])];
+    const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant, comingSecrets);
     if (!storesSecrets) await requireAgents();
-    const unfit = await askForWarnings(connection, name, request, isDry);
+    const unfit = await (isDry ? listFitWarnings : listBackupWarnings)(connection.api, toFit);
     const plan = isDry ? planned : await submit(connection, name, { ...(uploaded ?? (await upload())), ...decided }, consent);
-    if ("rememberWarnings" in blueprint) await blueprint.rememberWarnings();
     const result = {
       application: name,
       ...plan,
@@ -97,7 +95,7 @@ export const run: Run = async (call, shell) => {
     };
     for (const service of plan.missing)
       shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether app remove ${service}\n`);
-    const lines = [...planLines(plan, isDry), ...lifetimeLines(name, plan)].join("\n");
+    const lines = [...listConversionLines(blueprint), ...planLines(plan, isDry), ...lifetimeLines(name, plan)].join("\n");
     if (isDry) {
       printResult(call, shell, { ...result, preview }, blueprintText(preview) + stakesText(stakes) + lines);
       return exit.done;
@@ -112,6 +110,9 @@ export const run: Run = async (call, shell) => {
   });
 };
 
+const listConversionLines = (blueprint: Blueprint | ComposeBlueprint): readonly string[] =>
+  "listPlanLines" in blueprint ? blueprint.listPlanLines() : [];
+
 async function previewOffline(
   blueprint: Blueprint,
   call: Invocation,
@@ -120,7 +121,8 @@ async function previewOffline(
 ): Promise<number> {
   for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
   const preview = buildPreview(blueprint);
-  const words = `${blueprintText(preview)}the blueprint of ${blueprint.name} is valid; there is no cluster to compare it with`;
+  const verdict = `the blueprint of ${blueprint.name} is valid; there is no cluster to compare it with`;
+  const words = blueprintText(preview) + [...listConversionLines(blueprint), verdict].join("\n");
   printResult(call, shell, { application: blueprint.name, preview, warnings }, words);
   return exit.done;
 }
@@ -223,21 +225,13 @@ async function submit({ api }: Connection, name: string, request: DeployRequest,
   return (await send(consent)).answer;
 }
 
-async function askForWarnings(
-  { api }: Connection,
-  name: string,
-  request: DeployRequest,
-  isDry: boolean,
-): Promise<readonly string[]> {
+function toPlanned(name: string, request: DeployRequest, secrets: readonly string[]): Planned {
   const { replace: _replace, force: _force, dryRun: _dryRun, ...spec } = request;
   const specs = [...spec.services.map(({ content }) => content.spec), ...(spec.jobs ?? []).map((job) => job.spec)];
-  const list = isDry ? listFitWarnings : listBackupWarnings;
-  return list(api, { kind: "application", name, spec }, specs);
+  return { object: { kind: "application", name, spec }, specs, secrets };
 }
 
-async function requireFreePorts({ api }: Connection, name: string, request: DeployRequest, plan: DeployPlan): Promise<void> {
-  const { replace: _replace, force: _force, dryRun: _dryRun, ...spec } = request;
-  const specs = [...spec.services.map(({ content }) => content.spec), ...(spec.jobs ?? []).map((job) => job.spec)];
-  if (specs.some(({ template }) => template.ports.some(({ host }) => host !== undefined)))
-    refuseTakenPorts(await listWaiting(api, { kind: "application", name, spec }, specs), plan);
+async function requireFreePorts({ api }: Connection, planned: Planned, plan: DeployPlan): Promise<void> {
+  if (planned.specs.some(({ template }) => template.ports.some(({ host }) => host !== undefined)))
+    refuseTakenPorts(await listWaiting(api, planned), plan);
 }

@@ -6,7 +6,7 @@ import { printable } from "../../base/terminal/printable.ts";
 
 type Planned = Pick<DeployPlan["services"][number], "name" | "fullName" | "action">;
 
-/** Any other reason, such as a secret that is stored only afterwards, is of a node that may have the port free. */
+/** Any other reason, such as a lack of memory, is of a node that may have the port free. */
 const lasting = /^(?:port|pool|class|node|labels|duty):/;
 
 export function refuseTakenPorts(waiting: Fit["waiting"], { services }: { readonly services: readonly Planned[] }): void {

@@ -54,13 +54,13 @@ export function planLines({ services, replaced, renamed = [], jobs = [] }: Deplo
   ];
 }
 
-/** `verb` is "is" or "would be". Only a new release has a second line, with its strategy. */
+/** `verb` is "is" or "would be". A release that takes more than one step has a second line, with its strategy. */
 function servicePlanText(service: ServicePlan, verb: string): string {
   const { action, changes, rollout } = service;
   const name = nameInApplication(service);
   const deployment = `${shownName(service.name, service.fullName)}${splitEnding(service.deployment ?? "").ending}`;
   const size = instancesText(service);
-  const changed = changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`;
+  const changed = changes.length === 0 ? "" : `; changed: ${changes.map(fieldText).join(", ")}`;
   switch (action) {
     case "none":
       return `${name} needs no new release; it has ${size}`;
@@ -73,10 +73,17 @@ function servicePlanText(service: ServicePlan, verb: string): string {
       return `${name} is being released already, as ${deployment}`;
     case "release": {
       const hold = rollout.holdMs === 0 ? "" : `, then a hold of ${timeText(rollout.holdMs)}`;
-      const strategy = `${rollout.strategy}: ${stepsText(rollout.steps)}${hold}`;
-      return `${name} ${verb} released as ${deployment}, with ${size}${changed}\n  ${strategy}`;
+      const released = `${name} ${verb} released as ${deployment}, with ${size}${changed}`;
+      if (rollout.strategy === "immediate" && hold === "") return released;
+      return `${released}\n  ${rollout.strategy}: ${stepsText(rollout.steps)}${hold}`;
     }
   }
+}
+
+/** A stored field in words: "memory limit" for `memoryLimitBytes`. The name of a changed variable stays as it is. */
+function fieldText(field: string): string {
+  if (!/^[a-z]+(?:[A-Z][a-z]+)+$/.test(field)) return field;
+  return field.replace(/(?:Ms|Millis|Bytes)$/, "").replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
 /** "1 instance instead of 3". The earlier count is named only if it differs; a new service has none. */

@@ -10,5 +10,7 @@ it.each([
   [{ volume_backup: { repository: "/backups" } }, ["no restic"]],
 ])("a volume without a repository is planned only under a default policy: %j", async (configuration, warnings) => {
   const call = async (method: string) => (method === "GET" ? { configuration } : { fit: { warnings: ["no restic"] } });
-  expect(await listBackupWarnings({ call } as unknown as Api, { kind: "workload", name: "db", spec }, [spec])).toEqual(warnings);
+  expect(
+    await listBackupWarnings({ call } as unknown as Api, { object: { kind: "workload", name: "db", spec }, specs: [spec] }),
+  ).toEqual(warnings);
 });

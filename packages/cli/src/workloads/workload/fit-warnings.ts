@@ -8,26 +8,26 @@ import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { counted } from "../../base/terminal/counted.ts";
 
-/** `specs` are those in the object, whose artifacts a dry run has not uploaded. A cluster that cannot tell gives no warning. */
-export async function listFitWarnings(
-  api: Api,
-  object: DeclaredObject,
-  specs: readonly WorkloadSpec[],
-): Promise<readonly string[]> {
+export interface Planned {
+  readonly object: DeclaredObject;
+  /** Those in the object, whose artifacts a dry run has not uploaded. */
+  readonly specs: readonly WorkloadSpec[];
+  /** The secrets that the command is about to set. */
+  readonly secrets?: readonly string[];
+}
+
+/** A cluster that cannot tell gives no warning. */
+export async function listFitWarnings(api: Api, planned: Planned): Promise<readonly string[]> {
   // Nothing is known of a node that has not answered, and a cluster without nodes has its own message.
   const isCertain = ({ reasons }: Fit["waiting"][number]): boolean => reasons.every((reason) => !/^(?:late|nodes):/.test(reason));
-  const { waiting, warnings = [] } = await readFit(api, object, specs);
+  const { waiting, warnings = [] } = await readFit(api, planned);
   return [...waiting.filter(isCertain).map(waitText), ...warnings];
 }
 
 /** The part of {@link listFitWarnings} that a real run would not show by itself. */
-export async function listBackupWarnings(
-  api: Api,
-  object: DeclaredObject,
-  specs: readonly WorkloadSpec[],
-): Promise<readonly string[]> {
-  if (!(await mayBeBackedUp(api, specs))) return [];
-  return (await readFit(api, object, specs)).warnings ?? [];
+export async function listBackupWarnings(api: Api, planned: Planned): Promise<readonly string[]> {
+  if (!(await mayBeBackedUp(api, planned.specs))) return [];
+  return (await readFit(api, planned)).warnings ?? [];
 }
 
 /** A plan asks every node for a bid, and waits for the slow ones. Reading the configuration costs much less. */
@@ -38,16 +38,11 @@ async function mayBeBackedUp(api: Api, specs: readonly WorkloadSpec[]): Promise<
   return cluster?.configuration == null || volumeBackupIn(cluster.configuration)?.repository !== undefined;
 }
 
-export const listWaiting = async (api: Api, object: DeclaredObject, specs: readonly WorkloadSpec[]): Promise<Fit["waiting"]> =>
-  (await readFit(api, object, specs)).waiting;
+export const listWaiting = async (api: Api, planned: Planned): Promise<Fit["waiting"]> => (await readFit(api, planned)).waiting;
 
-async function readFit(
-  api: Api,
-  object: DeclaredObject,
-  specs: readonly WorkloadSpec[],
-): Promise<Pick<Fit, "waiting" | "warnings">> {
+async function readFit(api: Api, { object, specs, secrets = [] }: Planned): Promise<Pick<Fit, "waiting" | "warnings">> {
   const uploads = [...new Set(specs.flatMap(({ template }) => artifactsOf(template).map(({ digest }) => digest)))];
-  const plan = await orNull(clientOf(api).plans.make({ body: { objects: [object], uploads } }));
+  const plan = await orNull(clientOf(api).plans.make({ body: { objects: [object], uploads, secrets } }));
   return plan?.fit ?? { waiting: [] };
 }
 

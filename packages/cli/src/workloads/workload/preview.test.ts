@@ -45,11 +45,10 @@ it("a dry run prints what each service and job would run", () => {
       type       service, container
       image      example.org/web:2
       resources  cpu 0.5, memory 1 GiB
-      placing    pool default, priority 50
       routes     shop.example.com/ with TLS (redirects to https), b.io/ with TLS (redirects to https, redirects to c.io), */api (strips its path)
       variables  A=two\\nlines
                  KEY=\${secrets:key}
-      ports      http: http, any port on the node, 80 inside, 80 at the service's address
+      ports      http: 80/http, at a free port of its node
       volumes    data at /data, 2 GiB, folder
       readiness  GET /up on port http with Accept; every 90s, timeout 5s, grace 30s, failures 3
 
@@ -59,7 +58,6 @@ it("a dry run prints what each service and job would run", () => {
       timeout    5m
       command    migrate 'a b'
       resources  cpu 0.5, memory 256 MiB
-      placing    pool default, priority 50
       before     web
 
     "

@@ -23,15 +23,19 @@ export function unpinned({ file, sources }: ParsedWorkload): Unpinned {
   return { spec: toSpec(file, {}), sources: Object.fromEntries(shown) };
 }
 
+const usualPlacing = "pool default, priority 50";
 const valueCharsMax = 100;
+
+const restartTexts = { always: "", "on-failure": "after a failure", never: "never" };
 
 /** `more` adds to the facts of the spec, or overrides them. Secrets are shown as their references. */
 export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, string>> = {}): string {
   const { template, schedule, backup } = spec;
   const next = schedule && nextDueTime(schedule, Date.now());
-  const facts = {
+  const facts: Record<string, string | undefined> = {
     instances: spec.type === "daemon" ? "one on each matching node" : String(spec.replicas),
     ...specFacts(spec),
+    restart: spec.type === "job" ? "" : restartTexts[template.restart.when],
     "next run": next == null ? "" : `${momentText(next)} UTC`,
     before: spec.before?.join(", "),
     uses: template.uses?.join(", "),
@@ -53,7 +57,7 @@ export function previewText(spec: WorkloadSpec, more: Readonly<Record<string, st
   const listed = Object.entries(lists).flatMap(([key, lines]) =>
     lines.map((line, at) => factLines({ [at === 0 ? key : ""]: line })),
   );
-  return factLines(facts) + listed.join("");
+  return factLines(facts["placing"] === usualPlacing ? { ...facts, placing: "" } : facts) + listed.join("");
 }
 
 const placeText = (path: string): string => (path === "" ? "as a plain disk" : `at ${path}`);
@@ -61,16 +65,20 @@ const placeText = (path: string): string => (path === "" ? "as a plain disk" : `
 const shortened = (text: string): string =>
   text.length > valueCharsMax ? `${text.slice(0, valueCharsMax).toWellFormed()}…` : text;
 
+/** The port at which the program listens comes first. The service's address has the same, unless a line says otherwise. */
 function portLines({ type, template: { ports } }: WorkloadSpec): readonly string[] {
   const lasting = lastingPorts(ports);
-  const line = ({ name, protocol, host, to, private: isPrivate }: Template["ports"][number], at: number) => [
-    `${name}: ${protocol}`,
-    `${host ?? "any port"} on the node`,
-    isPrivate === true ? "private" : [],
-    to === undefined ? [] : `${to} inside`,
-    type === "job" ? [] : `${lasting[at]} at the service's address`,
-  ];
-  return ports.map((port, at) => line(port, at).flat().join(", "));
+  return ports.map((port, at) => {
+    const { name, protocol, host, to } = port;
+    const own = to ?? host;
+    const title = name === `${protocol}-${own}` ? `${own}/${protocol}` : `${name}: ${own ?? "any port"}/${protocol}`;
+    const ofService = type === "job" || lasting[at] === own ? [] : `${lasting[at]} at the service's address`;
+    return [title, accessText(port), ofService].flat().join(", ");
+  });
+}
+
+function accessText({ host, private: isPrivate }: Template["ports"][number]): string {
+  return isPrivate === true ? "only inside the cluster" : `at ${host === undefined ? "a free port" : `port ${host}`} of its node`;
 }
 
 function checkText({ type, command = [], port, path, headers = {}, intervalMs, timeoutMs, graceMs, failures }: Check): string {

@@ -37,7 +37,7 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
     const { name } = parsed;
     const spec = await pinnedSpec(await fitFile(parsed, connection, shell), connection, shell, true);
     await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
-    warn(shell, await listBackupWarnings(api, { kind: "workload", name, spec }, [spec]));
+    warn(shell, await listBackupWarnings(api, { object: { kind: "workload", name, spec }, specs: [spec] }));
     const stakes = await readStakes(api, DeclareWorkload.unparsed(name, { spec }));
     const consent = await confirmStakes(shell, stakes, confirmedVolumes(call));
     const atNextRestart = call.switched("at-next-restart");
@@ -71,7 +71,7 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
   await withWorkloads(call, shell, async (connection) => {
     const spec = await pinnedSpec(await fitFile(parsed, connection, shell), connection, shell, false);
     const unknown = await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
-    const unfit = warn(shell, await listFitWarnings(connection.api, { kind: "workload", name, spec }, [spec]));
+    const unfit = warn(shell, await listFitWarnings(connection.api, { object: { kind: "workload", name, spec }, specs: [spec] }));
     const before = await readWorkload(connection.api, name).catch(nullIfNotFound);
     const changes = before === null ? [] : changedFields(before.spec, spec);
     const update =

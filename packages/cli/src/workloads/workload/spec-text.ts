@@ -66,8 +66,6 @@ function containerText(container: NonNullable<Template["container"]>): string {
     listUlimits({ container }).map(({ name, soft, hard }) => `ulimit ${name}=${soft}:${hard}`),
     container.networkOf === undefined ? [] : `in the network of ${container.networkOf}`,
     tmpfs.map(({ path }) => `tmpfs ${path}`),
-    container.requireVolumes ? "requires volumes" : [],
-    container.peerGroup === undefined ? [] : `peer of ${container.peerGroup}`,
     (container.peerNames ?? []).map((name) => `also named ${name}`),
   ]
     .flat()

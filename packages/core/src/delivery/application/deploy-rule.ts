@@ -135,6 +135,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   const shortfalls = changes.flatMap(({ action, declared, row }) =>
     action === "release" ? floorWarnings(world, declared, row) : [],
   );
+  const comingSecrets = (given.newSecrets ?? []).map(({ path }) => path);
   const answer: DeployPlan = {
     services: changes.map((change) => showChange(world, command, change)),
     ...(jobChanges.length > 0 && { jobs: jobChanges.map(({ planned }) => planned) }),
@@ -142,7 +143,12 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     missing: existing.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
     // A missing ACME server or TLS secret is only a warning, since both can be added later.
     warnings: [
-      ...new Set(command.services.flatMap(({ content }) => [...tlsWarnings(world, content), ...guardWarnings(world, content)])),
+      ...new Set(
+        command.services.flatMap(({ content }) => [
+          ...tlsWarnings(world, content, comingSecrets),
+          ...guardWarnings(world, content, comingSecrets),
+        ]),
+      ),
       ...passedDataWarnings(world, command),
       ...networkWarnings(
         world,
@@ -435,7 +441,7 @@ function changedFields(from: ServiceRelease, to: ServiceRelease): readonly strin
   return Object.keys({ ...before, ...after }).filter((key) => !isSameJson(before[key] ?? null, after[key] ?? null));
 }
 
-/** The fields of the release, of its spec and of its template in one record, without the release's number and the marks of its wording. */
+/** The fields of the release, of its spec, its template and its container in one record, without the release's number and the marks of its wording. */
 function flattenRelease(release: ServiceRelease): Readonly<Record<string, unknown>> {
   const { number: _number, spec, ...releaseFields } = release;
   const { template, ...specFields } = spec;
@@ -443,7 +449,8 @@ function flattenRelease(release: ServiceRelease): Readonly<Record<string, unknow
     hasOwnLiterals: _hasOwnLiterals,
     commandSecrets: _commandSecrets,
     valuesOfRelease: _valuesOfRelease,
+    container,
     ...templateFields
   } = template;
-  return { ...templateFields, ...specFields, ...releaseFields };
+  return { ...container, ...templateFields, ...specFields, ...releaseFields };
 }

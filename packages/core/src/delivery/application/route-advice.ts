@@ -17,7 +17,7 @@ import { hiddenVisitorWarnings } from "../ingress/hidden-visitors.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 
 /** Warns of a missing ACME server or TLS secret. It does not refuse: the secret may be in an outside store, and both can be added later. */
-export const tlsWarnings = (world: World, { routes, spec }: Content): readonly string[] =>
+export const tlsWarnings = (world: World, { routes, spec }: Content, comingSecrets: readonly string[]): readonly string[] =>
   routes.filter(isHttp).flatMap(({ host, tls }) => {
     if (tls === "acme" && world.count(acmeServers) === 0)
       return (
@@ -29,14 +29,14 @@ export const tlsWarnings = (world: World, { routes, spec }: Content): readonly s
     const challenge = tls === "acme" ? chooseChallenge(world, host, spec.tenant ?? null) : undefined;
     if (challenge?.kind === "none") return `${host} gets no certificate: ${challenge.why}`;
     const path = typeof tls === "object" ? pathOf(inTenant(tls.secret, spec.tenant)) : undefined;
-    return path === undefined || sealedAt(world, path) !== undefined
+    return path === undefined || comingSecrets.includes(path) || sealedAt(world, path) !== undefined
       ? []
       : `${host} gets no certificate, since the cluster has no secret ${path}; ` +
           `unless an outside store has it: aether secret set ${path} @CHAIN-AND-KEY.pem`;
   });
 
 /** Warns of an allow list that admits nobody, of a missing or unencrypted password, and of another route that leads around a guard. */
-export function guardWarnings(world: World, { routes, spec }: Content): readonly string[] {
+export function guardWarnings(world: World, { routes, spec }: Content, comingSecrets: readonly string[]): readonly string[] {
   const { ports } = spec.template;
   return routes.filter(isGuarded).flatMap((guarded) => {
     const allowed = { clause: `the route ${routeText(guarded)} allows`, networks: guarded.allow ?? [] };
@@ -48,7 +48,7 @@ export function guardWarnings(world: World, { routes, spec }: Content): readonly
     );
     return [
       ...hiddenVisitorWarnings(theCluster(world)?.row.configuration, [allowed]),
-      ...passwordWarnings(world, guarded, spec.tenant),
+      ...passwordWarnings(world, guarded, spec.tenant, comingSecrets),
       ...bypasses.map(
         (other) =>
           `the route ${routeText(other)} leads to the same port as ${routeText(guarded)}, without its guard; ` +
@@ -58,11 +58,16 @@ export function guardWarnings(world: World, { routes, spec }: Content): readonly
   });
 }
 
-function passwordWarnings(world: World, route: Route, tenant: string | undefined): readonly string[] {
+function passwordWarnings(
+  world: World,
+  route: Route,
+  tenant: string | undefined,
+  comingSecrets: readonly string[],
+): readonly string[] {
   if (!isHttp(route) || route.passwordSecret === undefined) return [];
   const path = inTenant(route.passwordSecret, tenant);
   const warnings: string[] = [];
-  if (sealedAt(world, path) === undefined && storeFor(world, path) === undefined)
+  if (!comingSecrets.includes(path) && (sealedAt(world, path) ?? storeFor(world, path)) === undefined)
     warnings.push(
       `${routeText(route)} answers 503, since the cluster has no secret ${path}; give it lines USER:PASSWORD: aether secret set ${path} -`,
     );

@@ -6,7 +6,7 @@ import { levelSupports, type Feature } from "@aether/core/internal/kernel/featur
 import { grantCommand } from "@aether/core/internal/workloads/spec/privileges";
 import type { ClusterState } from "./cluster-state.ts";
 import type { ClusterNetwork, ServiceImages } from "./convert/conversion.ts";
-import { fitLimitsToTenant, type Limited } from "./fit-limits.ts";
+import { fitLimitsToTenant } from "./fit-limits.ts";
 import { toBlueprint, type ComposeInput, type Imported } from "./to-blueprint.ts";
 
 /** That of a new cluster. */
@@ -23,7 +23,7 @@ export interface Target {
   readonly cluster: ClusterState;
 }
 
-export function convertForCluster(target: Target, described: ServiceImages): Imported & Limited {
+export function convertForCluster(target: Target, described: ServiceImages): Imported {
   const { input, cluster } = target;
   const { volumes, isTenant, isEnforcing } = cluster;
   const supports = (feature: Feature): boolean => levelSupports(cluster.featureLevel, feature);
@@ -36,7 +36,7 @@ export function convertForCluster(target: Target, described: ServiceImages): Imp
     Array.from(described, ([name, image]) => [name, { ...image, mounted: running.get(name)?.volumes ?? [] }]),
   );
   const imported = toBlueprint(input, destination, network, images);
-  return isTenant ? { ...imported, ...fitLimitsToTenant(imported.blueprint) } : imported;
+  return isTenant ? { ...imported, blueprint: fitLimitsToTenant(imported.blueprint) } : imported;
 }
 
 const grantRemedy = (application: string): string =>

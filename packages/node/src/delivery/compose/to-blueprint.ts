@@ -73,11 +73,26 @@ export function toBlueprint(
       return { ...converted, path, blueprint: parsed.ok, variables: project.variables, fileVariables: project.fileVariables };
     return parsed.errors.map((error) => restateFault(error, converted.originOf(error.line), project));
   };
-  const imported = convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination);
+  const imported = blameUnset(
+    project,
+    () => convertForStrategy(convert, destination, choices) ?? convertOrCopy(convert, destination),
+  );
   // These come last, because a refusal within `convert` would be answered with read-only copies.
   const undecided = imported.notes.filter(({ kind }) => kind === "undecided");
   if (undecided.length > 0) throw new ComposeRefusal(undecided);
   return imported;
+}
+
+/** A variable that is not set is the likely cause of a refusal, so it comes first. It replaces what is found in its own line. */
+function blameUnset({ unset }: Project, convert: () => Imported): Imported {
+  try {
+    return convert();
+  } catch (error) {
+    const others = listFindings(error).filter(({ file, line }) =>
+      unset.every(({ place }) => place.file !== file || place.line !== line),
+    );
+    throw new ComposeRefusal([...unset.flatMap(listFindings), ...others]);
+  }
 }
 
 /** Among many files, a stage is for those that have stages. */
@@ -85,8 +100,12 @@ export const withKnownStage = (choices: Choices, { root }: Project): Choices =>
   child(child(root, "x-aether"), "stages") === undefined ? { ...choices, stage: undefined } : choices;
 
 /** The notes of which a deployment warns. */
-export const listWarnedNotes = ({ notes }: Imported): readonly Note[] =>
-  notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
+export const listWarnedNotes = ({ notes }: Imported): readonly Note[] => notes.filter(({ kind }) => kind === "changed");
+
+/** What the plan of a deployment says of the conversion. Services that bind the same file share a line. */
+export const listPlanLines = ({ notes }: Imported): readonly string[] => [
+  ...new Set(notes.filter(({ kind }) => kind === "assumed").map(({ message }) => message)),
+];
 
 /**
  * Some files are refused if their filled binds are volumes, such as one with a canary. These get read-only copies, unless the project has

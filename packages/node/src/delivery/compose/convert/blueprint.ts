@@ -5,7 +5,7 @@ import { toName } from "@aether/core/internal/workloads/names/to-name";
 import type { Computer } from "../read/computer.ts";
 import { convertHostName } from "./host-name.ts";
 import type { Project } from "../read/project.ts";
-import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
+import { child, entriesOf, scalarText, textAt, type Node, type Place } from "../read/tree.ts";
 import { convertCommand, convertImage, convertPrivileges, convertRestart } from "./container.ts";
 import {
   Conversion,
@@ -128,8 +128,7 @@ export function convertProject(
   for (const table of tables.values()) dropEmptyMounts(table);
   fillDefaults(c, tables, dependencies.jobs);
   noteUnreadImages(c);
-  notePauses(c, tables);
-  noteDifferences(c, tables, destination.isTenant === true);
+  noteDifferences(c, tables);
   c.reportLeftovers();
   const rendered = render(project, convertTop(c, volumes), tables, dependencies.jobs);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
@@ -170,18 +169,10 @@ function dropEmptyMounts(table: Table): void {
 function checkTop(c: Conversion): void {
   const { root, services, warnings } = c.project;
   const take = c.open(root, "top");
-  for (const key of ["version", "name", "volumes", "secrets", "configs"]) take(key);
+  for (const key of ["version", "name", "services", "volumes", "secrets", "configs"]) take(key);
   for (const { place, message, remedy } of warnings) c.note("changed", place, message, remedy);
   if (services.size === 0)
     c.note("refused", root.place, "there is no service to run", "add one below services, or choose a --profile");
-  for (const [name, service] of entriesOf(take("services")))
-    if (!services.has(name))
-      c.note(
-        "changed",
-        service.place,
-        `${name} is left out by its profile`,
-        `add --profile ${textsOf(child(service, "profiles"))[0]}`,
-      );
   checkNetworks(c, take("networks"));
 }
 
@@ -191,7 +182,7 @@ function takeNames(c: Conversion, take: Take, key: string, service: Node): void 
   for (const network of entriesOf(take("networks")).values()) c.open(network, "network-use")("aliases");
   const name = serviceName(c.project, key);
   if (name !== key && !("name" in overridesOf(service)))
-    c.note("changed", service.place, `${key} is named ${name}`, "write that in commands; the other services know both names");
+    c.note("assumed", service.place, `${key} is named ${name}`, "write that in commands; the other services know both names");
 }
 
 /**
@@ -268,45 +259,10 @@ function classifyPorts(service: Node, ports: readonly Table[], isFromImage: bool
   return count === 1 && !isChanged ? "sure" : "unsure";
 }
 
-/** One note for each default, with the services that get it. */
+/** The plan shows these as it shows what the file says. */
 function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: readonly string[]): void {
-  const { place } = child(c.project.root, "services") ?? c.project.root;
-  const fill = (key: string, value: unknown, what: string, remedy: string, except: readonly string[]): void => {
-    const lacking = [...tables].filter(([name, table]) => table[key] === undefined && !except.includes(name));
-    for (const [, table] of lacking) table[key] = value;
-    if (lacking.length > 0) c.note("assumed", place, `${lacking.map(([name]) => name).join(", ")}: ${what}`, remedy);
-  };
   fillResources(c, tables);
-  const restarts = "a container that fails is restarted, because restart is not set";
-  fill("restart", { when: "on-failure" }, restarts, 'to leave it stopped, set restart: "no"', jobs);
-  const withPrivatePorts = [...tables]
-    .filter(([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["private"] === true))
-    .map(([name]) => name);
-  if (withPrivatePorts.length > 0)
-    c.note(
-      "changed",
-      place,
-      `${withPrivatePorts.join(", ")}: ports that are not published are closed to everybody outside the cluster`,
-      "to reach one from your computer: aether forward SERVICE PORT",
-    );
-}
-
-/** Aether cannot know whether two instances may use the same files at once, so it stops the old one first. */
-function notePauses(c: Conversion, tables: ReadonlyMap<string, Table>): void {
-  const listOf = (value: unknown): readonly Table[] => (Array.isArray(value) ? value : []);
-  for (const [key, service] of c.project.services) {
-    const { routes, volumes, ports, instances = 1, per_node: isPerNode, share_network: isOwner } = tables.get(key) ?? {};
-    if (isPerNode === true || isOwner === true) continue;
-    if (instances !== 1 || listOf(routes).length === 0 || listOf(volumes).length === 0) continue;
-    // Instances that share a volume run on one node, where only one of them could have a fixed port.
-    const hasFixedPort = listOf(ports).some(({ host }) => host !== undefined);
-    c.note(
-      "assumed",
-      service.place,
-      `${key} has volumes and one instance, so its visitors get errors during each release`,
-      `if two instances can share these files, name all its volumes and set scale: 2${hasFixedPort ? ", with expose in place of ports" : ""}`,
-    );
-  }
+  for (const [key, table] of tables) if (!jobs.includes(key)) table["restart"] ??= { when: "on-failure" };
 }
 
 function render({ root, services }: Project, top: Table, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {

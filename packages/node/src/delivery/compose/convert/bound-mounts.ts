@@ -26,8 +26,9 @@ export function mountBoundVolume(conversion: Conversion, destination: Destinatio
     });
   const presentSize = findPresentSize(destination, own[0]?.service ?? "", name, true);
   const size = presentSize ?? (destination.isTenant === true ? chooseTenantSize(volume) : undefined);
-  explain(conversion, volume, size);
-  if (volume.withheld !== undefined && !isInCluster(conversion, destination, volume))
+  const isNew = !isInCluster(conversion, destination, volume);
+  explain(conversion, volume, size, isNew);
+  if (volume.withheld !== undefined && isNew)
     conversion.emptied.set(root, { folder: conversion.pathOf(root), why: volume.withheld });
   const table: Table = { name, path: whole?.path, size, seed: isSeeded ? conversion.pathOf(root) : undefined };
   return { table, parts };
@@ -48,28 +49,29 @@ function chooseTenantSize({ isFile, isSeeded }: BoundVolume): string {
   return isFile || isSeeded ? "1GiB" : defaultSize;
 }
 
-function explain(conversion: Conversion, { root, name, binds, isSeeded, withheld }: BoundVolume, size: string | undefined): void {
+function explain(conversion: Conversion, volume: BoundVolume, size: string | undefined, isNew: boolean): void {
+  const { root, name, binds, isSeeded, withheld } = volume;
   const { place } = binds.find(({ isReadOnly }) => !isReadOnly)?.entry ?? conversion.project.root;
   const becomes = `${conversion.pathOf(root)} becomes the volume ${name}${size === undefined ? "" : ` of ${size}`}`;
   if (isSeeded)
     conversion.note(
-      "changed",
+      "assumed",
       place,
-      `${becomes}, filled from an upload that viewers can read; your later edits reach each file that no container has changed`,
-      "if the service only reads it, add :ro: a service without volumes can run on any node, and is updated without a pause",
+      `${becomes}, filled from an upload that the cluster's viewers can read`,
+      "if the service only reads it, add :ro: a service without volumes can run on any node",
     );
-  else if (withheld === undefined)
-    conversion.note(
-      "changed",
-      place,
-      `${becomes}, which starts empty`,
-      "to bring a Docker host's data: aether import data --help",
-    );
-  else
+  else if (withheld !== undefined)
     conversion.note(
       "changed",
       place,
       `${becomes}, which gets NONE of its files and edits: it is not uploaded, because ${withheld}`,
       "to bring its files privately: aether import data --help, or aether workload cp FOLDER SERVICE:PATH",
+    );
+  else if (isNew)
+    conversion.note(
+      "assumed",
+      place,
+      `${becomes}, which starts empty`,
+      "to bring a Docker host's data: aether import data --help",
     );
 }

@@ -19,13 +19,16 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
     image && tagOf(other) === tagOf(service) ? (child(other, "build") ?? []) : [],
   );
   const written = take("build") ?? builds[0];
-  // Compose too pulls the image first, and builds only one that no registry has.
-  const build = image && isRemote(textAt(written, "context") ?? "") ? undefined : written;
+  const [first = "", second] = image?.split("/") ?? [];
+  const namesRegistry = second !== undefined && /[.:]|^localhost$/.test(first);
+  // Compose too pulls the image first, and builds only one that no registry has. A git source cannot build, so it pulls what CI has
+  // pushed, but never a short name, which may be a stranger's at Docker Hub.
+  const isPulled = isRemote(textAt(written, "context") ?? "") || (c.computer.commit !== undefined && namesRegistry);
+  const build = image && isPulled ? undefined : written;
   if (build === undefined) {
     if (!image) return c.note("refused", service.place, `${service.place.key} has neither image nor build`, "add one") ?? {};
-    const [first = "", second] = image.split("/");
     if (second === undefined) return { image: `docker.io/library/${image}` };
-    return { image: /[.:]|^localhost$/.test(first) ? image : `docker.io/${image}` };
+    return { image: namesRegistry ? image : `docker.io/${image}` };
   }
   const field = c.open(build, "build");
   const context = scalarText(field("context")) ?? c.project.folder;
@@ -34,7 +37,7 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
     c.computer.commit === undefined ? "local" : "refused",
     build.place,
     `a git source refuses ${build.place.key}`,
-    "for one, build the image in CI and write its name as image",
+    "let CI build and push the image, and name it with its registry: image: ghcr.io/TEAM/NAME:TAG",
   );
   for (const [name, { place, uses = [] }] of entriesOf(field("args")))
     if (uses.length > 0)
@@ -46,8 +49,7 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
       );
   const dockerfile = literalOf(field("dockerfile"));
   const target = literalOf(field("target"));
-  // An unset variable leaves it empty, which Compose takes for none.
-  const platform = literalOf(take("platform")) || undefined;
+  const platform = literalOf(take("platform"));
   return { build: { context: c.pathOf(context), dockerfile, target, platform, args: unlessEmpty(textTable(field("args"))) } };
 }
 
@@ -66,8 +68,8 @@ export function convertCommand(c: Conversion, take: Take, service: string): Tabl
     );
   return {
     [entrypoint === undefined ? "args" : "command"]: unlessEmpty(words),
-    user: literalOf(take("user")) || undefined,
-    working_dir: literalOf(take("working_dir")) || undefined,
+    user: literalOf(take("user")),
+    working_dir: literalOf(take("working_dir")),
   };
 }
 

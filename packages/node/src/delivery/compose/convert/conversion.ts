@@ -8,14 +8,15 @@ import type { ImageSettings } from "@aether/core/internal/workloads/spec/image-s
 import type { Computer } from "../read/computer.ts";
 import { child, ComposeFault, entriesOf, scalarText, toPlain, type Node, type Place } from "../read/tree.ts";
 import type { RoutedProject } from "./labels/proxies.ts";
-import { explainLeftover, serviceKeys } from "./leftovers.ts";
+import { explainLeftover, isUnnoticed, serviceKeys } from "./leftovers.ts";
 
 /** A part of the blueprint. Keys that are undefined are left out. */
 export type Table = Record<string, unknown>;
 
 export interface Note {
   /**
-   * assumed: Compose has no such setting. changed: it will run otherwise than under Compose. refused: there is no blueprint.
+   * assumed: a line of the plan. It says what Aether has made of a correct entry, where the blueprint alone would not.
+   * changed: a warning. This file's services will notice a difference from Compose. refused: there is no blueprint.
    * local: it works from this folder, but may not from a checkout or a git source.
    * secret: a bound file is kept out of the blueprint. The container sees no difference, so a deployment does not repeat that.
    * undecided: the cluster runs it otherwise than the file means, so the file must say which it wants.
@@ -123,8 +124,9 @@ export class Conversion {
 
   reportLeftovers(): void {
     for (const [node, { prefix, taken }] of this.#opened)
-      for (const [key, { place, value }] of entriesOf(node)) {
-        if (taken.has(key) || key.startsWith("x-") || value === null || value === false) continue;
+      for (const [key, entry] of entriesOf(node)) {
+        if (taken.has(key) || key.startsWith("x-") || isUnnoticed(prefix, key, entry)) continue;
+        const { place } = entry;
         const { isRefused, remedy } = explainLeftover(prefix, key) ?? {};
         if (remedy === undefined) this.note("refused", place, `${place.key} is not known`, adviseOnUnknownKey(prefix, key));
         else if (isRefused === true) this.note("refused", place, `${place.key} cannot be carried over`, remedy);

@@ -209,8 +209,8 @@ const listSecretFiles = ({ project }: Conversion) =>
 
 const noteUpload = (c: Conversion, source: string, path: string, { place }: Node) =>
   c.note(
-    "changed",
+    "assumed",
     place,
-    `${c.pathOf(source)} is uploaded, and read-only at ${path}`,
-    "viewers of the cluster can read it; for data use a named volume, and for passwords secrets",
+    `${c.pathOf(source)} is uploaded, and read-only at ${path}; the cluster's viewers can read it`,
+    "for data use a named volume, and for passwords secrets",
   );

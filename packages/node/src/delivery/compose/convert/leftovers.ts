@@ -1,3 +1,5 @@
+import { entriesOf, isTable, textAt, type Node } from "../read/tree.ts";
+
 /**
  * What to tell of a key that the conversion does not take. It is refused if the service could not work without it, or could lose data.
  * Each entry is PREFIX.KEY, several with spaces between them; PREFIX.* stands for all other keys of that mapping.
@@ -24,11 +26,9 @@ const leftOut: Readonly<Record<string, string>> = {
   "service.hostname": "others find it by its hostname, but it sees its instance's name",
   "service.labels deploy.labels service.label_file service.annotations":
     "only the hosts in Traefik's and Caddy's labels count; for another proxy write x-aether: {routes: [{host: NAME}]}",
-  "service.logging service.attach": "read its output with: aether logs SERVICE",
+  "service.logging": "read its output with: aether logs SERVICE",
   "service.tty service.stdin_open": "its input is empty; for a terminal: aether shell SERVICE",
   "service.init": "its command is process 1; put an init such as tini into the image",
-  "service.develop": "deploy again after a change",
-  "service.pull_policy service.pull_refresh_after": "each deployment pins the tag to a digest",
   "service.dns service.dns_opt service.dns_search service.extra_hosts service.external_links":
     "it asks the cluster's resolver, then the node's: put the names into DNS",
   "service.pids_limit limits.pids": "it has at most 8192 processes",
@@ -44,14 +44,34 @@ const leftOut: Readonly<Record<string, string>> = {
   "deploy.placement": "write x-aether: {constraints: {labels: {KEY: VALUE}}}",
   "deploy.update_config deploy.rollback_config": "write x-aether: {deployment: {strategy: rolling}}",
   "deploy.* restart_policy.* resources.* limits.*": "docs/reference/blueprint-toml.md has the keys for x-aether",
-  "healthcheck.*": "it is checked at interval from the start",
   "build.*": "if the image needs it, build and push the image yourself, and name it in image",
   "depends_on.*": "a service is not restarted with another; its address stays the same",
   "network.*": "a network only says which services reach each other; the cluster chooses their addresses",
-  "port.* mount.* mount-bind.* mount-volume.* mount-tmpfs.* volume.* secret.* config.* env_file.* device.*":
+  "healthcheck.* port.* mount.* mount-bind.* mount-volume.* mount-tmpfs.* volume.* secret.* config.* env_file.* device.*":
     "Aether has no such setting",
   "granted.*": "the file belongs to the image's user",
 };
+
+/** These steer Docker's own tools or only Swarm, or only describe. Each deployment asks the registry, whatever `pull_policy` says. */
+const withoutEffect = new Set(
+  [
+    "service.develop service.attach service.pull_policy service.pull_refresh_after healthcheck.start_interval",
+    "restart_policy.window deploy.endpoint_mode",
+    "port.name port.app_protocol mount.consistency volume.labels network.labels build.cache_from build.cache_to",
+  ].flatMap((keys) => keys.split(" ")),
+);
+
+/** Whether a service runs the same without this key. */
+export function isUnnoticed(prefix: string, key: string, entry: Node): boolean {
+  const { value } = entry;
+  if (value === null || value === false || withoutEffect.has(`${prefix}.${key}`)) return true;
+  if (explainLeftover(prefix, key) === undefined) return false;
+  if (Array.isArray(value)) return value.length === 0;
+  if (!isTable(entry)) return false;
+  // These drivers only keep the output on the host, as a node does.
+  if (key === "logging") return ["json-file", "local"].includes(textAt(entry, "driver") ?? "json-file");
+  return entriesOf(entry).size === 0;
+}
 
 const byKey = new Map(
   [refused, leftOut].flatMap((table) =>
@@ -77,5 +97,6 @@ export const serviceKeys = [
   "group_add",
   "security_opt",
   "gpus",
+  "pull_policy",
   ...[...byKey.keys()].flatMap((key) => /^service\.(.*)/.exec(key)?.[1] ?? []),
 ];

@@ -132,7 +132,7 @@ function convertLookups(c: Conversion, take: Take): Table {
   };
   const dns = take("dns");
   const extra = take("extra_hosts");
-  const servers = dns === undefined ? [] : textsOf(dns).filter((address) => address !== "" && isUsable(address, dns));
+  const servers = dns === undefined ? [] : textsOf(dns).filter((address) => isUsable(address, dns));
   const hosts =
     extra === undefined ? [] : readExtraHosts(extra).filter(([name, at]) => name !== "localhost" && isUsable(at, extra));
   if (extra !== undefined && hosts.some(([, address]) => address === "node"))

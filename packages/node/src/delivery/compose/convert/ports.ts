@@ -34,11 +34,7 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
   const exposed = hasNone && !isOnHost ? listExposed(c, service) : undefined;
   const guessed = hasNone && exposed === undefined ? guessPorts(c, service) : [];
   ports.push(...(exposed ?? []));
-  for (const port of [...named, ...guessed]) {
-    if (!isNew(port)) continue;
-    ports.push(port);
-    c.note("assumed", service.place, `${service.place.key} listens on port ${port.to}`, "if not, name its ports in expose");
-  }
+  for (const port of [...named, ...guessed]) if (isNew(port)) ports.push(port);
   // A route without `to` leads to the first port. So does the check of a service that has none of its own.
   const routed = findRoutedPort(c, key, service, ports);
   const ordered = fitPorts(c, service, ports).toSorted((a, b) => Number(b === routed) - Number(a === routed));
@@ -59,9 +55,15 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
   return { ports: tables, routes: routed && [{ path: "/" }], isFromImage };
 }
 
-function unpublish(c: Conversion, { place }: Node, ports: readonly Port[]): Port[] {
+function unpublish(c: Conversion, service: Node, ports: readonly Port[]): Port[] {
+  const { place } = service;
   if (ports.some(({ isPublished }) => isPublished))
-    c.note("changed", place, `${place.key} publishes no port, as under Docker`, "add a network that is not internal");
+    c.note(
+      "assumed",
+      place,
+      `${keyOf(c, service)} publishes no port, since its networks are internal`,
+      "add a network that is not internal",
+    );
   return ports.map(({ to, protocol }) => ({ to, protocol }));
 }
 
@@ -87,7 +89,7 @@ function findRoutedPort(c: Conversion, key: string, service: Node, ports: readon
     );
   if (!isRouted) return undefined;
   const remedy = https === undefined ? "see: aether ingress list" : "to give it port 80 of its node: x-aether: {routes: []}";
-  c.note("changed", place, "port 80 becomes a route: the entrances send it all HTTP that no other route takes", remedy);
+  c.note("assumed", place, `port 80 becomes a route: ${key} gets all HTTP that no other route takes`, remedy);
   return http;
 }
 
@@ -144,7 +146,7 @@ function readPublished(c: Conversion, entry: Node, isFirst: boolean): Port {
   if (!/^(?:|0\.0\.0\.0|::)$/.test(ip)) {
     changed(
       `port ${to} is not at ${ip}:${published || "PORT"}: it gets a free port, which only the cluster's nodes reach`,
-      "see its address with: aether workload list",
+      `reach it from your computer with: aether forward SERVICE ${to}`,
     );
     return port;
   }

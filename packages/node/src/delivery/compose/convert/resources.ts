@@ -1,5 +1,5 @@
 /** What is reserved for a service, and what it may use. */
-import { child, scalarText, type Node } from "../read/tree.ts";
+import { scalarText, type Node } from "../read/tree.ts";
 import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./conversion.ts";
 
 /** For a service that states neither a reservation nor a limit. Under Compose it reserves nothing. */
@@ -36,25 +36,15 @@ export function convertResources(c: Conversion, take: Take, service: Node): Tabl
   };
 }
 
-/** Call it when the tables have their overrides. It writes one note for each resource, with the services that lack it. */
+/** Call it when the tables have their overrides. */
 export function fillResources(c: Conversion, tables: ReadonlyMap<string, Table>): void {
-  const { place } = child(c.project.root, "services") ?? c.project.root;
   const isOfTenant = "tenant" in overridesOf(c.project.root);
   const assumed = isOfTenant ? assumedLimit : assumedReservation;
-  const cores = assumed.cpu / 1_000;
-  const size = `${assumed.memory / 2 ** 20}MiB`;
-  const defaults = [
-    { key: "memory", value: size, text: `${size} of memory is reserved`, remedy: "set mem_reservation, or mem_limit" },
-    { key: "cpu", value: cores, text: `${cores} cores are reserved`, remedy: "set deploy.resources.reservations.cpus, or cpus" },
-  ];
-  for (const { key, value, text, remedy } of defaults) {
-    const lacking = [...tables].filter(([, table]) => table[key] === undefined);
-    for (const [, table] of lacking) {
+  const defaults = { memory: `${assumed.memory / 2 ** 20}MiB`, cpu: assumed.cpu / 1_000 };
+  for (const table of tables.values())
+    for (const [key, value] of Object.entries(defaults)) {
+      if (table[key] !== undefined) continue;
       table[key] = value;
       if (!isOfTenant) table[`${key}_limit`] ??= "none";
     }
-    const beyond = isOfTenant ? "that is a tenant's limit too" : "it may use what is free";
-    if (lacking.length > 0)
-      c.note("assumed", place, `${lacking.map(([name]) => name).join(", ")}: ${text}, and ${beyond}`, remedy);
-  }
 }

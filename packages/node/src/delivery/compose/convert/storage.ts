@@ -9,8 +9,7 @@
  * 4. a volume for the data of a well-known image. This comes last, because it is added only if no earlier step has mounted that path.
  * `finish` then decides whose each volume is, which is possible only when all services are known.
  *
- * A finding is a note, and the conversion goes on after it. A note is "assumed" (a default was chosen), "changed" (the service will run
- * otherwise than under Compose) or "refused" (there will be no blueprint). Reading a key through `take` or `conversion.open` marks it as
+ * A finding is a note, and the conversion goes on after it. Reading a key through `take` or `conversion.open` marks it as
  * carried over. The conversion later reports each key that nobody has read, so some keys are read here only for that mark.
  */
 import { toName } from "@aether/core/internal/workloads/names/to-name";
@@ -187,19 +186,13 @@ export class Storage {
     if (namesake !== undefined)
       this.#refuse(owner, `${namesake} has another volume that is named ${name} too`, "rename one of the two");
     if (origin?.from !== undefined)
-      this.#noteChange(
+      this.#noteChoice(
         owner,
         `the volume ${name} keeps the data that ${origin.from} has`,
         "to start empty, give it another name",
       );
     // Without `user`, each image has its own.
     const hasSeveralAccounts = new Set(writers.map((table) => table["user"] ?? table["image"])).size > 1 && !("mode" in declared);
-    if (hasSeveralAccounts)
-      this.#noteChange(
-        owner,
-        `every user may write to the top folder of ${name}`,
-        "its writers have different users or images; give them one user",
-      );
     for (const { table, isReadOnly } of uses) {
       // The service's list already holds this table, so it is changed in place.
       for (const key of Object.keys(table)) if (!["name", "path", "fill"].includes(key)) table[key] = undefined;
@@ -265,7 +258,7 @@ export class Storage {
     const volume = this.#boundVolumes.get(mount.entry);
     if (volume !== undefined) this.#bindVolume(mount, volume);
     else if (isOwn) this.#bindCopy(mount, source);
-    else bindNodePath(this.#conversion, mount.shown, { ...mount, source });
+    else bindNodePath(this.#conversion, mount.shown, { ...mount, source }, definition);
   }
 
   /** The service's first bind of the volume adds all of them. */
@@ -295,7 +288,7 @@ export class Storage {
       this.#refuse(mount, `there is no file ${sourceText}`, "make it, or correct the path");
     else if (found === undefined || found.isEmpty) {
       shown.tmpfs.push({ path, size: "1MiB", read_only: true });
-      this.#noteChange(
+      this.#noteChoice(
         mount,
         `${sourceText} has no files, so ${path} is an empty folder`,
         "if it should have some, make them first",
@@ -307,8 +300,8 @@ export class Storage {
   #convertVolume(mount: Mount, name: string | undefined, copiesImage: boolean): void {
     // A volume would keep the libraries of the first image through all later builds.
     if (keepsImageLibraries(mount.entry)) {
-      const remedy = "the image's own folder shows, and is new at each start";
-      return this.#noteChange(mount, `the volume at ${mount.path} is left out`, remedy);
+      const message = `the volume at ${mount.path} is left out, so that each build brings its own libraries`;
+      return this.#noteChoice(mount, message, "to keep the folder, name the volume");
     }
     if (name === undefined) this.#addAnonymousVolume(mount, copiesImage);
     else this.#addNamedVolume(mount, name, copiesImage);
@@ -390,13 +383,22 @@ export class Storage {
     const sizeOption = options.find((option) => option.startsWith("size="));
     const dropped = options.filter((option) => option !== sizeOption).join(",");
     if (dropped !== "")
-      this.#conversion.note("changed", list.place, `the tmpfs ${path} is without ${dropped}`, "every user may write there");
+      this.#conversion.note(
+        "changed",
+        list.place,
+        `the tmpfs ${path} is without ${dropped}`,
+        "of its options, only size is kept",
+      );
     const size = sizeOption === undefined ? undefined : sizeOf({ ...list, value: sizeOption.slice("size=".length) });
     return { path, size };
   }
 
   #refuse({ entry }: Mount, message: string, remedy: string): void {
     this.#conversion.note("refused", entry.place, message, remedy);
+  }
+
+  #noteChoice({ entry }: Mount, message: string, remedy: string): void {
+    this.#conversion.note("assumed", entry.place, message, remedy);
   }
 
   #noteChange({ entry }: Mount, message: string, remedy: string): void {

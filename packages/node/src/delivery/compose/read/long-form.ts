@@ -170,7 +170,7 @@ function volume(short: Node, origin: Origin): Node {
   if (!target) throw new ComposeFault(node.place, `an entry of ${node.place.key} has no target`, "write SOURCE:TARGET");
   const cleaned = withFields(node, { target: posix.normalize(target).replace(/(?<=.)\/$/, "") });
   if (textAt(node, "type") !== "bind") return cleaned;
-  return withFields(withPath(cleaned, "source", origin), { [ownPathMark]: !source.startsWith("/") });
+  return withFields(cleaned, { source: absolutePath(source, origin), [ownPathMark]: !source.startsWith("/") });
 }
 
 function longVolume(node: Node): Node {

@@ -2,6 +2,7 @@
 import { basename, dirname, join } from "node:path";
 import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
 import type { Computer } from "./computer.ts";
+import { withoutEmptyValues } from "./empty-values.ts";
 import { absolutePath, longService, longSource, type Origin } from "./long-form.ts";
 import { merge } from "./merge.ts";
 import { refuseTooManyChosen, refuseTooManyWritten } from "./service-count.ts";
@@ -66,8 +67,16 @@ const ofKubernetes = ["this is a manifest of Kubernetes", "docs/start/coming-fro
 
 /** Throws a ComposeFault. */
 export function readProject(request: Request, computer: Computer): Project {
+  const reader = new Reader(computer, request.secretVariables);
+  try {
+    return readWith(reader, request);
+  } catch (error) {
+    throw error instanceof ComposeFault ? reader.withUnsetCause(error) : error;
+  }
+}
+
+function readWith(reader: Reader, request: Request): Project {
   const { files, profiles, secretVariables = {} } = request;
-  const reader = new Reader(computer, secretVariables);
   const folder = dirname(files[0] ?? "");
   const { name, readOverride, variables: given } = reader.readHeading(request);
   const variables = { ...given, COMPOSE_PROJECT_NAME: name.toLowerCase().replaceAll(/[^a-z\d_-]/g, "") };
@@ -103,6 +112,9 @@ export const readHeading = (request: Request, { commit: _commit, ...computer }: 
 /** Those of the shell, over those of the folder's `.env` or of `envFiles`. Throws a ComposeFault. */
 export const readVariables = (folder: string, envFiles: readonly string[], computer: Computer): Computer["env"] =>
   new Reader(computer).readVariables(envFiles, folder, computer.env);
+
+const adviseOnUnset = (name: string | null): string =>
+  `set ${name ?? "it"} in .env, write \${${name ?? "NAME"}:-} for an empty value, or write $$ for a plain $`;
 
 const wholeOf = (file: string): Place => ({ file, line: 1, key: "" });
 
@@ -247,10 +259,15 @@ class Reader {
     const needed = this.#unset.filter(({ place }) => !unchosen.some((service) => place.key.startsWith(`services.${service}.`)));
     return needed
       .filter(({ name }, at) => name === null || needed.findIndex((other) => other.name === name) === at)
-      .map(({ owner, name, place }) => {
-        const remedy = `set ${name ?? "it"} in .env, write \${${name ?? "NAME"}:-} for an empty value, or write $$ for a plain $`;
-        return new ComposeFault(place, `${owner} uses a variable that is not set`, remedy);
-      });
+      .map(({ owner, name, place }) => new ComposeFault(place, `${owner} uses a variable that is not set`, adviseOnUnset(name)));
+  }
+
+  withUnsetCause(fault: ComposeFault): ComposeFault {
+    const { file, line } = fault.place;
+    const cause = this.#unset.find(({ place }) => place.file === file && place.line === line && place.key === fault.place.key);
+    if (cause === undefined) return fault;
+    const name = cause.name ?? "a variable";
+    return new ComposeFault(fault.place, `${fault.message}, and ${name} is not set`, `set ${cause.name ?? "it"} in .env`);
   }
 
   /** Each document of a file is laid over those before it, as a further file would be. */
@@ -258,9 +275,11 @@ class Reader {
     return this.parse(file, namedAt, (text, place) => this.expand(text, place, variables)).map((root) => {
       if (child(root, "apiVersion") !== undefined) throw new ComposeFault(root.place, ...ofKubernetes);
       return withFields(root, {
-        services: mapEntries(child(root, "services"), (service) => longService(service, origin)),
-        secrets: mapEntries(child(root, "secrets"), (secret) => longSource(secret, origin)),
-        configs: mapEntries(child(root, "configs"), (config) => longSource(config, origin)),
+        services: mapEntries(child(root, "services"), (service) => longService(withoutEmptyValues(service), origin)),
+        secrets: mapEntries(child(root, "secrets"), (secret) => longSource(withoutEmptyValues(secret), origin)),
+        configs: mapEntries(child(root, "configs"), (config) => longSource(withoutEmptyValues(config), origin)),
+        volumes: mapEntries(child(root, "volumes"), withoutEmptyValues),
+        networks: mapEntries(child(root, "networks"), withoutEmptyValues),
       });
     });
   }

@@ -76,6 +76,7 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
   const imported = convertForCluster({ input, draft, cluster }, readImages(draft.blueprint, project, file, ask));
   const changes = [...imported.routeChanges.map(({ text }) => text), ...listGainedSettings(imported.blueprint, cluster)];
   const sensitiveChanges = changes.map((text) => `${name}: ${text}`);
+  const warningCount = listWarnedNotes(imported).length;
   return {
     file,
     blueprint: imported.blueprint,
@@ -83,7 +84,7 @@ function convertFile(file: string, choices: Order["choices"], commit: Commit): C
     // A source's status has room for few lines.
     notes: [
       ...sensitiveChanges,
-      `${file} has warnings (${listWarnedNotes(imported).length}); to read them: aether validate ${shellWord(file)}`,
+      ...(warningCount === 0 ? [] : [`${file} has warnings (${warningCount}); to read them: aether validate ${shellWord(file)}`]),
     ],
     sensitiveChanges,
     mergedFiles: request.files.slice(1).map((path) => relative(top, path)),

@@ -65,14 +65,20 @@ function noteRoute(c: Conversion, service: Node, place: Place, route: LabelledRo
   const name = `${host}${path === "/" ? "" : path}`;
   const running = c.network?.routes;
   const isNew = running !== undefined && ![...running.values()].flat().some((each) => routeText(each) === routeId(route));
-  const effect = `${name} becomes a route to port ${port} of ${service.place.key}`;
-  const remarks = [
+  const effect = `${name} becomes a route to port ${port} of ${keyOf(c, service)}`;
+  const doubts = [
     isNew && "the project has not served it so far",
-    wasWider && `unlike PathPrefix, it takes ${path}/… and not ${path}2`,
     isProxyUnread && "the project does not contain the proxy, so a login in the proxy's own settings is not carried over",
-  ];
-  const message = [effect, ...remarks.filter((remark) => remark !== false)].join("; ");
-  c.note("changed", place, message, "the entrances serve it, and ignore the other labels; see: aether ingress list");
+  ].filter((doubt) => doubt !== false);
+  if (doubts.length === 0) c.note("assumed", place, effect, "the entrances serve it, and ignore the other labels");
+  else c.note("changed", place, [effect, ...doubts].join("; "), `if it must not be open to all, ${byHand}`);
+  if (wasWider)
+    c.note(
+      "changed",
+      place,
+      `the route to ${path} takes ${path}/… and not ${path}2, which PathPrefix takes too`,
+      `name each such path in the labels; if there is none, write the prefix as ${path}/`,
+    );
   if (isNew) c.routeChanges.push({ kind: "opened", text: `${name} is published from the labels of ${service.place.key}` });
 }
 
