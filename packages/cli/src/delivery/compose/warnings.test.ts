@@ -45,6 +45,7 @@ it.each([
   "volumes: ['./html:/www:ro', './data:/data'], ports: ['80:80']",
   "network_mode: host, cap_add: [NET_RAW]",
   "dns: 192.0.2.53",
+  "environment: { user: ann, version: v2 }",
 ])("a service with %s gets no warning", async (keys) => {
   expect((await planWeb(keys)).warnings).toEqual([]);
 });

@@ -183,6 +183,6 @@ export function readWorkload(reader: WorkloadReader, table: Table, path: Path, a
       .replaceAll("workload file", "blueprint")
       .replaceAll(/\[(\w+)\]/g, (header, name: string) => (sectionsByName.has(name) ? `[${path[0]}.${name}]` : header));
   for (const { path: inner, message, hint } of faults) reader.fault([...path, ...inner], reworded(message), reworded(hint));
-  const slipped = slippedKeyWarnings(workload.file, path[0] === "services" ? serviceKeys : {});
+  const slipped = around.isGenerated === true ? [] : slippedKeyWarnings(workload.file, path[0] === "services" ? serviceKeys : {});
   return { ...workload, warnings: [...new Set([...(workload.warnings ?? []), ...slipped])].map(reworded) };
 }

@@ -52,7 +52,7 @@ export function readWorkloadTree(tree: Record<string, unknown>, around: FileEnvi
   const writesInstances = instances !== undefined && !("replicas" in tree);
   const { reader, file } = readWithReferences(writesInstances ? { ...others, replicas: instances } : others, around);
   refuseBothSpellings(reader, tree, []);
-  const warnings = [...reader.notes, ...slippedKeyWarnings(file)];
+  const warnings = [...reader.notes, ...(around.isGenerated === true ? [] : slippedKeyWarnings(file))];
   if (file.cloud_init?.user_data?.replaceAll("$${", "").includes("${secrets:") === true)
     warnings.push("cloud-init copies user_data, and its secret, to the machine's disk; environment and files stay in memory");
   const workload: ParsedWorkload = { name: file.name ?? defaultName, file, sources: collectSources(file, around), warnings };

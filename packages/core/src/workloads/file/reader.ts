@@ -25,6 +25,8 @@ export interface FileEnvironment {
   readonly isFolder?: (path: string) => boolean;
   /** The file of a disk's image may be gone. Whoever pins the workload then checks that the cluster knows the image. */
   readonly mayLackImages?: boolean;
+  /** A program has written the text, so no key has slipped into the wrong table. */
+  readonly isGenerated?: boolean;
   readonly readText: (path: string) => IncludedText;
 }
 

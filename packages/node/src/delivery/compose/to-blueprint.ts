@@ -68,7 +68,7 @@ export function toBlueprint(
     );
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) return refusals;
-    const parsed = parseBlueprint(converted.text, around, choices);
+    const parsed = parseBlueprint(converted.text, { ...around, isGenerated: true }, choices);
     if ("ok" in parsed)
       return { ...converted, path, blueprint: parsed.ok, variables: project.variables, fileVariables: project.fileVariables };
     return parsed.errors.map((error) => restateFault(error, converted.originOf(error.line), project));

@@ -90,6 +90,14 @@ it("warns of a password that is missing or unencrypted, and of a route around a 
   ]);
 });
 
+it("a dry run does not miss a secret that its deployment would set", async () => {
+  const site = await servingSite();
+  const text = routed(1, `{ ${web}, password_secret = "staff", tls_secret = "chain" }`);
+  const newSecrets = ["staff", "chain"].map((path) => ({ path, sealed: sealedSample("A") }));
+  expect((await site.deploy(text, undefined, { dryRun: true })).warnings).toHaveLength(2);
+  expect((await site.deploy(text, undefined, { dryRun: true, newSecrets })).warnings).toEqual([]);
+});
+
 it("refuses pages that would overfill the entrances' views", async () => {
   const site = await servingSite();
   const routes = Array.from({ length: 12 }, (_, at) => `{ path = "/${at}", error_html = "${"x".repeat(12_000)}" }`);
