@@ -17,6 +17,15 @@ it("a plan names a change of the count", () => {
   expect(planLines(plan(1), true)[0]).toContain("with 1 instance\n");
 });
 
+it("a plan names changed fields in words, and no strategy of one step", () => {
+  const changes = ["memoryLimitBytes", "workingDir", "image", "DB_PASS"];
+  const rollout = { ...rolloutOf(), strategy: "immediate", holdMs: 0 } as const;
+  const web = { name: "web", action: "release", deployment: "web.2", changes, total: 1, totalBefore: 1, rollout } as const;
+  expect(planLines({ services: [web], replaced: [], missing: [], warnings: [] }, true)).toEqual([
+    "web would be released as web.2, with 1 instance; changed: memory limit, working dir, image, DB_PASS",
+  ]);
+});
+
 it("a plan says why another tag is no release", () => {
   const web = { name: "web", action: "amend", deployment: null, total: 1, totalBefore: 1, rollout: rolloutOf() } as const;
   const lineOf = (...changes: string[]) =>
