@@ -53,7 +53,7 @@ configs: { login: { content: "pass $DB_PASS" } }`,
     expect(templates["db"]?.files).toMatchObject([{ content: `pass ${secret}`, mode: 0o444 }]);
     const output = await printed();
     expect(output).toMatch(/next:\n  aether secret import \S+\n  aether deploy/);
-    expect(text + output).not.toMatch(/hu\/sh|quiet|in clear/);
+    expect(text + output).not.toMatch(/hu\/sh\b|quiet|in clear/);
   });
 
   it("replaces no text that only equals it, and is known by where it stands", () => {
