@@ -20,6 +20,10 @@ it.each(emptyValues)("%s is the same as without the empty value", (keys, without
   expect(convert(projectOf(keys))).toEqual(convert(projectOf(without)));
 });
 
+it("a secret with an empty target is at its usual path", () => {
+  expect(convert(projectOf('secrets: [{ source: token, target: "${E:-}" }]')).text).toContain('path = "/run/secrets/token"');
+});
+
 it("an empty driver of a volume is the usual one", () => {
   const project = (keys: string) => ({
     "compose.yaml": `services: { web: { image: web, volumes: [data:/a] } }\nvolumes: { data: { ${keys} } }`,

@@ -41,9 +41,7 @@ services:
 const withEmptyValues = emptyValues.map(([keys], at) => `  web${at}: { image: web, ${keys} }`);
 
 const cases: Readonly<Record<string, Case>> = {
-  "empty values": {
-    files: { "compose.yaml": `services:\n${withEmptyValues.join("\n")}\nsecrets: { token: { file: token } }`, token: "hush" },
-  },
+  "empty values": { files: { "compose.yaml": `services:\n${withEmptyValues.join("\n")}` } },
   variables: { files: { "compose.yaml": variables, ...envFiles } },
   "the shell's variables": { files: { "compose.yaml": `name: My-$A\n${variables}`, ...envFiles }, env: { A: "shell" } },
   "another env file": { files: { "compose.yaml": variables, ...envFiles }, envFiles: ["prod.env"] },

@@ -8,5 +8,4 @@ export const emptyValues: readonly (readonly [written: string, meant: string])[]
   ['build: { context: ., target: "${E:-}", dockerfile: "${E:-}" }', "build: ."],
   ['volumes: [{ type: volume, source: "${E:-}", target: /data, volume: { subpath: "${E:-}" } }]', "volumes: [/data]"],
   ['ports: [{ target: 80, published: "${E:-}", mode: "${E:-}" }]', "ports: [80]"],
-  ['secrets: [{ source: token, target: "${E:-}" }]', "secrets: [token]"],
 ];
