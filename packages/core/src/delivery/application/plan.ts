@@ -51,12 +51,12 @@ export function planService(world: World, service: Service, now: number): Servic
   };
   const sides = computeSides(world, service);
   const { deployment } = sides;
-  const { routing, takeDowns } = planTraffic(world, service, sides, now, isDue);
+  const { routing, leaving, takeDowns } = planTraffic(world, service, sides, now, isDue);
   const { events: routed, fault: routesFault } = planRoutingEvents(world, service, routing);
   const next =
     deployment === undefined
       ? betweenDeployments(world, service, now, isDue)
-      : advanceDeployment({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
+      : advanceDeployment({ world, now, service, sides, deployment, isRouted: routed.length === 0, leaving, routesFault, isDue });
   // An order takes its next step only when the routing and the workloads have followed its last one.
   const isQuiet = routed.length + takeDowns.length + next.length === 0;
   const sized = [...sizeReturned(world, service), ...planWorkloadEvents(world, service, sides.running, isDue)];
@@ -84,7 +84,7 @@ function planTraffic(world: World, service: Service, sides: Sides, now: number, 
   const routing = withHold(planRouting(world, service, sides, leaving), situation);
   const isOverdue = isRestarting && routing.heldSince !== undefined && isDue(routing.heldSince + heldDrainMs);
   const drained = isOverdue ? leaving : filterDrained(world, service.id, leaving);
-  return { routing, takeDowns: orders.filter(({ id }) => drained.includes(id)) };
+  return { routing, leaving, takeDowns: orders.filter(({ id }) => drained.includes(id)) };
 }
 
 function planRoutingEvents(

@@ -42,6 +42,8 @@ export interface Situation {
   readonly deployment: Deployment;
   /** The stored routing is the one that the sides ask for. */
   readonly isRouted: boolean;
+  /** The ready placements that are being drained for an order. */
+  readonly leaving: readonly string[];
   /** Why the candidate's routes are refused, such as when another service has taken one. */
   readonly routesFault: string | undefined;
   /** Whether this time has come. If not, the service is planned again then. */
@@ -57,7 +59,7 @@ export function advanceDeployment(s: Situation): readonly DomainEvent[] {
     return hasOnly(s.world, s.service.id, s.sides.running) ? [advance(s.deployment, "old-instances-gone", "completed")] : [];
   if (candidate === undefined) return [];
   // This comes first, because the interruption extends the deadline of a candidate without instances.
-  const interruption = interruptStage(s.service, s.deployment, candidate);
+  const interruption = interruptStage(s.service, s.deployment, candidate, s.leaving);
   if (interruption !== undefined) return interruption;
   const rollback = allows(state, "rollback-requested") ? rollbackIfFailed(s, candidate) : undefined;
   return rollback ?? byState[state]?.(s, candidate) ?? [];

@@ -30,10 +30,20 @@ export function awaitsInstances(world: World, { id, row }: Deployment): boolean 
   return isEntranceBehind || !hasAllTraffic(world, service, candidate);
 }
 
-/** Drops the stage's baseline when an order has left the candidate without instances. Undefined if the stage goes on as it is. */
-export function interruptStage(service: Service, { id, row }: Deployment, candidate: Side): readonly DomainEvent[] | undefined {
+/**
+ * Drops the stage's baseline when an order leaves the candidate without instances. Undefined if the stage goes on as it is.
+ * `leaving`: the placements that the routing drops, because an order is about to take them down.
+ */
+export function interruptStage(
+  service: Service,
+  { id, row }: Deployment,
+  candidate: Side,
+  leaving: readonly string[],
+): readonly DomainEvent[] | undefined {
   if (row.stage?.interruptedAt !== undefined || !mayBeInterrupted(service, row)) return undefined;
-  const isDownByOrder = candidate.ready.length === 0 && (candidate.size === 0 || candidate.placements.some(obeysOrder));
+  const { ready, size, placements } = candidate;
+  const isDownByOrder =
+    ready.length === 0 ? size === 0 || placements.some(obeysOrder) : ready.every((placement) => leaving.includes(placement.id));
   return isDownByOrder ? [DeploymentStageInterrupted.of(id, {})] : undefined;
 }
 

@@ -17,9 +17,12 @@ const shop = (release: number): string =>
   serviceText(release, 'deployment = { hold = "15m" }');
 const statesOf = (site: Site) => ["worker.2", "web.2"].map((id) => site.deployment(id).state);
 
-async function holdingSite(): Promise<Site> {
-  const site = await servingSite(shop(1));
-  await site.deploy(shop(2));
+/** The worker has no route. */
+const unroutedShop = (release: number): string => shop(release).replace(/^routes = .*/m, "ports = [{}]");
+
+async function holdingSite(blueprint = shop): Promise<Site> {
+  const site = await servingSite(blueprint(1));
+  await site.deploy(blueprint(2));
   await site.pass(30_000);
   expect(statesOf(site)).toEqual(["holding", "holding"]);
   return site;
@@ -31,7 +34,7 @@ const restart = (site: Site) => {
   return site.pass();
 };
 
-/** The scheduler and the agent act before the controller of services does, as they may after a change of leader. */
+/** The scheduler and the agent act before the controller of services does, as they may if no entrance has to drain the instance. */
 function restartUnseen(site: Site): Promise<void> {
   site.apply([WorkloadRestarted.of("worker", {})]);
   site.must("ReconcileWorkload", "worker", {}, memberOf("n1"));
@@ -54,8 +57,8 @@ async function scaleToZeroAndBack(site: Site): Promise<void> {
   await site.order("ScaleService", "worker", { total: 1, floor: 1, cause: "a test" });
 }
 
-async function interruptWorker(interrupt: (site: Site) => Promise<void>): Promise<Site> {
-  const site = await holdingSite();
+async function interruptWorker(interrupt: (site: Site) => Promise<void>, blueprint = shop): Promise<Site> {
+  const site = await holdingSite(blueprint);
   const before = site.world.by(placements, "workload", "worker").find(({ row }) => isActive(row));
   site.reportOf = ({ id, row }) =>
     row.workload === "worker" && (id !== before?.id || row.run !== before.row.run) ? { phase: "starting" } : {};
@@ -66,12 +69,12 @@ async function interruptWorker(interrupt: (site: Site) => Promise<void>): Promis
 }
 
 it.each([
-  ["a restart", restart],
-  ["a restart that the agent reports at once", restartUnseen],
-  ["a move", stopForMove],
-  ["scaling to 0", scaleToZeroAndBack],
-])("%s is no failure of the release", async (_, interrupt) => {
-  const site = await interruptWorker(interrupt);
+  ["a restart", restart, shop],
+  ["a restart that the agent reports at once", restartUnseen, unroutedShop],
+  ["a move", stopForMove, shop],
+  ["scaling to 0", scaleToZeroAndBack, shop],
+])("%s is no failure of the release", async (_, interrupt, blueprint) => {
+  const site = await interruptWorker(interrupt, blueprint);
   site.reportOf = () => ({});
   await site.pass(15 * 60_000);
   expect(statesOf(site)).toEqual(["completed", "completed"]);
