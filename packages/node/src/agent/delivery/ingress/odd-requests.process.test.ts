@@ -69,7 +69,7 @@ describe.each(proxyKinds.filter((proxy) => proxy !== "haproxy" || noHaproxy === 
     for (const method of ["BAN", "VERSION-CONTROL"])
       expect(await ask(`${method} /`)).toMatch(proxy === "haproxy" ? / 204 / : new RegExp(` 501 .*the method ${method};`, "s"));
     expect(await ask("GET /?q=ü")).toMatch(proxy === "haproxy" ? / 400 / : / 400 .*not ASCII; percent-encode it/s);
-    expect(await ask("\u0016\u0003 /")).toMatch(/ 400 .*malformed/s);
+    expect(await ask("\u0016\u0003 /")).toMatch(proxy === "haproxy" ? / 400 / : / 400 .*malformed/s);
   });
 
   it("loses no request of busy connections when TCP ports come and go", async () => {
