@@ -66,6 +66,11 @@ it("requests that have failed before the change are a warning", async () => {
   expect(ended).toEqual({ code: exit.done, printed: expect.stringMatching(/^warning: still down/), seconds: 5 });
 });
 
+it("a lost entrance is a warning", async () => {
+  const ended = await change([], [starting], [{ ...errors, rule: "routes-unserved" }]);
+  expect(ended).toMatchObject({ code: exit.done, printed: expect.stringMatching(/^warning: still down/) });
+});
+
 it("an application that was down before the change is not waited for", async () => {
   expect(await change([waiting], [starting], [waiting])).toEqual({ code: exit.done, printed: "", seconds: 0 });
 });

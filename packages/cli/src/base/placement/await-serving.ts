@@ -92,6 +92,10 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
   let unchanged = before;
   let hasWaited = false;
 
+  // No such command brings a lost entrance back.
+  const isUnexpected = ({ id, rule }: Outage): boolean =>
+    rule !== "routes-unserved" && !before.some((earlier) => earlier.id === id);
+
   async function read(visit: "true" | "false") {
     const { state, outages } = await readServing(api, scope, visit);
     const down = outages.filter((outage) => !ignores(outage));
@@ -105,7 +109,7 @@ async function poll(api: Api, awaiting: Awaiting): Promise<{ ending: Ending; has
     // Visitors are watched only when all else is there.
     const byRows = await read("false");
     const { state, down, awaited } = byRows.awaited.length > 0 ? byRows : await read("true");
-    const ending = { state, down, unexpected: awaited.filter(({ id }) => !before.some((earlier) => earlier.id === id)) };
+    const ending = { state, down, unexpected: awaited.filter(isUnexpected) };
     if (awaited.some(({ outlook }) => outlook === "starting")) lastStartingAt = performance.now();
     const [first] = awaited;
     if (first === undefined || performance.now() >= lastStartingAt + failingMs) return { ready: ending };
