@@ -7,6 +7,7 @@ import { noBareLevelsRule } from "./feature-levels.js";
 import { findManifest, packageNameOf } from "./manifests.js";
 import { neutralSitesRule } from "./neutral-sites.js";
 import { noDriverNamesRule } from "./driver-names.js";
+import { namesNotIdsRule } from "./names.js";
 import { noOldReleasesRule } from "./old-releases.js";
 import { noProgramsInStringsRule, scriptValuesRule } from "./programs.js";
 import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
@@ -343,6 +344,7 @@ export default {
     "no-copies": noCopiesRule,
     "no-bare-levels": noBareLevelsRule,
     "no-driver-names": noDriverNamesRule,
+    "names-not-ids": namesNotIdsRule,
     "no-old-releases": noOldReleasesRule,
     "no-programs-in-strings": noProgramsInStringsRule,
     "script-values": scriptValuesRule,

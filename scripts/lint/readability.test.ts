@@ -141,6 +141,22 @@ const examplesByRule: Readonly<Record<string, readonly Example[]>> = {
     { title: "refuses 401 lines of code", source: statements(401), complaint: "too many lines" },
     { title: "accepts 400 lines of code with 400 of comment", source: comments(100) + statements(400) },
   ],
+  "aether(names-not-ids)": [
+    ...["`volume ${id} is full`", "`see: aether volume show ${job.volume}`", "`see: aether logs ${workload.name}`"].map(
+      (text, at) => ({
+        title: `refuses ${text}`,
+        source: `use(${text});`,
+        path: `packages/core/src/storage/backup/id-${at}.ts`,
+        complaint: "names, not ids",
+      }),
+    ),
+    {
+      title: "accepts a name, and the id of what has none",
+      source: "use(`volume ${nameOfVolume(world, id)} is full; see: aether node show ${id}`);",
+      path: "packages/core/src/storage/backup/named.ts",
+    },
+    { title: "accepts an id in an agent", source: "use(`volume ${id} is full`);", path: "packages/node/src/agent/full.ts" },
+  ],
   [oneLetterRule]: [
     { title: "refuses a private field", source: "class Runner { #p = 1; }", complaint: "member p has one letter" },
     { title: "refuses a method", source: "class Runner { f() {} }", complaint: "member f" },

@@ -1,7 +1,6 @@
 /** Reads a command line, loads the one command that it names, and answers with its exit code. */
 import { InvalidCommand } from "@aether/core/internal/kernel/command";
-import { runWithNames } from "./base/names/run.ts";
-import type { CommandSpec, Run } from "./base/terminal/command.ts";
+import { namedValues, type CommandSpec, type Run } from "./base/terminal/command.ts";
 import { exit, Failure, refused } from "./base/terminal/failure.ts";
 import { machineFault } from "./base/terminal/machine-fault.ts";
 import { parseCommandLine, type Parsed } from "./base/terminal/parse.ts";
@@ -23,7 +22,7 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     ({ command } = parsed.call);
     shell.begin?.();
     const context = parsed.call.text("context") ?? shell.env["AETHER_CONTEXT"] ?? "";
-    const run: Run = (call, ownShell) => commandShell.run(ownShell, runWithNames, loadAndRun, call, ownShell);
+    const run: Run = (call, ownShell) => commandShell.run(ownShell, loadAndRun, call, ownShell);
     if (/[*?,]/.test(context)) return await (await import("./base/context/many.ts")).runOnMany(context, parsed.call, shell, run);
     return await run(parsed.call, shell);
   } catch (thrown) {
@@ -36,7 +35,9 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
   }
 }
 
-const loadAndRun: Run = async (call, shell) => {
+const loadAndRun: Run = async (typed, shell) => {
+  const hasNames = namedValues(typed).length > 0;
+  const call = hasNames ? await (await import("./base/names/arguments.ts")).resolveArguments(typed, shell) : typed;
   const { load, findingsOf } = call.command;
   const { run } = await load();
   if (findingsOf === undefined || call.output === "json") return run(call, shell);

@@ -21,5 +21,7 @@ export function useTypable(command: string): string {
 async function readTypable(name: HintedName): Promise<readonly [string, string]> {
   const path = withQuery(apiPaths.names.resolve, { names: name.word, kind: name.kind, consistency: "stale" });
   const answer = await call<{ readonly names: readonly { readonly matches: readonly NameMatch[] }[] }>(path).catch(() => null);
-  return [keyOf(name), chooseTypable(name.word, answer?.names[0]?.matches ?? [])];
+  const matches = answer?.names[0]?.matches ?? [];
+  const volume = name.kind === "volume" ? matches.find(({ id }) => id === name.word) : undefined;
+  return [keyOf(name), volume?.fullName ?? chooseTypable(name.word, matches)];
 }

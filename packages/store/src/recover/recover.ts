@@ -34,8 +34,8 @@ import type { StoreTiming } from "../types.ts";
 import { type Closing, closingEntries } from "./closing.ts";
 import { readdressLog } from "./readdress.ts";
 import { readTail, type TailEntry } from "./tail.ts";
-import { fullNameOfVolume } from "@aether/core/internal/workloads/names/application-volumes";
 import { listMemberInventory, type MemberInventory } from "@aether/core/internal/cluster/cluster/recover-in-place";
+import { nameOfVolume } from "@aether/core/internal/workloads/names/resolve";
 
 /** A copy of the surviving member's disk. */
 export interface CopiedDisk {
@@ -238,7 +238,7 @@ function describe(copy: OpenedCopy, id: NodeId, committed: Index, chain: string)
     outgoing: membership.outgoing,
     configuration: cluster.row.configuration,
     others,
-    ...(request.inPlace && { inventory: listMemberInventory(rows, (volume) => fullNameOfVolume(rows, volume)) }),
+    ...(request.inPlace && { inventory: listMemberInventory(rows, (volume) => nameOfVolume(rows, volume)) }),
     first: storage.view.first(),
     committed,
     upTo: applied.index,

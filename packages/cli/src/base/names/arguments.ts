@@ -13,7 +13,6 @@ import { connect } from "../context/connection.ts";
 import { readContexts } from "../context/contexts.ts";
 import { withStaleReads } from "../context/stale-reads.ts";
 import { namedValues, type Invocation, type NamedValue, type NameSlot } from "../terminal/command.ts";
-import { recordFullName } from "../terminal/confirm.ts";
 import { exit, Failure } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 import { stale } from "../terminal/stale.ts";
@@ -34,14 +33,14 @@ export async function resolveArguments(call: Invocation, shell: Shell): Promise<
   const resolved = new Map(
     values.map((value) => [value.name, value.texts.map((text) => resolveText(call, value, text, matches))]),
   );
-  for (const [word, [match, other]] of [...matches.values()].flatMap((ofSlot) => [...ofSlot]))
-    if (match !== undefined && other === undefined && match.id !== word) recordFullName(shell, match.id, match.fullName);
+  const found = [...matches.values()].flatMap((ofSlot) => [...ofSlot.values()].flat());
 
   const args = Object.fromEntries(Object.entries(call.args).map(([name, given]) => [name, resolved.get(name)?.[0] ?? given]));
   return {
     ...call,
     args,
     typedArgs: call.args,
+    fullNames: new Map(found.map(({ id, fullName }) => [id, fullName])),
     arg: (name) => args[name] ?? call.arg(name),
     text: (name) => resolved.get(name)?.[0] ?? call.text(name),
     texts: (name) => resolved.get(name) ?? call.texts(name),
@@ -60,10 +59,8 @@ async function lookUpSlots(
     const connection = await connect(call, shell);
     return await askCluster(connection.api, call, shell, values).finally(() => connection.close());
   } catch (error) {
-    // Commands that erase a host take a consent, and must work when the cluster is gone. Its words then count as ids, as the plan has them.
-    const isOnlyConsent = values.every(
-      ({ slots, texts }) => slots.every(({ isConsent }) => isConsent) && !texts.join().includes("/"),
-    );
+    // Commands that erase a host take a consent, and must work when the cluster is gone. Its words then stay as they are.
+    const isOnlyConsent = values.every(({ slots }) => slots.every(({ isConsent }) => isConsent));
     if (error instanceof Failure && isOnlyConsent) return new Map();
     throw error;
   }
@@ -111,11 +108,11 @@ function resolveWord(call: Invocation, word: string, kinds: readonly NameKind[],
 }
 
 /**
- * A plan also asks about volumes of services that it is about to make, whose ids match nothing yet. So a word without an application
- * always counts as an id too. If no match has that id, there is no data under it, and the consent can lose none.
+ * A plan also asks about volumes that it is about to make, whose names and ids match nothing yet. So the word itself stays in the consent.
+ * If no match has it as its id, there is no data under that id, and the consent can lose none.
  */
 function resolveConsent(call: Invocation, word: string, matches: readonly NameMatch[]): string {
-  if (word.includes("/") || matches.some(({ id }) => id === word)) return resolveWord(call, word, ["volume"], matches);
+  if (matches.some(({ id }) => id === word)) return resolveWord(call, word, ["volume"], matches);
   const [match, other] = matches;
   return match === undefined || other !== undefined ? word : `${word},${match.id}`;
 }

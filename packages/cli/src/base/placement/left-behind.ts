@@ -24,16 +24,16 @@ export async function confirmLeftBehind(
 
 /** A snapshot of a DRBD volume lies below the replicated device, so the other copy does not have it. */
 export async function listStayingSnapshots(
-  volumes: readonly { readonly id: string; readonly driver: string }[],
+  volumes: readonly { readonly id: string; readonly fullName?: string; readonly driver: string }[],
   instance: string,
   readSnapshots: (volume: string) => Promise<Pick<CatalogShown, "snapshots">>,
 ): Promise<readonly string[]> {
   const lines: string[] = [];
-  for (const { id } of volumes.filter((each) => isMirrored(each.driver) && each.id.startsWith(`${instance}.`))) {
+  for (const { id, fullName = id } of volumes.filter((each) => isMirrored(each.driver) && each.id.startsWith(`${instance}.`))) {
     const { snapshots } = await readSnapshots(id);
     const names = snapshots.flatMap(({ name, keptUntil }) => (keptUntil === undefined ? name : []));
     if (names.length > 0)
-      lines.push(`the snapshots of the DRBD volume ${id} stay on the node that took them: ${names.join(", ")}`);
+      lines.push(`the snapshots of the DRBD volume ${fullName} stay on the node that took them: ${names.join(", ")}`);
   }
   return lines;
 }

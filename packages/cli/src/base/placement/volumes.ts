@@ -36,14 +36,14 @@ export function lossText(ms: number | null): string {
 const lastingFaultMs = 12_000;
 
 /** For one wait. The returned function is given a volume that is being deleted, and throws once its node keeps failing at that. */
-export function watchDeletion(): (volume: Pick<VolumeShown, "id" | "fault">) => void {
+export function watchDeletion(): (volume: Pick<VolumeShown, "id" | "fullName" | "fault">) => void {
   const firstSeenAt = new Map<string, number>();
-  return ({ id, fault }) => {
+  return ({ id, fullName = id, fault }) => {
     if (fault === undefined) return void firstSeenAt.delete(id);
     const seenAt = firstSeenAt.get(id) ?? performance.now();
     firstSeenAt.set(id, seenAt);
     if (performance.now() - seenAt < lastingFaultMs) return;
-    const hint = `the order stands, and the node keeps trying; see: aether volume show ${id}`;
-    throw new Failure(exit.failed, `volume ${id} is not deleted: ${fault}`, hint);
+    const hint = `the order stands, and the node keeps trying; see: aether volume show ${fullName}`;
+    throw new Failure(exit.failed, `volume ${fullName} is not deleted: ${fault}`, hint);
   };
 }

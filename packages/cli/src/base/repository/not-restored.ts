@@ -2,7 +2,9 @@
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { RestorePlan } from "../context/api.ts";
+import type { Api } from "../context/api.ts";
 import { printable } from "../terminal/printable.ts";
+import { lookUpFullNames } from "../names/lookup.ts";
 
 const shownMax = 50;
 /**
@@ -14,15 +16,16 @@ const showCommands: Readonly<Record<string, string>> = { volume: "volume show ",
 /** The reason of a thing that was kept ends with its command, where there is one. */
 export function listLooseEnds(
   plan: Pick<RestorePlan, "kept" | "goesOn" | "deployments" | "missingVolumes" | "missingArtifacts">,
+  nameOf = (id: string): string => id,
 ): readonly LooseEnd[] {
   const { kept, goesOn = [], deployments = [], missingVolumes = [], missingArtifacts = [] } = plan;
   return [
     ...goesOn,
     ...deployments.map(({ service }) => ({
-      what: `${service} is not back yet`,
-      command: `aether app status --watch ${service}`,
+      what: `${nameOf(service)} is not back yet`,
+      command: `aether app status --watch ${nameOf(service)}`,
     })),
-    ...missingVolumes.map((id) => ({ what: `the data of volume ${id}`, command: `aether volume restore ${id}` })),
+    ...missingVolumes.map((id) => ({ what: `the data of volume ${nameOf(id)}`, command: `aether volume restore ${nameOf(id)}` })),
     ...missingArtifacts.map(({ digest, file }) => ({
       what: `the bytes of artifact ${shortDigest(digest)} (${file}), unless the remote has them`,
       command: "aether artifact upload FILE",
@@ -36,6 +39,20 @@ export function listLooseEnds(
 }
 
 /** Empty when there are none. `flags` follow each command. */
+/** The names of the services and volumes that `listLooseEnds` mentions. */
+export async function lookUpLooseNames(
+  api: Api,
+  { deployments = [], missingVolumes = [] }: Pick<RestorePlan, "deployments" | "missingVolumes">,
+): Promise<(id: string) => string> {
+  const nameOfService = await lookUpFullNames(
+    api,
+    "workload",
+    deployments.map(({ service }) => service),
+  );
+  const nameOfMissing = await lookUpFullNames(api, "volume", missingVolumes);
+  return (id) => (missingVolumes.includes(id) ? nameOfMissing(id) : nameOfService(id));
+}
+
 export function renderLooseEnds(ends: readonly LooseEnd[], flags = ""): string {
   if (ends.length === 0) return "";
   const lines = ends.slice(0, shownMax).map(({ what, command }) => `  ${printable(what)}\n    ${printable(command)}${flags}\n`);

@@ -102,6 +102,8 @@ export interface Invocation {
   readonly args: Readonly<Record<string, string | undefined>>;
   /** The arguments before their names became ids. Absent if they had none. */
   readonly typedArgs?: Readonly<Record<string, string | undefined>>;
+  /** The full name of each id that a typed name has become. */
+  readonly fullNames?: ReadonlyMap<string, string>;
   text(flag: string): string | undefined;
   /** All values of a flag or argument that may be given many times, in their order. */
   texts(flag: string): readonly string[];
@@ -160,6 +162,9 @@ export function namedValues(call: Invocation): readonly NamedValue[] {
 
 /** A required argument in the person's own words, for a question or a result. */
 export const typedArgument = (call: Invocation, name: string): string => call.typedArgs?.[name] ?? call.arg(name);
+
+/** The name under which messages and hints show an id that came from the command line. */
+export const nameFor = (call: Invocation, id: string): string => call.fullNames?.get(id) ?? id;
 
 /** "FILE", "[NAME]" or "FILE...". */
 export function formatArgument({ name, optional, many }: Argument): string {

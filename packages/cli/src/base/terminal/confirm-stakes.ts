@@ -1,6 +1,12 @@
 /** Shows what a change puts at stake, and gets a person's consent to it (docs/guides/storage/data-protection.md). */
 import { consentTo, type Consent } from "@aether/core/internal/cluster/consent/commands";
-import { hasStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
+import {
+  nameOfStake,
+  hasStakes,
+  unconfirmedVolumes,
+  type Stakes,
+  type VolumeAtStake,
+} from "@aether/core/internal/cluster/consent/shapes";
 import { adviseOn, formatConfirmFlag, formatStakes } from "@aether/core/internal/storage/consent/text";
 import type { Invocation } from "./command.ts";
 import { exit, Failure } from "./failure.ts";
@@ -50,7 +56,7 @@ export async function askForConsent(
   const [first] = missing;
   if (first === undefined) return consent;
 
-  const firstName = first.fullName ?? first.volume;
+  const firstName = nameOfStake(first);
   const subject = missing.length === 1 ? `volume ${firstName}` : `${missing.length} volumes`;
   const advice = advise(missing);
   if (!shell.inIsTerminal) {

@@ -17,6 +17,7 @@ import { renderTable } from "../../base/terminal/table.ts";
 import { nodeColumns } from "../node/columns.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 
 const shownMax = 50;
 
@@ -29,9 +30,10 @@ export const run: Run = (call, shell) =>
     const unreported = nodes.map(({ name }) => name);
     const volumes = nodes.length === 0 ? [] : volumesInDoubt((await allItems(api, volumesRoute, {})).items, unreported);
     const result = { generation, unreported, abandoned: 0, ...(volumes.length > 0 && { volumesInDoubt: volumes }) };
+    const names = volumes.map(await lookUpFullNames(api, "volume", volumes));
     const listed = (most: number): string =>
       `not reported yet:\n${renderTable(nodeColumns, nodes.slice(0, most), false, shell.columns)}` +
-      (volumes.length === 0 ? "" : `one of them may have newer data of: ${someOf(volumes, most)}\n`);
+      (volumes.length === 0 ? "" : `one of them may have newer data of: ${someOf(names, most)}\n`);
     if (nodes.length === 0 || call.switched("dry-run")) {
       printResult(call, shell, result, nodes.length === 0 ? "the cluster waits for no agent" : listed(nodes.length).trimEnd());
       return exit.done;
@@ -41,7 +43,7 @@ export const run: Run = (call, shell) =>
     const what = `the cluster will go on without knowing what runs on ${counted(nodes.length, "agent")}${doubt}`;
     const unconfirmed = volumes.filter((id) => !confirmedVolumes(call).includes(id));
     if (unconfirmed.length > 0 && !shell.inIsTerminal)
-      throw new Failure(exit.rejected, what, `if that is what you want, add --yes --confirm-volume ${volumes.join(",")}`);
+      throw new Failure(exit.rejected, what, `if that is what you want, add --yes --confirm-volume ${names.join(",")}`);
     // `--yes` names no volume, so it does not agree to old data.
     await confirmByName(shell, what, context.cluster.name, call.switched("yes") && unconfirmed.length === 0);
     const written = await clientOf(api).cluster.command(once({ body: SettleGeneration.of(generationId, consentTo(volumes)) }));

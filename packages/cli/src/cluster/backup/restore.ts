@@ -18,7 +18,7 @@ import { shortCommit } from "../../base/repository/commit-text.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
 import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
-import { listLooseEnds, renderLooseEnds } from "../../base/repository/not-restored.ts";
+import { listLooseEnds, lookUpLooseNames, renderLooseEnds } from "../../base/repository/not-restored.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { isEmpty, renderPlan } from "./plan-text.ts";
 import { parseSource, thingsMax, thingsShown, type Source } from "./source.ts";
@@ -63,7 +63,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     }
     if (isEmpty(plan)) {
       const nothing = { restore: "", index: plan.index, before: plan.index, things: 0, kept: plan.kept, source: plan.source };
-      const notBack = listLooseEnds(plan);
+      const notBack = listLooseEnds(plan, await lookUpLooseNames(connection.api, plan));
       const text = `${formatPlan(plan, shell)}nothing to do\n${renderLooseEnds(notBack, contextFlag(call))}`;
       shell.out(json ? `${JSON.stringify({ ...nothing, ...(notBack.length > 0 && { notBack }) })}\n` : text);
       if (!call.switched("detach")) await awaitServing(connection.api, shell, { withinMs: 0 });
@@ -95,7 +95,10 @@ async function finish(call: Invocation, shell: Shell, { api }: Connection, { pla
   const json = call.output === "json";
   const isDetached = call.switched("detach");
   // The wait follows the deployments, and names those that have not ended.
-  const notBack = listLooseEnds({ ...plan, kept: done.kept, ...(!isDetached && { deployments: [] }) });
+  const notBack = listLooseEnds(
+    { ...plan, kept: done.kept, ...(!isDetached && { deployments: [] }) },
+    await lookUpLooseNames(api, plan),
+  );
   if (!json) shell.out(doneText(plan, done, notBack, call));
   shell.err(await askForUnreadable(api));
   shell.err(await askForSuspendedSources(api));

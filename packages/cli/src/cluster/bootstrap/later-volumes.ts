@@ -23,6 +23,7 @@ import { type Api, clientOf, once } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { requestJob, pollJob } from "../../storage/backup/api.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { volumeBackupIn } from "@aether/core/internal/config/volume-backup-section";
 import { listAdoptedVolumes } from "./adopted-disks.ts";
 
@@ -92,24 +93,28 @@ async function releaseVolume(api: Api, id: string, since: number): Promise<reado
   // An earlier run has given the volume up, or a person has restored it.
   const isHeld = async () => (await readVolume(api, id))?.node === placeholderNode;
   if (!(await isHeld())) return [];
-  const ends = adviseOnHeldVolume(id, await orNull(readRepository(api, id)), since);
+  const nameOf = await lookUpFullNames(api, "volume", [id]);
+  const ends = adviseOnHeldVolume(nameOf(id), await orNull(readRepository(api, id)), since);
   if (ends.length === 0 && (await isHeld())) await clientOf(api).workloads.deleteVolume(id, once({}));
   return ends;
 }
 
 /** Empty only if the volume certainly has no backup after the time `since`. */
-export function adviseOnHeldVolume(id: string, listed: Outcome | null, since: number): readonly LooseEnd[] {
-  const restore = { what: `the data that volume ${id} got after this backup`, command: `aether volume restore ${id}` };
-  const restoreOrRemove = (doubt: string) => [restore, { what: `${doubt}, start empty`, command: `aether volume remove ${id}` }];
-  if (listed?.backups === undefined) return restoreOrRemove(`no node has read the repository of ${id}; if it has no backup`);
+export function adviseOnHeldVolume(name: string, listed: Outcome | null, since: number): readonly LooseEnd[] {
+  const restore = { what: `the data that volume ${name} got after this backup`, command: `aether volume restore ${name}` };
+  const restoreOrRemove = (doubt: string) => [
+    restore,
+    { what: `${doubt}, start empty`, command: `aether volume remove ${name}` },
+  ];
+  if (listed?.backups === undefined) return restoreOrRemove(`no node has read the repository of ${name}; if it has no backup`);
   if (listed.backups.some(({ at }) => at >= since)) return [restore];
   // Its folder may not be mounted or copied yet.
-  if (listed.isRepositoryMissing === true) return restoreOrRemove(`the repository of ${id} is missing; if there never was one`);
+  if (listed.isRepositoryMissing === true) return restoreOrRemove(`the repository of ${name} is missing; if there never was one`);
   // Only the list of foreign backups shows that the repository was read.
-  if (listed.foreign === undefined) return restoreOrRemove(`the repository of ${id} may be missing; if it has no backup`);
+  if (listed.foreign === undefined) return restoreOrRemove(`the repository of ${name} may be missing; if it has no backup`);
   // The application may have been renamed after the cluster's backup.
   if (listed.foreign.some(({ at }) => at >= since))
-    return restoreOrRemove(`the backups of ${id} name another application; if they are not its own`);
+    return restoreOrRemove(`the backups of ${name} name another application; if they are not its own`);
   return [];
 }
 

@@ -9,6 +9,7 @@ import type { Paint } from "../../base/terminal/shell.ts";
 
 export interface Promotion {
   readonly volume: string;
+  readonly fullName?: string;
   readonly node: string;
   readonly lossMs: number | null;
 }
@@ -18,9 +19,9 @@ export async function findPromotions(api: Api, timeoutMs: number): Promise<reado
   return volumes?.items.flatMap(promotionOf) ?? [];
 }
 
-function promotionOf({ id, node, replication }: VolumeShown): readonly Promotion[] {
+function promotionOf({ id, fullName, node, replication }: VolumeShown): readonly Promotion[] {
   if (replication?.promotable !== true || replication.promoting) return [];
-  return [{ volume: id, node, lossMs: replication.lossMs }];
+  return [{ volume: id, ...(fullName !== undefined && { fullName }), node, lossMs: replication.lossMs }];
 }
 
 const shownMax = 3;
@@ -28,10 +29,10 @@ const shownMax = 3;
 export function renderPromotions(promotions: readonly Promotion[], paint: Paint): string {
   const lines = promotions
     .slice(0, shownMax)
-    .flatMap(({ volume, node, lossMs }) => [
-      paint("red", `NEEDS A PERSON: volume ${volume} waits for ${node}`),
+    .flatMap(({ volume, fullName = volume, node, lossMs }) => [
+      paint("red", `NEEDS A PERSON: volume ${fullName} waits for ${node}`),
       `  its replica lacks ${lossText(lossMs)}`,
-      `  to go on with it: aether volume promote ${volume}`,
+      `  to go on with it: aether volume promote ${fullName}`,
     ]);
   if (promotions.length > shownMax)
     lines.push(`and ${counted(promotions.length - shownMax, "more volume")}; see: aether volume list`);

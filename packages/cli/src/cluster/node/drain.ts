@@ -1,6 +1,7 @@
 import { dutyWord } from "@aether/core/internal/cluster/member/transitions";
 import { formatClosingEntrance, formatMove, type DrainPlan } from "@aether/core/internal/maintenance/drain-plan/steps";
 import type { InstanceShown } from "@aether/core/internal/workloads/workload/shapes";
+import { ownerName } from "@aether/core/internal/workloads/names/words";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -16,6 +17,7 @@ import { VolumeMoves } from "../../base/placement/volume-moves.ts";
 import { prepareEnding } from "../../base/placement/await-serving.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { orNull, readCarried } from "../../base/placement/read.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 
 const followMs = 60_000;
 
@@ -50,11 +52,12 @@ export const run: Run = async (call, shell) => {
     patient: call.duration("timeout") === undefined,
   });
   const down = await evacuation.listDown();
+  const volumeNames = [...evacuation.volumes].map(await lookUpFullNames(api, "volume", [...evacuation.volumes]));
   progress.end();
-  if (evacuation.volumes.size > 0)
+  if (volumeNames.length > 0)
     shell.err(
-      `note: only ${name} has the data of ${[...evacuation.volumes].join(", ")}; a shutdown loses it, and needs --force\n` +
-        `to run an instance elsewhere, move its data: aether volume migrate ${[...evacuation.volumes][0]}\n`,
+      `note: only ${name} has the data of ${volumeNames.join(", ")}; a shutdown loses it, and needs --force\n` +
+        `to run an instance elsewhere, move its data: aether volume migrate ${volumeNames[0]}\n`,
     );
   // A deadline is consent to stop whatever has no other node by then, and `--keep-volumes` to stop whatever needs those volumes.
   if (deadlineMs === undefined && !keepsVolumes) refuseUnplannedStops(name, plan, down);
@@ -95,7 +98,7 @@ function refuseUnplannedStops(name: string, { steps }: DrainPlan, down: readonly
   const agreed = new Set(steps.flatMap(({ instance, staysDown }) => (staysDown === true ? instance : [])));
   const unplanned = down.find((instance) => !agreed.has(instance.name));
   if (unplanned === undefined) return;
-  const hint = `to start it there again: aether node undrain ${name}; for the cause: aether workload show ${unplanned.workload}`;
+  const hint = `to start it there again: aether node undrain ${name}; for the cause: aether workload show ${ownerName(unplanned.workload, unplanned)}`;
   throw new Failure(exit.failed, describeEnd(name, down), hint);
 }
 

@@ -2,6 +2,7 @@
 import { unconfirmedVolumes, withoutSetAside, type VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
 import type { PlannedMove } from "@aether/core/internal/maintenance/drain-plan/shapes";
 import { formatMove } from "@aether/core/internal/maintenance/drain-plan/steps";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { clientOf, type Api, type NodeAnswer } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { drain } from "../../base/members/drain.ts";
@@ -81,7 +82,7 @@ async function refuseKeptCopy(api: Api, stuck: readonly VolumeAtStake[]): Promis
   if (kept === undefined) return;
   throw new Failure(
     exit.rejected,
-    `${kept.id} cannot move yet: ${kept.spareCopy?.node} keeps its copy from an earlier migration; nothing was changed`,
-    `if the present data is intact, first: aether volume remove ${kept.id} --kept-copy`,
+    `${shownVolumeName(kept)} cannot move yet: ${kept.spareCopy?.node} keeps its copy from an earlier migration; nothing was changed`,
+    `if the present data is intact, first: aether volume remove ${shownVolumeName(kept)} --kept-copy`,
   );
 }

@@ -106,8 +106,12 @@ export async function undrain(api: Api, name: string): Promise<void> {
 
 /** Their instances wait: Aether never starts one on an empty volume by itself. */
 export async function noteLostVolumes({ shell, connection }: Vacating, name: string): Promise<void> {
-  for (const { volume, lastBackupAt } of unconfirmedVolumes(withoutSetAside(await readDiskStakes(connection.api, name)))) {
-    const restore = lastBackupAt === null ? "" : `to restore its backup: aether volume restore ${volume}; `;
-    shell.err(`note: ${name} no longer has the data of ${volume}; ${restore}to start empty: aether volume remove ${volume}\n`);
+  for (const { volume, fullName = volume, lastBackupAt } of unconfirmedVolumes(
+    withoutSetAside(await readDiskStakes(connection.api, name)),
+  )) {
+    const restore = lastBackupAt === null ? "" : `to restore its backup: aether volume restore ${fullName}; `;
+    shell.err(
+      `note: ${name} no longer has the data of ${fullName}; ${restore}to start empty: aether volume remove ${fullName}\n`,
+    );
   }
 }

@@ -14,6 +14,7 @@ import { consistencyText } from "../../storage/backup/text.ts";
 import { bindVerbs } from "../../storage/backup/verbs.ts";
 import { formatWindow, formatWindowAlone } from "../../storage/backup/window-text.ts";
 import { manyJobs } from "../../storage/backup/work.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 import { chooseSet } from "./choose.ts";
 import { copyFlags } from "./copy-flags.ts";
 import { restoreAsCopy } from "./copy.ts";
@@ -71,7 +72,7 @@ async function listBackups(target: Target): Promise<Listing> {
   const sets = isRead ? await refreshSets(target, known) : known;
   return {
     json: sets,
-    rows: sets.backups.map((set) => ({ ...set, volumeCount: set.volumes.length, holds: holdsText(set) })),
+    rows: sets.backups.map((set) => ({ ...set, volumeCount: set.volumes.length, holds: holdsText(set, sets) })),
     mayBeStale: !isRead,
     below: formatWindow(sets.window, `aether app restore ${target.name}`, Date.now()),
     withoutRows: formatWindowAlone(sets.window, target.name, Date.now()),
@@ -79,9 +80,10 @@ async function listBackups(target: Target): Promise<Listing> {
   };
 }
 
-function holdsText({ missing, oneMoment, obstacle, madeFor }: SetShown): string {
+function holdsText({ missing, oneMoment, obstacle, madeFor }: SetShown, sets: SetsShown): string {
+  const firstMissing = sets.volumes.find(({ volume }) => volume === missing[0])?.fullName ?? missing[0];
   if (missing.length > 0)
-    return `not whole: it lacks ${missing[0]}${missing.length > 1 ? ` and ${missing.length - 1} more` : ""}`;
+    return `not whole: it lacks ${firstMissing}${missing.length > 1 ? ` and ${missing.length - 1} more` : ""}`;
   const moment = momentsText(oneMoment);
   if (madeFor !== undefined) return `${moment}, of the application ${printable(madeFor)}`;
   return obstacle === null ? moment : `${moment}, of another number of instances`;
@@ -97,14 +99,19 @@ function restoringText({ restoring }: SetsShown, name: string): string {
 
 const partColumns: readonly Column<SetShown["volumes"][number]>[] = [
   { title: "VOLUME", cell: ({ volume }) => volume },
-  { title: "BACKUP", cell: ({ backup }) => backup },
   { title: "HOLDS", cell: ({ consistency }) => consistencyText[consistency] },
 ];
 
 async function showBackup(target: Target): Promise<void> {
   const { call, shell } = target;
   const set = await chooseSet(target, await readSets(target));
-  const table = renderTable(partColumns, set.volumes, false, shell.columns).trimEnd();
+  const nameOf = await lookUpFullNames(
+    target.api,
+    "volume",
+    set.volumes.map(({ volume }) => volume),
+  );
+  const parts = set.volumes.map((part) => ({ ...part, volume: nameOf(part.volume) }));
+  const table = renderTable(partColumns, parts, false, shell.columns).trimEnd();
   printResult(call, shell, set, `backup ${set.id} of ${momentText(set.at)}\n${table}`);
   if (set.obstacle !== null) shell.err(`warning: ${set.obstacle.message}\n`);
 }

@@ -145,8 +145,8 @@ async function explainFailure(target: Target, jobs: readonly JobShown[]): Promis
 
 export async function acceptPartial(target: Target): Promise<void> {
   const { api, call, shell, application, scope, name } = target;
-  for (const { volume, state } of (await readSets(target)).restoring)
-    shell.err(`${volume} ${state === "succeeded" ? "is restored" : "may have its old data"}\n`);
+  for (const { volume, volumeName = volume, state } of (await readSets(target)).restoring)
+    shell.err(`${volumeName} ${state === "succeeded" ? "is restored" : "may have its old data"}\n`);
   const question = `this starts the instances of ${name} on data that may not fit together`;
   await confirmByName(shell, question, name, call.switched("yes"));
   const { changed } = await clientOf(api).applicationBackups.accept(application, once({ body: scope }));

@@ -55,13 +55,13 @@ export const countText = ({ length }: readonly unknown[]): string => counted(len
 
 export const momentsText = (isOneMoment: boolean): string => (isOneMoment ? "one moment" : "several moments");
 
-export const leftOutText = ({ leftOut }: SetsShown, consequence: string): string =>
-  leftOut.length === 0 ? "" : `warning: ${consequence} ${leftOut.join(", ")}, ${whyLeftOut}\n`;
+export const leftOutText = ({ leftOut, leftOutNames = leftOut }: SetsShown, consequence: string): string =>
+  leftOut.length === 0 ? "" : `warning: ${consequence} ${leftOutNames.join(", ")}, ${whyLeftOut}\n`;
 
-export const formatLeftOutDisks = ({ leftOut }: SnapshotsShown): string =>
+export const formatLeftOutDisks = ({ leftOut, leftOutNames = leftOut }: SnapshotsShown): string =>
   leftOut.length === 0
     ? ""
-    : `warning: the snapshot lacks ${leftOut.join(", ")}; for machines, see: aether workload snapshot --help, ` +
+    : `warning: the snapshot lacks ${leftOutNames.join(", ")}; for machines, see: aether workload snapshot --help, ` +
       `and for per_node on absent or too many nodes: aether volume snapshot --help\n`;
 
 export const partialHint = (name: string): string =>

@@ -59,7 +59,10 @@ export async function answerQuestions(
 export function lifetimeLines(name: string, { lifetime }: DeployPlan): readonly string[] {
   if (lifetime === undefined) return [];
   const { until, volumes, secrets } = lifetime;
-  const deleted = [...volumes.map((volume) => `the volume ${volume}`), ...secrets.map((secret) => `the secret ${secret}`)];
+  const deleted = [
+    ...volumes.map((volumeName) => `the volume ${volumeName}`),
+    ...secrets.map((secret) => `the secret ${secret}`),
+  ];
   const expiry = `${name} is removed at ${momentText(until)} UTC, unless it is deployed again`;
   return deleted.length === 0 ? [expiry] : [expiry, `  deleted with it: ${deleted.join(", ")}`];
 }

@@ -38,6 +38,7 @@ import { refuseTakenPorts } from "./taken-ports.ts";
 import { planLines } from "./text.ts";
 import { checkAgents } from "./unrunnable.ts";
 import { ownTenant } from "../../base/pki/person.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 
 /** `aether deploy FILE`. */
 export const run: Run = async (call, shell) => {
@@ -93,8 +94,8 @@ export const run: Run = async (call, shell) => {
       ...(secrets && { secrets }),
       warnings: [...warningsOfFile, ...warningsOfNames, ...warn(shell, [...plan.warnings, ...unfit])],
     };
-    for (const service of plan.missing)
-      shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether app remove ${service}\n`);
+    for (const missingName of plan.missing.map(await lookUpFullNames(connection.api, "workload", plan.missing)))
+      shell.err(`note: ${missingName} is not in the blueprint, and runs on; to stop it: aether app remove ${missingName}\n`);
     const lines = [...listConversionLines(blueprint), ...planLines(plan, isDry), ...lifetimeLines(name, plan)].join("\n");
     if (isDry) {
       printResult(call, shell, { ...result, preview }, blueprintText(preview) + stakesText(stakes) + lines);

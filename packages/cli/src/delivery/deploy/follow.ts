@@ -172,7 +172,7 @@ async function conclude(
     const lines = await Promise.all(
       bad.map(async (one) => [stateLine(one), ...(isLast(one) ? await lastLines(connection, one) : [])]),
     );
-    throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].id}`);
+    throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].fullName ?? bad[0].id}`);
   }
   const suspended = goal === "back" ? undefined : all.find(staysSuspended);
   if (suspended !== undefined) {

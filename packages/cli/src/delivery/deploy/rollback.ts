@@ -68,7 +68,7 @@ function releasedLast(services: readonly ServiceShown[]): readonly ServiceShown[
   const newest = services.filter(({ deployment }) => (deployment?.requestedAt ?? 0) === last);
   const undone = newest.find(({ deployment }) => deployment?.state === "rolled-back" || deployment?.state === "cancelled");
   if (undone === undefined || undone.previous === null) return newest;
-  const { name, release, previous, deployment } = undone;
-  const hint = `to go further back: aether app rollback ${name} --to ${previous}`;
+  const { name, fullName = name, release, previous, deployment } = undone;
+  const hint = `to go further back: aether app rollback ${fullName} --to ${previous}`;
   throw new Failure(exit.rejected, `${deployment?.id} was taken back already, and ${name} runs release ${release}`, hint);
 }

@@ -22,7 +22,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable } from "../../base/terminal/table.ts";
-import { nameInApplication, shownName, splitEnding } from "@aether/core/internal/workloads/names/words";
+import { ownerName, nameInApplication, shownName, splitEnding } from "@aether/core/internal/workloads/names/words";
 
 type ServicePlan = DeployPlan["services"][number];
 
@@ -157,14 +157,14 @@ export function nextText({ state, waitsFor, id, fullName = id, isSuspended, isUn
   if (isUntried) return `the start tries it, and rolls it back if it fails: aether app start ${splitEnding(fullName).name}`;
   if (isSuspended)
     return (
-      `to go back: aether deploy rollback ${id}; to go on all the same: aether app promote ${id} --force; ` +
+      `to go back: aether deploy rollback ${fullName}; to go on all the same: aether app promote ${fullName} --force; ` +
       "if one visitor suspends each release: declare your proxies as trusted, then set ignore_single_client = true in [deployment]"
     );
-  if (state === "holding") return `to end the hold: aether app complete ${id}`;
+  if (state === "holding") return `to end the hold: aether app complete ${fullName}`;
   // A paused deployment is in the state "waiting" too, so this case must come first.
-  if (waitsFor === "paused") return `to go on: aether app resume ${id}`;
-  if (state === "waiting") return `to go on: aether app promote ${id}; to go back: aether deploy rollback ${id}`;
-  if (state === "observing") return `to watch it: aether app status ${id} --watch`;
+  if (waitsFor === "paused") return `to go on: aether app resume ${fullName}`;
+  if (state === "waiting") return `to go on: aether app promote ${fullName}; to go back: aether deploy rollback ${fullName}`;
+  if (state === "observing") return `to watch it: aether app status ${fullName} --watch`;
   return undefined;
 }
 
@@ -173,7 +173,7 @@ export function stuckText({ id, fullName, service, rollsBackAt, isSuspended }: D
   if (rollsBackAt === null) return undefined;
   const timeOfDay = momentText(rollsBackAt).slice("YYYY-MM-DD ".length);
   if (isSuspended) return `unless you promote it, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC`;
-  return `unless its instances start, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC; to do that now: aether app rollback ${service}`;
+  return `unless its instances start, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC; to do that now: aether app rollback ${ownerName(service, { fullName })}`;
 }
 
 /** During a deployment the instances of both releases add up to more than the total, so each release is counted by itself. */

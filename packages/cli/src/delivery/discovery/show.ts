@@ -82,12 +82,12 @@ export const show: Run = (call, shell) =>
     const claimants = primaries.map((one) => one.name).join(" and ");
     if (primaries.length > 1)
       shell.err(
-        `warning: ${claimants} claim to be the primary, so ${service.roles?.[primaryRole]} leads to none; see: aether logs ${name}\n`,
+        `warning: ${claimants} claim to be the primary, so ${service.roles?.[primaryRole]} leads to none; see: aether logs ${service.fullName ?? name}\n`,
       );
     printResult(
       call,
       shell,
       service,
-      `${facts}\n${service.instances.length === 0 ? `no instance runs; see: aether workload show ${name}` : table}`,
+      `${facts}\n${service.instances.length === 0 ? `no instance runs; see: aether workload show ${service.fullName ?? name}` : table}`,
     );
   });

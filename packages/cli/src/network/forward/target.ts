@@ -160,7 +160,11 @@ function chooseInstance(workload: WorkloadShown, given: string | undefined, prev
   if (chosen !== undefined) return chosen;
   if (running === undefined) {
     const { name, state } = named[0] ?? workload;
-    throw new Failure(exit.rejected, `${name} is not running: its state is ${state}`, `aether workload show ${workload.name}`);
+    throw new Failure(
+      exit.rejected,
+      `${name} is not running: its state is ${state}`,
+      `aether workload show ${workload.fullName ?? workload.name}`,
+    );
   }
   if (given !== undefined) return running;
   throw new Failure(exit.notReady, `no instance of ${workload.name} is ready`, `to reach one anyway, name it: ${running.name}`);
@@ -188,5 +192,5 @@ function chooseHolder(workload: WorkloadShown, role: string, given: string | und
   const message = isDisputed
     ? `several instances of ${name} claim the role ${role}`
     : `no instance of ${name} has the role ${role}`;
-  throw new Failure(exit.notReady, message, `aether service show ${name}`);
+  throw new Failure(exit.notReady, message, `aether service show ${workload.fullName ?? name}`);
 }

@@ -60,11 +60,11 @@ export async function followSource(api: Api, name: string, done: string | null, 
 }
 
 function logsCommand({ applied }: GitSourceShown): string | undefined {
-  if (applied?.workload !== undefined) return `aether logs ${applied.workload}`;
+  if (applied?.workload !== undefined) return `aether logs ${applied.fullName ?? applied.workload}`;
   if (applied?.lastLines === undefined) return undefined;
   const { workload } = applied.lastLines;
   // The reason begins with the deployment. In place its service and its workload have one id, and the earlier release runs there again.
-  return `aether logs ${workload}${applied.reason.startsWith(`${workload}.`) ? " --previous" : ""}`;
+  return `aether logs ${applied.fullName ?? workload}${applied.reason.startsWith(`${workload}.`) ? " --previous" : ""}`;
 }
 
 type Explain = (name: string, source: GitSourceShown) => readonly [ExitCode, string, string];

@@ -3,6 +3,8 @@ import type { LossConsent } from "@aether/core/internal/storage/backup/restore-c
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { anyVolumeIdPattern, followedFault, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
@@ -14,6 +16,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed, type Waiting } from "../../base/terminal/wait.ts";
 import { progressText } from "./text.ts";
 import { withConnection, type Connection } from "../../base/context/connection.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 
 const dayMs = 86_400_000;
 
@@ -104,17 +107,18 @@ export async function followSets(session: Session, ids: readonly string[]): Prom
   return ended;
 }
 
-function withProgress<Result>(
-  { call, shell }: Pick<Session, "call" | "shell">,
+async function withProgress<Result>(
+  { api, call, shell }: Omit<Session, "context">,
   id: string,
   patienceMs: number,
   poll: (waiting: Waiting) => Promise<Result>,
 ): Promise<Result> {
+  const name = (await lookUpFullNames(api, "volume", [id]))(id);
   const progress = follow(shell);
   const waiting = {
-    what: `job ${id} has ended`,
+    what: `job ${name} has ended`,
     withinMs: call.duration("timeout") ?? patienceMs,
-    hint: `it goes on without you, unless: aether volume job cancel ${id}`,
+    hint: `it goes on without you, unless: aether volume job cancel ${name}`,
     inform: (text: string) => progress.inform(text),
   };
   return poll(waiting).finally(() => progress.end());
@@ -144,7 +148,7 @@ export function pollPatiently<Result>(waiting: Waiting, probe: () => Promise<Pro
 }
 
 export function requireSuccess(job: JobShown): JobShown {
-  const failure = findFailure(`job ${job.id}`, [job], `aether volume show ${job.volume}`);
+  const failure = findFailure(`job ${shownVolumeName(job)}`, [job], `aether volume show ${job.volumeName ?? job.volume}`);
   if (failure !== undefined) throw failure;
   return job;
 }
@@ -156,13 +160,13 @@ export function findFailure(what: string, jobs: readonly JobShown[], statusComma
   const [only, ...others] = jobs;
   if (jobs.every(({ state }) => state !== "failed")) return new Failure(exit.failed, `${what} was cancelled`, hint);
   if (only === undefined || others.length > 0) return new Failure(exit.failed, `${what} failed: ${findCause(jobs)}`, hint);
-  const { volume, node, outcome } = only;
+  const { volume, volumeName = volume, node, outcome } = only;
   // A job that fails, as by its `after` hook, may still have made its backup or snapshot.
-  const made = outcome.backup?.id ?? outcome.snapshot?.name;
+  const made = outcome.backup === undefined ? outcome.snapshot?.name : shownBackupId(outcome.backup);
   return new Failure(
     exit.failed,
     `${what} failed${node === null ? "" : ` on ${node}`}: ${formatFault(only)}`,
-    made === undefined ? hint : `${made} is made all the same; see: aether volume backup list ${volume}`,
+    made === undefined ? hint : `${made} is made all the same; see: aether volume backup list ${volumeName}`,
   );
 }
 
@@ -170,7 +174,7 @@ export function findFailure(what: string, jobs: readonly JobShown[], statusComma
 export function findCause(jobs: readonly JobShown[]): string | undefined {
   const failed = jobs.filter(({ state }) => state === "failed");
   const own = failed.find(({ outcome }) => outcome.fault?.startsWith(followedFault) !== true);
-  if (own !== undefined) return `${own.volume} has failed: ${formatFault(own)}`;
+  if (own !== undefined) return `${own.volumeName ?? own.volume} has failed: ${formatFault(own)}`;
   if (failed[0] !== undefined) return formatFault(failed[0]);
   return jobs.some(({ state }) => state === "cancelled") ? "it was cancelled" : undefined;
 }

@@ -3,6 +3,7 @@ import type { Outage } from "@aether/core/internal/delivery/application/outage";
 import type { Api } from "../../base/context/api.ts";
 import { awaitServing, failIfDown, readOutages, servingMs } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { followJob, readCatalog, type Session } from "./api.ts";
@@ -50,7 +51,7 @@ export async function awaitBackupAfterRestore(session: Session, volumes: readonl
     for (;;) {
       const next = await findNextBackup(api, volume, until - performance.now());
       if (next.kind === "none" && fault !== undefined)
-        shell.err(`warning: the backup of the restored ${volume} has failed: ${printable(fault)}\n`);
+        shell.err(`warning: the backup of the restored ${nameFor(call, volume)} has failed: ${printable(fault)}\n`);
       if (next.kind !== "open") break;
       const ended = await orNull(followJob(session, next.job));
       if (ended === null) return;

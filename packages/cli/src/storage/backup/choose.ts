@@ -1,5 +1,5 @@
 /** The backup or the snapshot that a command means. Without `--backup` and `--at`, the backup is the newest. */
-import { explainNoNewest, findNewest } from "@aether/core/internal/storage/backup/newest";
+import { shownBackupId, explainNoNewest, findNewest } from "@aether/core/internal/storage/backup/newest";
 import { explainGap, formatGap } from "@aether/core/internal/storage/backup/point-in-time/plan-text";
 import type { ReplayPlan, TimePlan } from "@aether/core/internal/storage/backup/point-in-time/shapes";
 import type { Backup, Outcome } from "@aether/core/internal/storage/job/shapes";
@@ -104,7 +104,7 @@ export function pickBackup(
   backups: readonly Backup[],
   { named, until }: Selector,
 ): Backup | undefined {
-  if (named !== undefined) return backups.findLast(({ id }) => named.startsWith(id));
+  if (named !== undefined) return backups.findLast((backup) => shownBackupId(backup) === named || named.startsWith(backup.id));
   if (until !== Infinity) return backups.findLast(({ at, isIncomplete }) => at <= until && isIncomplete !== true);
   const newest = findNewest(backups);
   if (newest !== undefined || backups.length === 0) return newest;

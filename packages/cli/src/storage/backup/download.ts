@@ -14,6 +14,7 @@ import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Tally } from "../../workloads/exec/pack.ts";
 import { unpack } from "../../workloads/exec/unpack.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import type { Session } from "./api.ts";
 import { readBackup } from "./stream.ts";
 import type { BackupChoice } from "./choose.ts";
@@ -30,7 +31,7 @@ export async function downloadPaths(
   const { call, shell, name } = session;
   const to = call.text("to") ?? "";
   const paths = given.length === 0 ? [""] : given;
-  const targets = new Map(paths.map((path) => [path, chooseTarget(name, path, to)]));
+  const targets = new Map(paths.map((path) => [path, chooseTarget(call.args["volume"] ?? name, path, to)]));
   if (new Set(Array.from(targets.values(), (target) => target.toString("latin1"))).size < targets.size)
     throw usage(
       "two paths would be written to the same place",
@@ -53,7 +54,7 @@ export async function downloadPaths(
   throw new Failure(
     exit.failed,
     `${printable(first.to)} lacks the files that only the guest can read`,
-    `to get them: aether workload restore ${name} --backup ${choice.backup} --as NAME`,
+    `to get them: aether workload restore ${nameFor(call, name)} --backup ${choice.backup} --as NAME`,
   );
 }
 

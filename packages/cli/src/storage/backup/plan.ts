@@ -27,12 +27,12 @@ export async function readPlan({ api }: Session, volumes: readonly string[], { n
   const planned: { volume: string; restorePlan: RestorePlan }[] = [];
   let fates = "";
   for (const volume of volumes) {
-    const { restorePlan } = await readCatalog(api, volume);
+    const { restorePlan, fullName = volume } = await readCatalog(api, volume);
     if (restorePlan === undefined) continue;
     const present = node === undefined || restorePlan.staysOn !== undefined ? undefined : await readVolume(api, volume);
     const staysBehind = present !== undefined && present.node !== node && !isShared(present.driver);
     const fate = staysBehind ? `is set aside on ${present.node}` : fateText(restorePlan);
-    fates += `the present data of ${volume} (${restorePlan.replaces}) ${fate}\n`;
+    fates += `the present data of ${fullName} (${restorePlan.replaces}) ${fate}\n`;
     planned.push({ volume, restorePlan });
   }
   const plans = planned.map(({ restorePlan }) => restorePlan);
@@ -41,11 +41,11 @@ export async function readPlan({ api }: Session, volumes: readonly string[], { n
 
 /** The way back to the data that the volume's last restore has replaced. */
 export async function requireUndo({ api }: Session, volume: string): Promise<Undo> {
-  const { undo } = await readCatalog(api, volume);
+  const { undo, fullName = volume } = await readCatalog(api, volume);
   if (undo !== undefined) return undo;
   throw new Failure(
     exit.notFound,
-    `${volume} has no data that a restore has replaced; that is kept for a day while there is room, or on its former node once that answers`,
-    `for its backups and snapshots: aether volume backup list ${volume}`,
+    `${fullName} has no data that a restore has replaced; that is kept for a day while there is room, or on its former node once that answers`,
+    `for its backups and snapshots: aether volume backup list ${fullName}`,
   );
 }

@@ -65,7 +65,12 @@ export async function followRestore(subject: Subject, work: RestoreWork, undoNee
   if (jobs === undefined) return;
   shell.err(formatExcluded(jobs));
   shell.err(formatKept(subject, jobs, undoNeeds));
-  shell.err(formatRestoredSecrets(jobs.map(({ outcome }) => outcome)));
+  shell.err(
+    await formatRestoredSecrets(
+      subject.api,
+      jobs.map(({ outcome }) => outcome),
+    ),
+  );
   await work.followStart?.(jobs);
 }
 
@@ -96,10 +101,10 @@ function refuseMixedFlags(call: Invocation, given: readonly string[], withSnapsh
 }
 
 function formatExcluded(jobs: readonly JobShown[]): string {
-  const lines = jobs.flatMap(({ volume, outcome: { excluded } }) => [
+  const lines = jobs.flatMap(({ volume, volumeName = volume, outcome: { excluded } }) => [
     ...(excluded?.kept ?? []).map((folder) => `note: the backup has left out ${printable(folder)}, which stays as it was\n`),
     ...(excluded?.missing ?? []).map(
-      (folder) => `warning: the backup has left out ${printable(folder)}, and ${volume} does not have it now\n`,
+      (folder) => `warning: the backup has left out ${printable(folder)}, and ${volumeName} does not have it now\n`,
     ),
   ]);
   return lines.join("");
@@ -110,12 +115,13 @@ function formatKept({ noun, name }: Subject, jobs: readonly JobShown[], undoNeed
   if (kept.length > 0 && undoNeeds.every((volume) => kept.includes(volume)))
     return `to undo this within a day: aether ${noun} restore ${name} --undo\n`;
   // A machine's only job is named after its first disk, and speaks for all.
-  const warnings = jobs.map(({ volume, outcome }) => {
+  const warnings = jobs.map(({ volume, volumeName = volume, outcome }) => {
     const why = outcome.kept?.whyNot;
     return why === undefined
       ? ""
-      : `warning: replaced data of ${jobs.length > 1 ? volume : name} is not kept: ${printable(why)}\n`;
+      : `warning: replaced data of ${jobs.length > 1 ? volumeName : name} is not kept: ${printable(why)}\n`;
   });
-  const undos = kept.map((volume) => `to undo a part of this within a day: aether volume restore ${volume} --undo\n`);
+  const nameOf = (id: string): string => jobs.find(({ volume }) => volume === id)?.volumeName ?? id;
+  const undos = kept.map((id) => `to undo a part of this within a day: aether volume restore ${nameOf(id)} --undo\n`);
   return [...warnings, ...undos].join("");
 }

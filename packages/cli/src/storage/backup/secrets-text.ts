@@ -1,15 +1,22 @@
 /** What a restore says about the secrets that go with its data. */
 import type { Outcome, SecretOutcome } from "@aether/core/internal/storage/job/shapes";
+import type { Api } from "../../base/context/api.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
 
 /** Of the jobs that restore several volumes, only the last one sets the secret. */
-export function formatRestoredSecrets(outcomes: readonly Outcome[]): string {
+export async function formatRestoredSecrets(api: Api, outcomes: readonly Outcome[]): Promise<string> {
   const all = outcomes.flatMap(({ secrets = [] }) => secrets);
+  const nameOf = await lookUpFullNames(
+    api,
+    "volume",
+    all.flatMap(({ volume }) => volume ?? []),
+  );
   const restored = all.filter(({ state }) => state === "restored");
   const lastOfEach = new Map([...all, ...restored].map((secret) => [secret.path, secret]));
-  return Array.from(lastOfEach.values(), formatSecret).join("");
+  return Array.from(lastOfEach.values(), (secret) => formatSecret(secret, nameOf)).join("");
 }
 
-function formatSecret(secret: SecretOutcome): string {
+function formatSecret(secret: SecretOutcome, nameOf: (volume: string) => string): string {
   const { path } = secret;
   if (secret.state === "restored") return `the secret ${path} has the value of the restored data now\n`;
   if (secret.state === "setting")
@@ -24,8 +31,8 @@ function formatSecret(secret: SecretOutcome): string {
     );
   if (secret.state === "waiting")
     return (
-      `warning: the restored data has another value of the secret ${path}, which stays because ${secret.volume} holds it too; ` +
-      `restore that volume from the same source: aether volume restore ${secret.volume}\n`
+      `warning: the restored data has another value of the secret ${path}, which stays because ${nameOf(secret.volume ?? "")} holds it too; ` +
+      `restore that volume from the same source: aether volume restore ${nameOf(secret.volume ?? "")}\n`
     );
   return `warning: the restored data came without its value of the secret ${path}; if that value was another: aether secret set ${path} -\n`;
 }

@@ -8,6 +8,7 @@ import { channels } from "@aether/node/internal/agent/workloads/streams/stream-e
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { openStream } from "../../workloads/exec/stream.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { followJob, requestJob, requireSuccess, type Session } from "./api.ts";
 import type { BackupChoice } from "./choose.ts";
 
@@ -28,7 +29,7 @@ export async function* readBackup(
   request: Pick<BackupRequest, "action" | "path">,
   onLeftOut?: (lines: readonly string[]) => void,
 ): AsyncGenerator<Buffer> {
-  const { api, context } = session;
+  const { api, call, context } = session;
   const id = await requestJob(api, volume, { kind: "read", from, backup, ...(disk !== undefined && { disk }) });
   const job = await followJob(session, id, undefined, ({ progress }) => progress?.step === awaitsReaderStep);
   if (job.endedAt !== null) requireSuccess(job);
@@ -47,23 +48,22 @@ export async function* readBackup(
   const [code, message] = await ended;
   if (code === 0) return;
   if (code === leftOutCode && onLeftOut !== undefined) return onLeftOut(message.split("\n").map((line) => printable(line)));
-  if (disk !== undefined) throw guestFilesFailure(code, printable(message), parentOf(from), backup);
-  const source = from === volume ? "" : ` --from-volume ${from}`;
+  if (disk !== undefined) throw guestFilesFailure(code, printable(message), nameFor(call, parentOf(from)), backup);
+  const source = from === volume ? "" : ` --from-volume ${nameFor(call, from)}`;
   if (code === exit.notFound)
-    throw new Failure(code, printable(message), `see: aether volume backup show ${volume} --backup ${backup}${source}`);
+    throw new Failure(
+      code,
+      printable(message),
+      `see: aether volume backup show ${nameFor(call, volume)} --backup ${backup}${source}`,
+    );
   throw new Failure(
     exit.failed,
     `${target.node} could not read the backup: ${printable(message)}`,
-    `see: aether volume backup verify ${volume}`,
+    `see: aether volume backup verify ${nameFor(call, volume)}`,
   );
 }
 
-function guestFilesFailure(code: number, message: string, instance: string, backup: string): Failure {
-  if (code === exit.notFound)
-    return new Failure(code, message, `see: aether workload backup show ${instance} --backup ${backup}`);
-  return new Failure(
-    exit.failed,
-    message,
-    `the guest itself can read all its files: aether workload restore ${instance} --as NAME`,
-  );
+function guestFilesFailure(code: number, message: string, name: string, backup: string): Failure {
+  if (code === exit.notFound) return new Failure(code, message, `see: aether workload backup show ${name} --backup ${backup}`);
+  return new Failure(exit.failed, message, `the guest itself can read all its files: aether workload restore ${name} --as NAME`);
 }

@@ -17,6 +17,10 @@ export interface Subject extends ConnectedSession {
   readonly statusCommand: string;
 }
 
+export interface VolumeSubject extends Subject {
+  readonly id: string;
+}
+
 export interface SubjectKind<S extends Subject> {
   /** Reads the subject from the command line. */
   readonly open: (session: ConnectedSession) => S | Promise<S>;

@@ -2,6 +2,8 @@
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { Backup, Consistency, Snapshot } from "@aether/core/internal/storage/job/shapes";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
@@ -13,7 +15,8 @@ export const consistencyText: Readonly<Record<Consistency, string>> = {
   none: "live files",
 };
 
-export const backupText = (backup: Backup): string => `${backup.id} of ${momentText(backup.at)} (${holdsText(backup)})`;
+export const backupText = (backup: Backup): string =>
+  `${shownBackupId(backup)} of ${momentText(backup.at)} (${holdsText(backup)})`;
 
 export function holdsText({ consistency, madeFor, isOwnerUnknown, isAfterRestore, isLeftBehind, isIncomplete }: Backup): string {
   const facts = [consistencyText[consistency]];
@@ -34,27 +37,31 @@ const ownerText = (madeFor: string): string =>
 /** For the backups of other applications whose volumes had the same id. */
 export function foreignText(foreign: readonly Backup[] = []): string | undefined {
   const newest = foreign.at(-1);
-  return newest && `another volume with this id has left backup ${backupText(newest)}; only --backup ${newest.id} restores it`;
+  return (
+    newest &&
+    `another volume with this id has left backup ${backupText(newest)}; only --backup ${shownBackupId(newest)} restores it`
+  );
 }
 
 /** In a cluster that was rebuilt from before a rename, the application's own newest backups have a name that the cluster does not know. */
 export function newerForeignText(
-  backups: readonly Pick<Backup, "id" | "at" | "madeFor">[],
+  backups: readonly Pick<Backup, "id" | "set" | "at" | "madeFor">[],
   chosenAt: number,
   until: number,
 ): string {
   const newer = backups.findLast(({ at, madeFor }) => madeFor !== undefined && chosenAt < at && at <= until);
   if (newer?.madeFor === undefined) return "";
   return (
-    `warning: backup ${newer.id} of ${momentText(newer.at)} is newer, and was made for ${ownerText(newer.madeFor)}; ` +
-    `if that is this one under another name, add --backup ${newer.id}\n`
+    `warning: backup ${shownBackupId(newer)} of ${momentText(newer.at)} is newer, and was made for ${ownerText(newer.madeFor)}; ` +
+    `if that is this one under another name, add --backup ${shownBackupId(newer)}\n`
   );
 }
 
 /** What an open job does, or what one has come to. */
-export function activityText({ state, cancelling, waiting, progress, node, outcome, task }: JobShown): string {
+export function activityText({ state, cancelling, waiting, progress, node, outcome }: JobShown): string {
   if (outcome.fault !== undefined) return outcome.fault;
-  if (state === "succeeded") return outcome.backup?.id ?? outcome.snapshot?.name ?? ("backup" in task ? task.backup : "");
+  if (state === "succeeded" && outcome.backup !== undefined) return shownBackupId(outcome.backup);
+  if (state === "succeeded") return outcome.snapshot?.name ?? "";
   if (waiting !== null) return `waits: ${waiting}`;
   if (cancelling) return "being cancelled";
   if (state === "swapping") return `${node} swaps the data`;
@@ -75,8 +82,8 @@ export function progressText(jobs: readonly JobShown[]): string {
     open[0];
   if (slowest === undefined) return "";
   const activity = printable(activityText(slowest));
-  if (jobs.length === 1) return `${slowest.id}: ${activity}`;
-  return `${jobs.length - open.length} of ${jobs.length} volumes are done; ${slowest.volume}: ${activity}`;
+  if (jobs.length === 1) return `${shownVolumeName(slowest)}: ${activity}`;
+  return `${jobs.length - open.length} of ${jobs.length} volumes are done; ${slowest.volumeName ?? slowest.volume}: ${activity}`;
 }
 
 const dueText = (at: number | null): string => (at === null ? "" : `; the next is due ${momentText(at)}`);
@@ -90,12 +97,12 @@ export function catalogFacts(catalog: CatalogShown): Record<string, string> {
     backup: `${last === undefined ? "none" : backupText(last)}${dueText(nextBackupAt)}`,
     verified: verified === null ? "" : `${momentText(verified.at)}, with ${verified.percent}% of the data`,
     snapshots: `${snapshots.length === 0 ? "none" : `${snapshots.length}, the newest ${snapshots.at(-1)?.name}`}${dueText(nextSnapshotAt)}`,
-    jobs: jobs.map((job) => `${job.task.kind} ${job.id} (${activityText(job)})`).join(", "),
+    jobs: jobs.map((job) => `${job.task.kind} ${shownVolumeName(job)} (${activityText(job)})`).join(", "),
   };
 }
 
-export const warningsOf = ({ volume, problems }: CatalogShown): string =>
-  problems.map((problem) => `warning: ${volume}: ${problem}\n`).join("");
+export const warningsOf = ({ volume, fullName = volume, problems }: CatalogShown): string =>
+  problems.map((problem) => `warning: ${fullName}: ${problem}\n`).join("");
 
 /** What the deletion of the volume takes and leaves. */
 export function removalText(catalog: CatalogShown | undefined): string {

@@ -7,11 +7,13 @@ import { pathsMax } from "@aether/core/internal/storage/job/limits";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import { isPartial } from "@aether/core/internal/storage/job/state";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { nullIfNotFound } from "../../base/placement/read.ts";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { checkedVolume, listBackups, readCatalog, requestJob } from "./api.ts";
 import {
   findBackup,
@@ -27,16 +29,16 @@ import { downloadPaths } from "./download.ts";
 import { readPlan, requireUndo } from "./plan.ts";
 import { replaceData } from "./restore.ts";
 import { checkedPath } from "./stream.ts";
-import type { Restore, Subject } from "./subject.ts";
+import type { Restore, VolumeSubject } from "./subject.ts";
 import { backupText, foreignText, newerForeignText, warningsOf } from "./text.ts";
 import { oneJob } from "./work.ts";
 
 export const otherRestores = {
-  to: (volume: Subject) => downloadPaths(volume, readPaths(volume), () => chooseBackup(volume)),
-  aside: async (volume: Subject) => replaceData(volume, await planReclaim(volume)),
+  to: (volume: VolumeSubject) => downloadPaths(volume, readPaths(volume), () => chooseBackup(volume)),
+  aside: async (volume: VolumeSubject) => replaceData(volume, await planReclaim(volume)),
 };
 
-export async function planRestore(volume: Subject): Promise<Restore> {
+export async function planRestore(volume: VolumeSubject): Promise<Restore> {
   const paths = readPaths(volume);
   // A script's empty variable must not turn the restore of one path into that of the whole volume.
   if (paths.includes("")) throw usage("--path names the whole volume", "for that, leave out --path");
@@ -52,23 +54,23 @@ export async function planRestore(volume: Subject): Promise<Restore> {
   const part = { ...(path !== undefined && { path }), ...(morePaths.length > 0 && { morePaths }) };
   const task = { kind: "restore", from, backup, ...place, ...part } as const;
   const { named, until } = parseSelector(volume);
-  const isNewest = named === undefined && until === Infinity && path === undefined && from === volume.name;
+  const isNewest = named === undefined && until === Infinity && path === undefined && from === volume.id;
   const catalog = isNewest ? await readCatalog(volume.api, from) : undefined;
   if (catalog?.log?.recovery === undefined) return planTask(volume, task, what, at);
 
   // A person who has lost the data wants all of it back. One who replaces present data wants to go back, and names the time for that.
   const isRecovery = isLost(catalog);
-  volume.shell.err(formatLogsAfterBackup({ [from]: catalog.log }, isRecovery));
+  volume.shell.err(formatLogsAfterBackup({ [from]: { ...catalog.log, fullName: volume.name } }, isRecovery));
   if (!isRecovery) return planTask(volume, task, what, at);
   return planTask(volume, { ...task, replay: catalog.log.recovery.replay }, `${what} and the log since`, Infinity);
 }
 
 /** The restore to the time of `--at`, if the volume has a database that can return to it. */
-async function chooseReplay(subject: Subject) {
-  const { api, call, name } = subject;
+async function chooseReplay(subject: VolumeSubject) {
+  const { api, call, id } = subject;
   const at = parseSecond(subject);
   if (at === undefined) return undefined;
-  const from = checkedVolume(call.text("from-volume") ?? name);
+  const from = checkedVolume(call.text("from-volume") ?? id);
   let catalog = await readCatalog(api, from, at).catch(nullIfNotFound);
   if (catalog === null || catalog.repository === null) return undefined;
   // A new cluster knows no backup, and a dead node has not told where its log ends.
@@ -83,20 +85,20 @@ async function chooseReplay(subject: Subject) {
   return replay !== undefined && task?.kind === "restore" ? { task, at: replay.at } : undefined;
 }
 
-export async function planRevert(volume: Subject, name: string): Promise<Restore> {
-  const { at } = requireSnapshot(volume, (await readCatalog(volume.api, volume.name)).snapshots, name);
+export async function planRevert(volume: VolumeSubject, name: string): Promise<Restore> {
+  const { at } = requireSnapshot(volume, (await readCatalog(volume.api, volume.id)).snapshots, name);
   return planTask(volume, { kind: "rollback", name }, `snapshot ${name} of ${momentText(at)}`, at);
 }
 
-export async function planUndo(volume: Subject): Promise<Restore> {
-  const { task, at } = await requireUndo(volume, volume.name);
+export async function planUndo(volume: VolumeSubject): Promise<Restore> {
+  const { task, at } = await requireUndo(volume, volume.id);
   return planTask(volume, task, `what it held until ${momentText(at)}`);
 }
 
-async function planReclaim(volume: Subject): Promise<Restore> {
+async function planReclaim(volume: VolumeSubject): Promise<Restore> {
   const { api, call, name } = volume;
   const named = call.text("aside");
-  const found = (await readCatalog(api, name)).setAside?.find(({ id }) => id === named);
+  const found = (await readCatalog(api, volume.id)).setAside?.find(({ id }) => id === named);
   const seeList = `see: aether volume backup list ${name}`;
   if (found === undefined)
     throw new Failure(exit.notFound, `${name} has no data ${JSON.stringify(named)} that is set aside`, seeList);
@@ -104,9 +106,9 @@ async function planReclaim(volume: Subject): Promise<Restore> {
   return planTask(volume, { kind: "reclaim", node, time }, `what ${node} set aside at ${momentText(at)}`);
 }
 
-async function planTask(volume: Subject, task: JobTask, what: string, dataAt?: number): Promise<Restore> {
-  const { api, name } = volume;
-  const { plans, fates, secrets, consent } = await readPlan(volume, [name], {
+async function planTask(volume: VolumeSubject, task: JobTask, what: string, dataAt?: number): Promise<Restore> {
+  const { api, id, name } = volume;
+  const { plans, fates, secrets, consent } = await readPlan(volume, [id], {
     node: "node" in task ? task.node : undefined,
     dataAt,
   });
@@ -115,11 +117,11 @@ async function planTask(volume: Subject, task: JobTask, what: string, dataAt?: n
     excluded && `backups leave out ${printable(excluded.join(", "))}; what this backup has left out stays as it is\n`;
   const part = isPartial(task) ? `${readPaths(volume).join(", ")} in ` : "";
   return {
-    volumes: [name],
+    volumes: [id],
     plan: [fates, leftOut, isPartial(task) ? "" : secrets].join(""),
-    question: `this replaces ${part || "the data of "}${name} with ${what}${formatRestarts(await readVolume(api, name))}`,
+    question: `this replaces ${part || "the data of "}${name} with ${what}${formatRestarts(await readVolume(api, id))}`,
     request: async () =>
-      oneJob(await requestJob(api, name, task, consent), ({ node }) => `${part}${name} on ${node} is restored from ${what}`),
+      oneJob(await requestJob(api, id, task, consent), ({ node }) => `${part}${name} on ${node} is restored from ${what}`),
   };
 }
 
@@ -128,14 +130,15 @@ function formatRestarts(volume: VolumeShown | undefined): string {
   return volume.users === undefined ? ", and restarts its instance" : `, and restarts its users: ${volume.users.join(", ")}`;
 }
 
-function readPaths({ call }: Subject): readonly string[] {
+function readPaths({ call }: VolumeSubject): readonly string[] {
   return [...new Set(call.texts("path").map(checkedPath))];
 }
 
 /** With `--from-volume`, it is a backup of that volume. */
-export async function chooseBackup(subject: Subject): Promise<BackupChoice> {
-  const { api, call, shell, name: volume } = subject;
+export async function chooseBackup(subject: VolumeSubject): Promise<BackupChoice> {
+  const { api, call, shell, id: volume, name } = subject;
   const from = checkedVolume(call.text("from-volume") ?? volume);
+  const fromName = nameFor(call, from);
   const selector = parseSelector(subject);
   const catalog = await readCatalog(api, volume);
   shell.err(warningsOf(catalog));
@@ -143,20 +146,22 @@ export async function chooseBackup(subject: Subject): Promise<BackupChoice> {
   const series = {
     volume,
     from,
-    owner: from,
+    owner: fromName,
     known: isOwn ? catalog.backups : [],
-    listCommand: `aether volume backup list ${volume}`,
+    listCommand: `aether volume backup list ${name}`,
   };
-  const whose = isOwn ? "" : `${from}'s `;
+  const whose = isOwn ? "" : `${fromName}'s `;
   // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
   if (selector.named !== undefined) {
-    const known = pickBackup(series, series.known, selector);
+    // The id may be that of an application's backup, which only the list of its parts leads to.
+    const { backup: own, listed } = await findBackup(subject, series, selector);
+    const known = own ?? pickBackup(series, listed?.foreign ?? [], selector);
     return {
       volume,
       from,
-      backup: selector.named,
+      backup: known?.id ?? selector.named,
       what: `${whose}backup ${known === undefined ? selector.named : backupText(known)}`,
-      at: known?.at,
+      at: isOwn ? own?.at : undefined,
     };
   }
 
@@ -166,10 +171,12 @@ export async function chooseBackup(subject: Subject): Promise<BackupChoice> {
     const { others = [] } = listed ?? {};
     const hint =
       others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: ${subject.statusCommand}`;
-    throw noBackup(`backup of ${from}`, selector, foreignText(foreign) ?? `${hint}; ${beforeRenameHint}`);
+    throw noBackup(`backup of ${fromName}`, selector, foreignText(foreign) ?? `${hint}; ${beforeRenameHint}`);
   }
   shell.err(newerForeignText(foreign, backup.at, selector.until));
   if (backup.isOwnerUnknown === true)
-    shell.err(`warning: backup ${backup.id} does not say whose it is; any volume that had the id ${from} may have made it\n`);
+    shell.err(
+      `warning: backup ${shownBackupId(backup)} does not say whose it is; any volume that had the id ${from} may have made it\n`,
+    );
   return { volume, from, backup: backup.id, what: `${whose}backup ${backupText(backup)}`, at: isOwn ? backup.at : undefined };
 }

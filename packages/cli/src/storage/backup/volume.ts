@@ -2,18 +2,20 @@
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
+import { shownBackupId } from "@aether/core/internal/storage/backup/newest";
 import { checkedVolume, listBackups as readRepository, readCatalog, requestJob, type ConnectedSession } from "./api.ts";
 import { requireSnapshot } from "./choose.ts";
 import { listFiles, printFiles } from "./files.ts";
 import { checkedPath } from "./stream.ts";
-import type { Listing, Removal, Row, Subject, SubjectKind, Work } from "./subject.ts";
+import type { Listing, Removal, Row, SubjectKind, VolumeSubject, Work } from "./subject.ts";
 import { consistencyText, describeSnapshot, foreignText, holdsText, warningsOf } from "./text.ts";
 import { bindVerbs } from "./verbs.ts";
 import { chooseBackup, otherRestores, planRestore, planRevert, planUndo } from "./volume-restore.ts";
 import { formatWindow } from "./window-text.ts";
 import { oneJob } from "./work.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 
-export const volumeKind: SubjectKind<Subject> = {
+export const volumeKind: SubjectKind<VolumeSubject> = {
   open,
   backUp,
   listBackups,
@@ -29,16 +31,17 @@ export const volumeKind: SubjectKind<Subject> = {
 };
 export const runVerb = bindVerbs(volumeKind);
 
-function open(session: ConnectedSession): Subject {
-  const name = checkedVolume(session.call.arg("volume"));
-  return { ...session, noun: "volume", name, confirmation: name, statusCommand: `aether volume show ${name}` };
+function open(session: ConnectedSession): VolumeSubject {
+  const id = checkedVolume(session.call.arg("volume"));
+  const name = nameFor(session.call, id);
+  return { ...session, noun: "volume", id, name, confirmation: name, statusCommand: `aether volume show ${name}` };
 }
 
-async function request({ api, name }: Subject, task: JobTask, describe: (job: JobShown) => string): Promise<Work> {
-  return oneJob(await requestJob(api, name, task), describe);
+async function request({ api, id }: VolumeSubject, task: JobTask, describe: (job: JobShown) => string): Promise<Work> {
+  return oneJob(await requestJob(api, id, task), describe);
 }
 
-function backUp(volume: Subject): Promise<Work> {
+function backUp(volume: VolumeSubject): Promise<Work> {
   return request(volume, { kind: "backup" }, ({ outcome: { backup } }) => {
     const { bytes = 0, addedBytes = 0, consistency = "none" } = backup ?? {};
     return `backup ${backup?.id} of ${volume.name}: ${bytesText(bytes)}, ${bytesText(addedBytes)} new (${consistencyText[consistency]})`;
@@ -46,18 +49,17 @@ function backUp(volume: Subject): Promise<Work> {
 }
 
 /** Lists all that `restore` can go back to. */
-async function listBackups(volume: Subject): Promise<Listing> {
-  const { api, call, name } = volume;
-  const from = checkedVolume(call.text("from-volume") ?? name);
+async function listBackups(volume: VolumeSubject): Promise<Listing> {
+  const { api, call, id, name } = volume;
+  const from = checkedVolume(call.text("from-volume") ?? id);
   const forgets = call.switched("forget-missing");
-  const listed =
-    from !== name || forgets || call.switched("refresh") ? await readRepository(volume, name, from, forgets) : undefined;
-  const catalog = await readCatalog(api, name);
-  const { backups = [], snapshots, setAside = [] } = from === name ? catalog : { backups: listed?.backups, snapshots: [] };
+  const listed = from !== id || forgets || call.switched("refresh") ? await readRepository(volume, id, from, forgets) : undefined;
+  const catalog = await readCatalog(api, id);
+  const { backups = [], snapshots, setAside = [] } = from === id ? catalog : { backups: listed?.backups, snapshots: [] };
   const { others = [], foreign = [] } = listed ?? {};
-  const window = from === name ? catalog.log?.window : undefined;
+  const window = from === id ? catalog.log?.window : undefined;
   const rows: Row[] = [
-    ...backups.map((backup) => ({ ...backup, kind: "backup", holds: holdsText(backup) })),
+    ...backups.map((backup) => ({ ...backup, id: shownBackupId(backup), kind: "backup", holds: holdsText(backup) })),
     ...snapshots.map((each) => ({ id: each.name, at: each.at, kind: "snapshot", bytes: null, holds: describeSnapshot(each) })),
     ...setAside.map((aside) => ({ ...aside, kind: "aside", bytes: null, holds: `the last data of ${aside.node}` })),
   ];
@@ -70,24 +72,24 @@ async function listBackups(volume: Subject): Promise<Listing> {
     json: { volume: from, backups, snapshots, setAside, others, foreign, ...(window && { window }) },
     below: formatWindow(window, `aether volume restore ${name}`, Date.now()),
     rows: rows.toSorted((a, b) => a.at - b.at),
-    owner: from,
+    owner: nameFor(call, from),
     mayBeStale: listed === undefined && catalog.repository !== null,
     notes: notes.join(""),
   };
 }
 
-async function showBackup(volume: Subject): Promise<void> {
+async function showBackup(volume: VolumeSubject): Promise<void> {
   const path = checkedPath(volume.call.args["path"] ?? "");
   const choice = await chooseBackup(volume);
   await printFiles(volume, { volume: choice.from }, choice, listFiles(volume, choice, path));
 }
 
-function verify(volume: Subject): Promise<Work> {
+function verify(volume: VolumeSubject): Promise<Work> {
   const describe = ({ node }: JobShown) => `${node} has read the whole repository of ${volume.name}, and found no error`;
   return request(volume, { kind: "verify" }, describe);
 }
 
-function takeSnapshot(volume: Subject, name: string | undefined): Promise<Work> {
+function takeSnapshot(volume: VolumeSubject, name: string | undefined): Promise<Work> {
   return request(volume, { kind: "snapshot", ...(name !== undefined && { name }) }, ({ node, outcome: { snapshot } }) => {
     const what = `snapshot ${snapshot?.name} of ${volume.name}`;
     if (node === null) return `${what} is blank, since the volume has no data yet`;
@@ -95,13 +97,13 @@ function takeSnapshot(volume: Subject, name: string | undefined): Promise<Work> 
   });
 }
 
-async function listSnapshots({ api, name }: Subject): Promise<Listing> {
-  const { snapshots } = await readCatalog(api, name);
+async function listSnapshots({ api, id }: VolumeSubject): Promise<Listing> {
+  const { snapshots } = await readCatalog(api, id);
   const rows = snapshots.map((each) => ({ id: each.name, at: each.at, holds: describeSnapshot(each) }));
-  return { json: { volume: name, snapshots }, rows };
+  return { json: { volume: id, snapshots }, rows };
 }
 
-async function planRemoval(volume: Subject, name: string): Promise<Removal> {
-  const { at } = requireSnapshot(volume, (await readCatalog(volume.api, volume.name)).snapshots, name);
+async function planRemoval(volume: VolumeSubject, name: string): Promise<Removal> {
+  const { at } = requireSnapshot(volume, (await readCatalog(volume.api, volume.id)).snapshots, name);
   return { at, request: (words) => request(volume, { kind: "remove-snapshot", name }, () => words) };
 }

@@ -24,9 +24,9 @@ export async function carryOut(subject: Subject, what: string, work: Work): Prom
   if (failure !== undefined) throw (await work.explain?.(jobs, failure)) ?? failure;
   const pausedMs = Math.max(0, ...jobs.map(({ outcome }) => outcome.pausedMs ?? 0));
   if (pausedMs > 0) shell.err(`the writers were frozen for ${humanDuration(pausedMs)}\n`);
-  for (const { volume, outcome } of jobs)
+  for (const { volume, volumeName = volume, outcome } of jobs)
     if (outcome.databaseObstacle !== undefined)
-      shell.err(`note: the database in ${volume} was backed up as plain files: ${printable(outcome.databaseObstacle)}\n`);
+      shell.err(`note: the database in ${volumeName} was backed up as plain files: ${printable(outcome.databaseObstacle)}\n`);
   const result = await work.describe?.(jobs);
   if (result !== undefined) printResult(call, shell, result.json, result.words);
   shell.err(result?.notes ?? "");

@@ -5,7 +5,7 @@ import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import { prepareEnding } from "../../base/placement/await-serving.ts";
 import { orNull } from "../../base/placement/read.ts";
-import type { Run } from "../../base/terminal/command.ts";
+import { nameFor, type Run } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -36,7 +36,7 @@ export const run: Run = async (call, shell) => {
     if (!isServed) await changes.begin(service, once({ body }));
     const change = isServed ? earlier : await awaitEnd(api, service, withinMs);
     if (change.fault !== null)
-      throw new Failure(exit.failed, `the password is not changed: ${printable(change.fault)}`, `see: aether logs ${service}`);
+      throw new Failure(exit.failed, `the password is not changed: ${printable(change.fault)}`, `see: aether logs ${nameFor(call, service)}`);
     printResult(call, shell, { service, ...change }, describe(change).join("\n"));
     await awaitEnding("the password is changed");
     return exit.done;

@@ -1,5 +1,4 @@
 import type { DatabaseShown } from "@aether/core/internal/storage/database/shapes";
-import { shownName } from "@aether/core/internal/workloads/names/words";
 import { allItems } from "../../base/context/list-items.ts";
 import { requireFeature } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -18,7 +17,7 @@ export const run: Run = (call, shell) =>
     const database = pickDatabase((await allItems(api, databasesRoute, {})).items, call.arg("volume"));
     const { id, fullName, node, path, tenant, standby } = database;
     const facts = {
-      volume: shownName(id, fullName),
+      volume: fullName ?? id,
       node,
       standby: standby ? standbyText(standby) : "",
       folder: path,

@@ -30,7 +30,7 @@ export function bringBack(
     requestJob: (volume, task, consent) => requestJob(api, volume, task, consent),
     async awaitRestore(job) {
       const { outcome } = await awaitJob(session, job);
-      shell.err(formatRestoredSecrets([outcome]));
+      shell.err(await formatRestoredSecrets(api, [outcome]));
     },
     describeFailure(error) {
       if (error instanceof Failure) return error.message;

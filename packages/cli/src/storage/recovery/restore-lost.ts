@@ -14,6 +14,7 @@ import { repeatPlan } from "@aether/core/internal/storage/backup/restore-consent
 import type { SetShown, SetsShown } from "@aether/core/internal/storage/backup/sets/shapes";
 import { formatRecovery, planRecovery, warnOfOlderFiles, type VolumeRecovery } from "@aether/core/internal/storage/recovery/plan";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
@@ -83,7 +84,7 @@ async function planFromRepository(session: Session, volume: VolumeShown): Promis
   } catch (error) {
     if (!(error instanceof Failure)) throw error;
     // Its backups may well exist, so nothing suggests giving the data up.
-    const command = `aether volume backup list ${id} --refresh`;
+    const command = `aether volume backup list ${shownVolumeName(volume)} --refresh`;
     return { ...planRecovery(volume, nothing), source: { kind: "none", why: error.message, command } };
   }
 }
@@ -128,7 +129,7 @@ export function chooseWholeBackup(
 export function noteNewerBackup({ volume, name, source }: VolumeRecovery, whole: SetShown | undefined): string {
   const part = whole?.volumes.find((each) => each.volume === volume);
   if (part === undefined || source.kind !== "backup" || source.backup === part.backup || source.replay !== undefined) return "";
-  const command = `aether volume restore ${volume} --backup ${source.backup}`;
+  const command = `aether volume restore ${name} --backup ${source.set ?? source.backup}`;
   return `note: ${name} has a newer backup, which may not fit the application's other volumes; to take it: ${command}\n`;
 }
 
@@ -146,5 +147,10 @@ async function restoreWhole(session: Session, application: string, sets: SetsSho
   const requested = await orNull(clientOf(session.api).applicationBackups.restore(application, once({ body })));
   const ended = [];
   for (const job of requested?.answer.jobs ?? []) ended.push(await orNull(awaitJob(session, job)));
-  session.shell.err(formatRestoredSecrets(ended.flatMap((job) => job?.outcome ?? [])));
+  session.shell.err(
+    await formatRestoredSecrets(
+      session.api,
+      ended.flatMap((job) => job?.outcome ?? []),
+    ),
+  );
 }

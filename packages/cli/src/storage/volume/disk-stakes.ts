@@ -1,6 +1,12 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
 import { findRecoverable } from "@aether/core/internal/storage/backup/newest";
-import { unconfirmedVolumes, withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/cluster/consent/shapes";
+import {
+  nameOfStake,
+  unconfirmedVolumes,
+  withDiskKept,
+  type Stakes,
+  type VolumeAtStake,
+} from "@aether/core/internal/cluster/consent/shapes";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
@@ -34,7 +40,7 @@ export async function findWayToKeep(api: Api, node: string, volumes: readonly Vo
   const first = volumes.find(({ isSetAside }) => isSetAside !== true);
   if (first === undefined) return undefined;
   const row = await orNull(readNode(api, node));
-  if (row?.agent?.contact === "reachable") return `to keep the data, move it first: aether volume migrate ${first.volume}`;
+  if (row?.agent?.contact === "reachable") return `to keep the data, move it first: aether volume migrate ${nameOfStake(first)}`;
   const canComeBack = volumes.some(({ lastBackupAt, copiesOn = [] }) => lastBackupAt !== null || copiesOn.length > 0);
   return canComeBack
     ? `first bring the data back on other nodes: aether node recover ${node}`

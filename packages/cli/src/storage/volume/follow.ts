@@ -12,9 +12,7 @@ interface Goal {
 }
 
 const copyText = ({ standalone }: VolumeShown): string | undefined =>
-  standalone?.origin?.state === "copying"
-    ? `the snapshot is being copied; see: aether volume job list ${standalone.origin.volume}`
-    : undefined;
+  standalone?.origin?.state === "copying" ? "the snapshot is being copied; see: aether volume job list" : undefined;
 
 /** Resolves with the volume when it has reached the goal, or at once with `--detach`. */
 export function followVolume(api: Api, call: Invocation, id: string, goal: Goal): Promise<VolumeShown> {

@@ -6,6 +6,7 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { checkedVolume } from "../backup/api.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { checkedSize } from "./create.ts";
 import { followVolume } from "./follow.ts";
 
@@ -13,7 +14,8 @@ import { followVolume } from "./follow.ts";
 export const run: Run = (call, shell) => {
   const id = checkedVolume(call.arg("volume"));
   const sizeBytes = checkedSize(call.text("size"));
-  if (!isStandalone(id)) throw usage(`${id} belongs to a workload`, "raise its size in the workload's file, and run that again");
+  if (!isStandalone(id))
+    throw usage(`${nameFor(call, id)} belongs to a workload`, "raise its size in the workload's file, and run that again");
   return withWorkloads(call, shell, async ({ api }) => {
     const { index } = await clientOf(api).workloads.growVolume(id, once({ body: { sizeBytes } }));
     const volume = await followVolume(api, call, id, {

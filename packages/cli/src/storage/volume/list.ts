@@ -14,8 +14,9 @@ import { readCatalogs } from "../backup/api.ts";
 import { warningsOf } from "../backup/text.ts";
 import { mayLoseCell } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
-import { nameCell } from "@aether/core/internal/workloads/names/words";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { findingColumn } from "../../base/placement/text.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 type Row = VolumeShown & { readonly backup: CatalogShown | null };
@@ -30,7 +31,7 @@ const diskColumns: readonly Column<Row>[] = [
 ];
 
 const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
-  { title: "ID", cell: nameCell(rows, ({ id }) => id) },
+  { title: "NAME", cell: shownVolumeName },
   { title: "NODE", cell: ({ node }) => node || "-" },
   { title: "DRIVER", cell: ({ driver }) => driver, spare: 1 },
   { title: "SIZE", cell: ({ sizeBytes }) => volumeSizeText(sizeBytes), right: true },
@@ -48,6 +49,7 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
   ...(rows.some(({ disk }) => disk !== undefined) ? diskColumns : []),
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },
+  { title: "ID", cell: ({ id }) => id, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
   findingColumn(rows),
 ];
@@ -70,9 +72,10 @@ export const run: Run = (call, shell) =>
       call,
       shell,
       { index, volumes: items },
-      items.length === 0 ? `there are no volumes${name === undefined ? "" : ` of ${name}`}` : table,
+      items.length === 0 ? `there are no volumes${name === undefined ? "" : ` of ${nameFor(call, name)}`}` : table,
     );
-    for (const { id, replication } of items) if (replication?.fault != null) shell.err(`warning: ${id}: ${replication.fault}\n`);
+    for (const { id, fullName = id, replication } of items)
+      if (replication?.fault != null) shell.err(`warning: ${fullName}: ${replication.fault}\n`);
     for (const catalog of catalogs.values()) shell.err(warningsOf(catalog));
     return exit.done;
   });

@@ -20,9 +20,12 @@ import { withConnection } from "../../base/context/connection.ts";
 import { driverNames, isOnCloudDisk } from "@aether/core/internal/workloads/spec/drivers";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 import { requireVolume } from "../../base/placement/volumes.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 
 export const run: Run = async (call, shell) => {
   const volume = call.arg("volume");
+  const name = nameFor(call, volume);
   const storage = parseStorage(call);
   const to = call.text("to");
   const cold = call.switched("cold");
@@ -33,8 +36,8 @@ export const run: Run = async (call, shell) => {
   const migrate = async (api: Api): Promise<void> => {
     const { volumeMigrations } = clientOf(api);
     const plan = await volumeMigrations.plan(volume, { query: { ...goal, ...storage, cold: String(cold) } });
-    if (call.switched("dry-run"))
-      return printResult(call, shell, plan, [planText(plan), ...leftBehindLines(plan.leftBehind)].join("\n"));
+    const text = planText(plan, await nameMoved(api, plan));
+    if (call.switched("dry-run")) return printResult(call, shell, plan, [text, ...leftBehindLines(plan.leftBehind)].join("\n"));
     await confirmLeftBehind(shell, plan.leftBehind, call.switched("yes"));
     const id = randomBytes(4).toString("hex");
     const awaitUsers = call.switched("detach")
@@ -42,8 +45,8 @@ export const run: Run = async (call, shell) => {
       : await prepareEnding(api, shell, { volumes: [volume] }, call.duration("timeout"));
     await volumeMigrations.start(id, once({ body: { volume, cold, ...goal, ...limits, ...(storage && { storage }) } }));
     if (awaitUsers === undefined)
-      return printResult(call, shell, { id }, `${volume} migrates; follow it: aether operation show ${id} --watch`);
-    shell.err(`${planText(plan)}\n`);
+      return printResult(call, shell, { id }, `${name} migrates; follow it: aether operation show ${id} --watch`);
+    shell.err(`${text}\n`);
     await (plan.mode === "disk" ? followDisk : follow)(api, id, volume, call, shell);
     await awaitUsers("the volume has migrated");
   };
@@ -72,7 +75,14 @@ function parseKeep(call: Invocation): number | undefined {
 const storageText = ({ driver, location }: Storage): string =>
   location === undefined || isOnCloudDisk(driver) ? driver : `${driver} at ${location}`;
 
-function planText(plan: MovePlanShown): string {
+const nameMoved = (api: Api, { volumes }: Pick<MovePlanShown | MoveShown, "volumes">): Promise<(id: string) => string> =>
+  lookUpFullNames(
+    api,
+    "volume",
+    volumes.map(({ id }) => id),
+  );
+
+function planText(plan: MovePlanShown, nameOf: (id: string) => string): string {
   const { mode, from, to, volumes } = plan;
   const instance = formatUsers(plan);
   const how = {
@@ -85,60 +95,63 @@ function planText(plan: MovePlanShown): string {
   return [
     ...volumes.map(
       (each) =>
-        `${each.id} (${volumeSizeText(each.sizeBytes)}): ${storageText(each.from)} on ${from} to ${storageText(each.to)} on ${to ?? "the best node"}`,
+        `${nameOf(each.id)} (${volumeSizeText(each.sizeBytes)}): ${storageText(each.from)} on ${from} to ${storageText(each.to)} on ${to ?? "the best node"}`,
     ),
     how[mode],
   ].join("\n");
 }
 
 async function followDisk(api: Api, id: string, volume: string, call: Invocation, shell: Shell): Promise<void> {
+  const name = nameFor(call, volume);
   const startedAt = Date.now();
   const ended = await watchProgress(api, id, shell);
   if (ended.state !== "completed") {
-    const hint = `to copy it to a new disk, name a node in another zone: aether volume migrate ${volume} --to NODE`;
-    throw new Failure(exit.failed, `${volume} has not moved: ${ended.targets[0]?.why || ended.why}`, hint);
+    const hint = `to copy it to a new disk, name a node in another zone: aether volume migrate ${name} --to NODE`;
+    throw new Failure(exit.failed, `${name} has not moved: ${ended.targets[0]?.why || ended.why}`, hint);
   }
   const moved = await requireVolume(api, volume);
   printResult(
     call,
     shell,
     moved,
-    `${volume} has moved to ${moved.node} with its cloud disk in ${humanDuration(Date.now() - startedAt)}`,
+    `${name} has moved to ${moved.node} with its cloud disk in ${humanDuration(Date.now() - startedAt)}`,
   );
 }
 
 async function follow(api: Api, id: string, volume: string, call: Invocation, shell: Shell): Promise<void> {
+  const name = nameFor(call, volume);
   const startedAt = Date.now();
   const ended = await watchProgress(api, id, shell);
   const client = clientOf(api);
   const move = await orNull(client.volumeMigrations.get(id));
   const live = await orNull(client.migrations.get(id));
   const took = humanDuration(Date.now() - startedAt);
-  const hint = `see: aether volume show ${volume}`;
+  const hint = `see: aether volume show ${name}`;
   if (live?.phase === "committed") {
     const { instance, from, to, digest, limits } = live;
     const until = move?.keptUntil == null ? "" : ` until ${momentText(move.keptUntil)}`;
     const lines = [
-      `${volume} has migrated with ${instance} from ${from} to ${to} in ${took}`,
+      `${name} has migrated with ${instance} from ${from} to ${to} in ${took}`,
       `both sides have the checksum ${digest?.slice(0, 16)}; ${from} ${limits.keepMs ? `keeps its copy${until}` : "deletes its copy"}`,
     ];
     return printResult(call, shell, live, lines.join("\n"));
   }
   const why = move?.why || live?.why || ended.targets[0]?.why || ended.why;
-  if (move?.digest == null) throw new Failure(exit.failed, `${volume} has not migrated, and is where it was: ${why}`, hint);
-  if (ended.state === "needs-operator") throw new Failure(exit.failed, `${volume} is on ${move.to} now, but ${why}`, hint);
-  printResult(call, shell, move, resultLines(move, took).join("\n"));
+  if (move?.digest == null) throw new Failure(exit.failed, `${name} has not migrated, and is where it was: ${why}`, hint);
+  if (ended.state === "needs-operator") throw new Failure(exit.failed, `${name} is on ${move.to} now, but ${why}`, hint);
+  printResult(call, shell, move, resultLines(move, took, await nameMoved(api, move)).join("\n"));
 }
 
 function resultLines(
   { mode, from, to, volumes, phase, digest, switchMs, keptUntil }: MoveShown,
   took: string,
+  nameOf: (id: string) => string,
 ): readonly string[] {
   const rebound = volumes.filter((each) => !isSamePlace(each.from, each.to));
   const goal = [...rebound.map((each) => storageText(each.to)), to].join(" on ");
   const kept = keptUntil === null ? "the full verification, which goes on" : momentText(keptUntil);
   return [
-    `${volumes.map(({ id }) => id).join(", ")} migrated to ${goal} in ${took}${mode === "cold" ? "" : `; the switch took ${switchMs} ms`}`,
+    `${volumes.map(({ id }) => nameOf(id)).join(", ")} migrated to ${goal} in ${took}${mode === "cold" ? "" : `; the switch took ${switchMs} ms`}`,
     `both sides have the checksum ${digest?.slice(0, 16)}; ${from} ${phase === "discarding" ? "deletes its copy" : `keeps its copy until ${kept}`}`,
     ...rebound.map(() => "a workload's file may go on naming the former driver; new volumes get the one that it names"),
   ];

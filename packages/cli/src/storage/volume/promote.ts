@@ -9,17 +9,20 @@ import { waitFor } from "../../base/terminal/wait.ts";
 import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume } from "../../base/placement/volumes.ts";
 import { readCatalog, type Session } from "../backup/api.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { formatPlannedSecrets } from "@aether/core/internal/storage/backup/sets/plan-text";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { switchOver } from "./switch-over.ts";
 
 /** `aether volume promote ID`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
+    const name = nameFor(call, id);
     const volume = await requireVolume(api, id);
     const { node: from, replication } = volume;
-    const hint = `see: aether volume show ${id}`;
-    if (replication === null) throw new Failure(exit.rejected, `volume ${id} is not replicated`, hint);
+    const hint = `see: aether volume show ${name}`;
+    if (replication === null) throw new Failure(exit.rejected, `volume ${name} is not replicated`, hint);
     const { node, asOf, lossMs, promotable, promoting } = replication;
     if (replication.standby !== undefined && !promotable) {
       await switchOver({ api, call, shell }, volume);
@@ -28,7 +31,7 @@ export const run: Run = (call, shell) =>
     const isInSync = replication.standby?.isInSync === true;
     const copy = `${isInSync ? "its standby" : `the copy of ${momentText(asOf ?? 0)}`} on ${node}, which lacks ${lossText(lossMs)}`;
     if (promotable && !isInSync) shell.err(formatPlannedSecrets([(await readCatalog(api, id)).restorePlan], asOf ?? undefined));
-    if (promotable && !promoting) await confirmByName(shell, `${id} would go on with ${copy}`, id, call.switched("yes"));
+    if (promotable && !promoting) await confirmByName(shell, `${name} would go on with ${copy}`, name, call.switched("yes"));
     // If the replica is not promotable, the user confirmed nothing, so no loss is accepted. The leader's refusal gives the reason.
     const options = once({ body: { maxLossMs: promotable ? (lossMs ?? 0) : 0 } });
     const { index } = await clientOf(api).workloads.promoteVolume(id, options);
@@ -38,7 +41,7 @@ export const run: Run = (call, shell) =>
       call,
       shell,
       { id, from, node, asOf, lossMs, index, promoted },
-      `${id} ${promoted ? "goes" : "will go"} on with ${copy}`,
+      `${name} ${promoted ? "goes" : "will go"} on with ${copy}`,
     );
     return exit.done;
   });
@@ -49,15 +52,16 @@ export async function awaitPromotion(
   from: string,
   node: string | null,
 ): Promise<void> {
-  const hint = `see: aether volume show ${id}`;
+  const name = shownVolumeName(await requireVolume(api, id));
+  const hint = `see: aether volume show ${name}`;
   const progress = follow(shell);
   const waiting = `${node} unpacks and verifies its copy`;
   progress.inform(waiting);
   const withinMs = call.duration("timeout") ?? 1_800_000;
-  const after = await waitFor({ what: `${id} is promoted`, withinMs, everyMs: 200, hint }, async () => {
+  const after = await waitFor({ what: `${name} is promoted`, withinMs, everyMs: 200, hint }, async () => {
     const volume = await requireVolume(api, id);
     return volume.replication?.promoting === true ? { waiting } : { ready: volume };
   }).finally(() => progress.end());
   const why = after.replication?.fault ?? `${from} is back, or ${node} has left`;
-  if (after.node !== node) throw new Failure(exit.failed, `${id} stays on ${from}: ${why}`, hint);
+  if (after.node !== node) throw new Failure(exit.failed, `${name} stays on ${from}: ${why}`, hint);
 }

@@ -12,6 +12,8 @@ import { readCatalogs } from "../backup/api.ts";
 import { removalText } from "../backup/text.ts";
 import { confirmCompanions } from "./kept-companions.ts";
 import { runVerb } from "../backup/volume.ts";
+import { lookUpFullNames } from "../../base/names/lookup.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 
 /** `aether volume remove ID`. */
 export const run: Run = (call, shell) => {
@@ -45,24 +47,25 @@ function awaitRemoval(call: Invocation, { what, node, showCommand, isPending }: 
 const removeCopy: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
+    const name = nameFor(call, id);
     const node = call.text("copy")?.toLowerCase() ?? "";
     const removed = !call.switched("detach");
-    if (node === "") throw usage("--copy takes a node", `see: aether volume show ${id}`);
+    if (node === "") throw usage("--copy takes a node", `see: aether volume show ${name}`);
     await requireVolume(api, id);
-    await confirmByName(shell, `this removes the copy of ${id} on ${node} for good`, node, call.switched("yes"));
+    await confirmByName(shell, `this removes the copy of ${name} on ${node} for good`, node, call.switched("yes"));
     const { index } = await clientOf(api).workloads.removeVolumeCopy(id, node, once());
     if (removed)
       await awaitRemoval(call, {
         what: "the copy is removed",
         node,
-        showCommand: `aether volume show ${id}`,
+        showCommand: `aether volume show ${name}`,
         isPending: async () => (await readVolume(api, id))?.copies?.some((copy) => copy.node === node) === true,
       });
     printResult(
       call,
       shell,
       { id, node, index, removed },
-      `the copy of ${id} on ${node} is ${removed ? "removed" : "being removed"}`,
+      `the copy of ${name} on ${node} is ${removed ? "removed" : "being removed"}`,
     );
     return exit.done;
   });
@@ -70,13 +73,19 @@ const removeCopy: Run = (call, shell) =>
 const removeKeptCopy: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
+    const name = nameFor(call, id);
     const deleted = !call.switched("detach");
     const { spareCopy } = await requireVolume(api, id);
     if (spareCopy === undefined)
-      throw new Failure(exit.notFound, `no node keeps a copy of ${id}`, `see: aether volume show ${id}`);
+      throw new Failure(exit.notFound, `no node keeps a copy of ${name}`, `see: aether volume show ${name}`);
     const { migration, node } = spareCopy;
     const { companions, agreed } = await confirmCompanions(api, shell, id, spareCopy, confirmedVolumes(call));
-    await confirmByName(shell, `this deletes what migration ${migration} has left on ${node} for good`, id, call.switched("yes"));
+    await confirmByName(
+      shell,
+      `this deletes what migration ${migration} has left on ${node} for good`,
+      name,
+      call.switched("yes"),
+    );
     const query = { confirmVolumes: agreed.join() };
     const { index } = await clientOf(api).volumeMigrations.discardSource(migration, { query, ...once() });
     const failIfStuck = watchDeletion();
@@ -96,42 +105,51 @@ const removeKeptCopy: Run = (call, shell) =>
       call,
       shell,
       { id, node, index, deleted, ...(companions.length > 0 && { companions }) },
-      `the copy of ${id} on ${node} is ${deleted ? "deleted" : "being deleted"}`,
+      `the copy of ${name} on ${node} is ${deleted ? "deleted" : "being deleted"}`,
     );
     return exit.done;
   });
 
-async function refuseVolumeInUse(api: Api, id: string, workload: string | undefined): Promise<never> {
+async function refuseVolumeInUse(api: Api, id: string, name: string, workload: string): Promise<never> {
   const refusal = await clientOf(api)
     .stakes.preview({ body: { command: DeleteVolume.unparsed(id, {}), uploads: [] } })
     .catch((error: unknown) => error);
   const isExplained = refusal instanceof Failure && refusal.reason === "conflict";
+  const nameOf = await lookUpFullNames(api, "workload", [workload]);
   throw new Failure(
     exit.rejected,
-    `volume ${id} is in use`,
-    isExplained ? refusal.hint : `first: aether workload stop ${workload}`,
+    `volume ${name} is in use`,
+    isExplained ? refusal.hint : `first: aether workload stop ${nameOf(workload)}`,
   );
 }
 
 const removeVolume: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
-    const { node, inUse, replication, standalone, copies: held = [], workload = id.split(".")[0] } = await requireVolume(api, id);
+    const name = nameFor(call, id);
+    const {
+      node,
+      inUse,
+      replication,
+      standalone,
+      copies: held = [],
+      workload = id.split(".")[0] ?? id,
+    } = await requireVolume(api, id);
     if (standalone?.attachment != null)
       throw new Failure(
         exit.rejected,
-        `volume ${id} is attached to ${standalone.attachment.instance}`,
-        `first: aether volume detach ${id}`,
+        `volume ${name} is attached to ${standalone.attachment.instance}`,
+        `first: aether volume detach ${name}`,
       );
     // The member names the instance to stop. It is asked now, so that nobody confirms a deletion that is then refused.
-    if (inUse) await refuseVolumeInUse(api, id, workload);
+    if (inUse) await refuseVolumeInUse(api, id, name, workload);
     const others = replication?.node ?? held.flatMap((copy) => (copy.node === node ? [] : copy.node)).join(" and ");
     const replica = others === "" ? "" : `, and its replica on ${others},`;
     const copies = removalText((await readCatalogs(api, id)).get(id));
     await confirmByName(
       shell,
-      `this deletes the data of ${id}${node && ` on ${node}`}${replica} for good${copies}`,
-      id,
+      `this deletes the data of ${name}${node && ` on ${node}`}${replica} for good${copies}`,
+      name,
       call.switched("yes"),
     );
     const { index } = await clientOf(api).workloads.deleteVolume(id, once());
@@ -139,7 +157,7 @@ const removeVolume: Run = (call, shell) =>
     const failIfStuck = watchDeletion();
     if (deleted)
       await awaitRemoval(call, {
-        what: `${id} is deleted`,
+        what: `${name} is deleted`,
         node,
         showCommand: `aether node show ${node}`,
         async isPending() {
@@ -149,6 +167,6 @@ const removeVolume: Run = (call, shell) =>
           return true;
         },
       });
-    printResult(call, shell, { id, node, index, deleted }, `volume ${id} is ${deleted ? "deleted" : "being deleted"}`);
+    printResult(call, shell, { id, node, index, deleted }, `volume ${name} is ${deleted ? "deleted" : "being deleted"}`);
     return exit.done;
   });

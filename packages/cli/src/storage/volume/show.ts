@@ -15,7 +15,7 @@ import { readDatabase } from "../database/api.ts";
 import { databaseFacts } from "../database/text.ts";
 import { mayLoseFact } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
-import { nounsByKind, shownName } from "@aether/core/internal/workloads/names/words";
+import { shownVolumeName, nounsByKind } from "@aether/core/internal/workloads/names/words";
 import { asideTimeOf } from "@aether/core/internal/storage/job/limits";
 import { warnOfFindings } from "../../base/context/findings.ts";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
@@ -27,12 +27,12 @@ export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const volume = await requireVolume(api, call.arg("volume"));
     const { id, node, driver, sizeBytes, tenant, replication, promoted, leftovers } = volume;
+    const name = shownVolumeName(volume);
     const { growingTo, origin } = volume.standalone ?? {};
     const backup = (await readCatalogs(api, id)).get(id) ?? null;
     const database = await readDatabase(api, id);
     const facts = factLines({
-      volume: shownName(id, volume.fullName),
-      id: shownName(id, volume.fullName) === id ? "" : id,
+      volume: name,
       state: stateText(volume),
       fault: volume.lost ?? volume.fault ?? "",
       waits: volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? "",
@@ -43,7 +43,7 @@ export const run: Run = (call, shell) =>
       newer:
         volume.rival === undefined
           ? ""
-          : `perhaps on ${volume.rival}; to go on there: aether volume choose ${id} ${volume.rival}`,
+          : `perhaps on ${volume.rival}; to go on there: aether volume choose ${name} ${volume.rival}`,
       driver,
       ...(volume.disk === undefined ? { location: volume.location ?? "" } : diskFacts(volume.disk)),
       writer: volume.users === undefined ? (volume.workload ?? "") : "",
@@ -55,10 +55,10 @@ export const run: Run = (call, shell) =>
       from:
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",
-      ...(replication && replicationFacts(id, replication, backup)),
+      ...(replication && replicationFacts(name, replication, backup)),
       ...Object.fromEntries(volume.copies?.map((copy) => [`copy on ${copy.node}`, copyText(volume, copy)]) ?? []),
       promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,
-      migration: volume.spareCopy === undefined ? "" : spareCopyText(id, volume.spareCopy),
+      migration: volume.spareCopy === undefined ? "" : spareCopyText(name, volume.spareCopy),
       ...(backup && catalogFacts(backup)),
       ...(database && databaseFacts(database)),
     });
@@ -83,10 +83,10 @@ function diskFacts({ id, zone, sizeBytes, state, vendorId, why }: NonNullable<Vo
   };
 }
 
-function leftoverText({ id, replication }: VolumeShown, node: string, folder: string): string {
+function leftoverText({ id, fullName = id, replication }: VolumeShown, node: string, folder: string): string {
   const time = asideTimeOf(folder);
   if (time === undefined && replication?.standby !== undefined) return `${node} keeps ${folder} until the standby is in sync`;
-  const wayBack = time === undefined ? "" : `\n  to go back to it: aether volume restore ${id} --aside ${node}/${time}`;
+  const wayBack = time === undefined ? "" : `\n  to go back to it: aether volume restore ${fullName} --aside ${node}/${time}`;
   return `set aside on ${node}: ${folder}${wayBack}`;
 }
 
@@ -96,25 +96,25 @@ function copyRole(copyNode: string, { node, handover }: VolumeShown): string | u
 }
 
 function copyText(volume: VolumeShown, copy: NonNullable<VolumeShown["copies"]>[number]): string {
-  const { id, node } = volume;
+  const { node } = volume;
   const isOdd = copy.node !== node && (copy.state === "diverged" || copy.link === "differs");
   return [
     copyRole(copy.node, volume) ?? [],
     copy.onTrial ? "not verified yet" : copy.state,
     copy.link === "syncing" ? `syncing (${copy.percent ?? 0} %)` : (copy.link ?? []),
     copy.fault ?? [],
-    isOdd && !copy.onTrial ? `to discard it: aether volume resync ${id} ${copy.node}` : [],
+    isOdd && !copy.onTrial ? `to discard it: aether volume resync ${shownVolumeName(volume)} ${copy.node}` : [],
   ]
     .flat()
     .join(", ");
 }
 
 function spareCopyText(
-  id: string,
+  name: string,
   { migration, phase, why, node, driver, keptUntil }: NonNullable<VolumeShown["spareCopy"]>,
 ): string {
   const copy = `${node} (${driver})`;
-  const removal = `aether volume remove ${id} --kept-copy`;
+  const removal = `aether volume remove ${name} --kept-copy`;
   if (phase === "verified") return `${copy} keeps the former data until ${momentText(keptUntil ?? 0)}, or: ${removal}`;
   if (phase === "disputed") return `${why}. ${copy} keeps the former data until: ${removal}`;
   if (phase === "committed") return `${copy} keeps the former data, and the full verification has not ended`;
@@ -123,12 +123,12 @@ function spareCopyText(
 }
 
 function replicationFacts(
-  id: string,
+  name: string,
   replication: NonNullable<VolumeShown["replication"]>,
   catalog: CatalogShown | null,
 ): Record<string, string> {
   const { node, everyMs, asOf, bytes, lossMs, maxLossMs, fault, promotable, promoting } = replication;
-  const next = promotable && !promoting ? `aether volume promote ${id}` : "";
+  const next = promotable && !promoting ? `aether volume promote ${name}` : "";
   if (replication.standby !== undefined)
     return {
       standby: standbyText(replication.standby),

@@ -10,6 +10,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { noteIfSlow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { awaitRemoteSuccess, remotePattern } from "./cp.ts";
 import { findCopied } from "./instances.ts";
 import { openStream } from "./stream.ts";
@@ -37,7 +38,7 @@ export const run: Run = async (call, shell) => {
   const summary = `${printable(path)} of ${instance} on ${node}, ${bytesText(bytes)}`;
   const deletes = call.switched("delete");
   if (deletes) {
-    await confirmByName(shell, `This deletes ${summary}`, workload, call.switched("yes"));
+    await confirmByName(shell, `This deletes ${summary}`, nameFor(call, workload), call.switched("yes"));
     await noteIfSlow(shell, "deleting …", askNode(remote, path, true));
   }
   const listing = entries.length === 0 ? summary : `${summary}:\n${renderTable(columns, entries).trimEnd()}`;

@@ -13,6 +13,7 @@ import { findCopied } from "./instances.ts";
 import { pack, type Tally } from "./pack.ts";
 import { openStream, type Stream } from "./stream.ts";
 import { BadArchive } from "@aether/node/internal/host/tar";
+import { ownerName } from "@aether/core/internal/workloads/names/words";
 import { moveInto, unpack } from "./unpack.ts";
 
 type Remote = Awaited<ReturnType<typeof findCopied>> & { readonly path: string };
@@ -101,7 +102,7 @@ async function download({ context, instance, path, stale }: Remote, target: stri
 
 export async function awaitRemoteSuccess(
   { stderr, exited }: Stream,
-  { name, workload, atRest }: Remote["instance"],
+  { name, fullName, workload, atRest }: Remote["instance"],
 ): Promise<void> {
   let errorOutput = "";
   for await (const text of stderr.setEncoding("utf8")) errorOutput = (errorOutput + String(text)).slice(0, messageCharsMax);
@@ -109,7 +110,10 @@ export async function awaitRemoteSuccess(
   if (code === 0) return;
   const why = printable(errorOutput.trim().replaceAll("\n", "; ")) || `the copy ended with exit code ${code}`;
   // A shell exits with 127 when it does not find a program.
-  const hintIfRunning = code === 127 ? "copying needs sh and tar inside the workload" : `look inside: aether shell ${workload}`;
+  const hintIfRunning =
+    code === 127
+      ? "copying needs sh and tar inside the workload"
+      : `look inside: aether shell ${ownerName(workload, { fullName })}`;
   const hint = atRest ? "check the path; at rest no link is followed, and the node needs tar" : hintIfRunning;
   throw new Failure(code === exit.notFound ? code : exit.failed, `${name}: ${why}`, hint);
 }

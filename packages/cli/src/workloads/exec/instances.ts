@@ -46,7 +46,7 @@ export async function readTarget(api: Api, name: string, shell: Pick<Shell, "err
 
 /** Those that `--instance` names, by instance, and then the newest first. */
 export function selectPlacements(
-  { name: workload, spec, instances, earlier }: WorkloadShown,
+  { name: workload, fullName = workload, spec, instances, earlier }: WorkloadShown,
   given: string | undefined,
 ): InstanceShown[] {
   const all = [...instances, ...earlier].toSorted(
@@ -60,7 +60,7 @@ export function selectPlacements(
     ({ name, placement }) => name === given || (isOwn && name === `${workload}.${slot}`) || placement === given,
   );
   if (named.length === 0)
-    throw new Failure(exit.notFound, `${workload} has no instance ${given}`, `aether workload show ${workload}`);
+    throw new Failure(exit.notFound, `${workload} has no instance ${given}`, `aether workload show ${fullName}`);
   return named;
 }
 
@@ -126,7 +126,7 @@ function findRunningInstance(workload: WorkloadShown, given: string | undefined,
     throw new Failure(
       exit.rejected,
       `${found.name} is not running: its state is ${found.state}`,
-      `aether workload show ${workload.name}`,
+      `aether workload show ${workload.fullName ?? workload.name}`,
     );
   }
   if (other !== undefined && shell.errIsTerminal) shell.err(`${instance.name} on ${instance.node}; --instance chooses another\n`);

@@ -40,7 +40,7 @@ export const run: Run = async (call, shell) => {
     if (call.switched("follow")) return await follow({ ...connection, api }, workload, logs, call, output);
     if (logs.length > 0) return await printEach(api, logs, shell);
     const why = call.switched("previous") ? "no previous log; restarts on the same node go on in the current one" : "not run yet";
-    throw new Failure(exit.notFound, `${workload.name} has ${why}`, `aether workload show ${workload.name}`);
+    throw new Failure(exit.notFound, `${workload.name} has ${why}`, `aether workload show ${workload.fullName ?? workload.name}`);
   } finally {
     connection.close();
   }

@@ -8,6 +8,7 @@ import { hopOptions, type LogPosition } from "@aether/node/internal/agent/worklo
 import { channels, StreamEnd } from "@aether/node/internal/agent/workloads/streams/stream-end";
 import { openHop } from "@aether/node/internal/cluster/client/open-hop";
 import { clientTls } from "@aether/node/internal/base/pki/tls";
+import { ownerName } from "@aether/core/internal/workloads/names/words";
 import type { WebSocket } from "ws";
 import type { Context } from "../../base/context/contexts.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
@@ -26,7 +27,7 @@ export interface Stream {
 /** Resolves when the agent has begun. */
 export async function openStream(
   context: Context,
-  { workload, name, node }: Pick<InstanceShown, "workload" | "name" | "node">,
+  { workload, name, fullName, node }: Pick<InstanceShown, "workload" | "name" | "fullName" | "node">,
   request: StreamRequest,
   onPosition?: (position: LogPosition) => void,
 ): Promise<Stream> {
@@ -38,7 +39,7 @@ export async function openStream(
   const stdout = end.receive(channels.stdout);
   const stderr = end.receive(channels.stderr);
   const opened = Promise.withResolvers<void>();
-  const hint = `aether workload show ${workload}`;
+  const hint = `aether workload show ${ownerName(workload, { fullName })}`;
   let outcome: number | Failure = new Failure(exit.notReady, `${name}: the connection to its node ${node} broke`, hint);
   end.onFrame = (frame) => {
     if (frame.t === "opened") opened.resolve();

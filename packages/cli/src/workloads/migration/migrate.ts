@@ -2,6 +2,7 @@
 import { parseBytes } from "@aether/core/internal/kernel/text/parse-amount";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { clientOf } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -59,14 +60,17 @@ function chooseInstance(workload: WorkloadShown, given: string | undefined): Ins
   const [instance, other] = selectPlacements(workload, given).filter((each) => workload.instances.includes(each));
   if (instance === undefined) {
     const volume = workload.volumes.find(({ id }) => id.startsWith(`${given ?? workload.name}.`));
-    const hint = volume && `it starts where its volumes are; to move them: aether volume migrate ${volume.id}`;
+    const hint = volume && `it starts where its volumes are; to move them: aether volume migrate ${shownVolumeName(volume)}`;
     throw new Failure(
       exit.rejected,
       `${given ?? workload.name} is not running`,
-      hint ?? `see: aether workload show ${workload.name}`,
+      hint ?? `see: aether workload show ${workload.fullName ?? workload.name}`,
     );
   }
   if (other !== undefined && other.name !== instance.name)
-    throw usage(`${workload.name} has several instances`, `name one: aether workload migrate ${instance.name}`);
+    throw usage(
+      `${workload.name} has several instances`,
+      `name one: aether workload migrate ${instance.fullName ?? instance.name}`,
+    );
   return instance;
 }

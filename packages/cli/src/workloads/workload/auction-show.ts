@@ -16,12 +16,12 @@ export const run: Run = (call, shell) =>
   });
 
 async function findNewestPlacement(api: Api, asked: string): Promise<string> {
-  const { name, instances, earlier, waiting } = await readWorkload(api, asked.replace(/\..*/, ""));
+  const { name, fullName = name, instances, earlier, waiting } = await readWorkload(api, asked.replace(/\..*/, ""));
   const won = [...instances, ...earlier]
     .filter((one) => [name, one.name, one.placement].includes(asked))
     .map(({ auction }) => auction);
   const id =
     (asked === name ? waiting?.auction : null) ?? won.toSorted(new Intl.Collator("en", { numeric: true }).compare).at(-1);
-  if (id === undefined) throw new Failure(exit.notFound, `${asked} has had no auction`, `see: aether workload show ${name}`);
+  if (id === undefined) throw new Failure(exit.notFound, `${asked} has had no auction`, `see: aether workload show ${fullName}`);
   return id;
 }

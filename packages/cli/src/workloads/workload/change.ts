@@ -36,7 +36,7 @@ export const run: Run = (call, shell) =>
     else {
       if (verb === "stop" && !call.switched("detach")) await followStop({ api, name, call, shell });
       const workload = await readWorkload(api, name);
-      const next = workload.state === "stopped" ? `; next: aether workload start ${name}` : "";
+      const next = workload.state === "stopped" ? `; next: aether workload start ${workload.fullName ?? name}` : "";
       printResult(call, shell, workload, `${name} is ${workload.state}${next}`);
     }
     return exit.done;

@@ -5,6 +5,7 @@ import { text } from "node:stream/consumers";
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { ownerName } from "@aether/core/internal/workloads/names/words";
 import type { Connection } from "../../base/context/connection.ts";
 import { ownTenant } from "../../base/pki/person.ts";
 import { readActiveAgents } from "../../base/nodes/roster.ts";
@@ -29,29 +30,30 @@ export async function conclude(
   call: Invocation,
   shell: Shell,
 ): Promise<void> {
-  const { name, state } = workload;
+  const { name, fullName = name, state } = workload;
   if (call.output === "json") shell.out(`${JSON.stringify(workload)}\n`);
   if (outcome.is === "broken") throw await brokenFailure(connection, outcome.instance);
   if (outcome.is === "stopped")
-    throw new Failure(exit.rejected, `${name} is ${state}: someone stopped it`, `see: aether workload history ${name}`);
+    throw new Failure(exit.rejected, `${name} is ${state}: someone stopped it`, `see: aether workload history ${fullName}`);
   if (outcome.is === "waiting") throw await waitingFailure(connection, workload);
   for (const instance of workload.instances) if (instance.isUpdateDeferred === true) shell.err(`${deferredNote(instance)}\n`);
   if (call.output !== "json") shell.out(`${(await readyLines(connection, workload)).join("\n")}\n`);
 }
 
 async function readyLines(connection: Connection, workload: WorkloadShown): Promise<readonly string[]> {
-  const { name, state, ready, desired, address, nextRunAt, instances } = workload;
+  const { name, fullName = name, state, ready, desired, address, nextRunAt, instances } = workload;
   if (nextRunAt !== null) return [`${name} is scheduled; its next run is at ${momentText(nextRunAt)} UTC`];
   if (state !== "succeeded") return [`${name} is running: ${ready} of ${desired} ready`, ...(address === null ? [] : [address])];
   const [first, second] = instances;
   const log = first === undefined || second !== undefined ? [] : await logTail(connection, first);
-  return [...log, `${name} has succeeded; its whole log: aether logs ${name}`];
+  return [...log, `${name} has succeeded; its whole log: aether logs ${fullName}`];
 }
 
 async function brokenFailure(connection: Connection, instance: InstanceShown): Promise<Failure> {
-  const { name, node, state, workload } = instance;
+  const { name, node, state } = instance;
+  const workloadName = ownerName(instance.workload, instance);
   const cause = causeText(instance);
-  const again = `it is tried again until you run a corrected file, or: aether workload stop ${workload}`;
+  const again = `it is tried again until you run a corrected file, or: aether workload stop ${workloadName}`;
   if (state === "refused") return new Failure(exit.failed, `${node} could not start ${name}: ${cause}`, again);
   if (state === "running") {
     const lines = [`${name} runs on ${node}, but is not ready: ${cause}`, ...(await logTail(connection, instance))];
@@ -62,7 +64,7 @@ async function brokenFailure(connection: Connection, instance: InstanceShown): P
   const hints = [
     instance.exit?.oom === true ? "give it more memory" : [],
     instance.exit?.code === 0 ? 'a program that ends needs type = "job"' : [],
-    state === "failed" ? `its whole log: aether logs ${workload}` : again,
+    state === "failed" ? `its whole log: aether logs ${workloadName}` : again,
   ];
   return new Failure(exit.failed, [head, ...(await logTail(connection, instance))].join("\n"), hints.flat().join("; "));
 }
@@ -77,7 +79,7 @@ const remedies: Readonly<Record<string, string>> = {
 };
 
 async function waitingFailure({ api, context }: Connection, workload: WorkloadShown): Promise<Failure> {
-  const { name, waiting, desired } = workload;
+  const { name, fullName = name, waiting, desired } = workload;
   if ((await ownTenant(context)) === undefined && (await orNull(readActiveAgents(api)))?.length === 0) {
     const hint = "it starts as soon as there is one: aether cluster scale --agents 1";
     return new Failure(exit.notReady, `${name} waits: workloads run on agents, and this cluster has none`, hint);
@@ -95,7 +97,7 @@ async function waitingFailure({ api, context }: Connection, workload: WorkloadSh
   return new Failure(
     exit.notReady,
     lines.join("\n"),
-    remedy ?? `change the file and run it again, or give up: aether workload remove ${name}`,
+    remedy ?? `change the file and run it again, or give up: aether workload remove ${fullName}`,
   );
 }
 

@@ -1,6 +1,7 @@
 /** Follows a workload until it is ready or has stopped. A change of leader on the way is waited out. */
 import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
+import { shownVolumeName } from "@aether/core/internal/workloads/names/words";
 import { isOutage } from "../../base/context/https-api.ts";
 import type { Api, Written } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
@@ -18,6 +19,7 @@ import { conclude, isListening } from "./conclusion.ts";
 import { watchPowerCuts } from "./machine-change.ts";
 import { isCurrent, evaluateOutcome } from "./outcome.ts";
 import { watchDeletion } from "../../base/placement/volumes.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 
 const patienceMs = 600_000;
 /** How long a ready workload's address may refuse this computer before the command ends with a note. */
@@ -35,7 +37,8 @@ export async function followStart(
 ): Promise<void> {
   const { api } = connection;
   const first = await readWorkload(api, name);
-  if (call.switched("detach")) return printResult(call, shell, first, `${name} is accepted; see: aether workload show ${name}`);
+  if (call.switched("detach"))
+    return printResult(call, shell, first, `${name} is accepted; see: aether workload show ${nameFor(call, name)}`);
   const restartsBefore = new Map(written.changed ? first.instances.map(({ placement, restarts }) => [placement, restarts]) : []);
   const isTimed = call.duration("timeout") !== undefined;
   const start = { runsNow: call.command.path[1] === "restart", changed: written.changed, restartsBefore, isTimed };
@@ -57,12 +60,12 @@ export async function followStart(
     if (heldMs >= outcome.holdMs && !(isTimed && outcome.is === "waiting")) {
       if (outcome.is !== "ready" || (await isListening(workload))) return { ready: workload };
       if (workload.isAddressPrivate === true) {
-        const forward = `to reach it from here: aether forward ${name} ${parseAddress(workload.address ?? "")?.port ?? "PORT"}`;
+        const forward = `to reach it from here: aether forward ${nameFor(call, name)} ${parseAddress(workload.address ?? "")?.port ?? "PORT"}`;
         tell(`note: ${workload.address} is private; ${forward}; for a public port, write private = false in [[ports]]`);
         return { ready: workload };
       }
       if (heldMs >= listenMs) {
-        tell(`note: ${workload.address} does not answer from here; see: aether logs ${name}`);
+        tell(`note: ${workload.address} does not answer from here; see: aether logs ${nameFor(call, name)}`);
         return { ready: workload };
       }
     }
@@ -91,7 +94,7 @@ export async function followStop(watched: Watched, goal: "stopped" | "purged" = 
     const lost = new Set(instances.filter(({ state }) => state === "unknown").map(({ node }) => node));
     const deleting = volumes.find((volume) => volume.deleting && !lost.has(volume.node));
     if (deleting !== undefined) failIfStuck(deleting);
-    if (deleting !== undefined) return { waiting: `${name}: ${deleting.node} deletes the volume ${deleting.id}` };
+    if (deleting !== undefined) return { waiting: `${name}: ${deleting.node} deletes the volume ${shownVolumeName(deleting)}` };
     for (const node of lost) tell(`note: ${node} is lost; ${name} may run there until it returns`);
     return goal === "purged" && lost.size === 0 ? { waiting: `${name} is being purged` } : { ready: null };
   }).catch((error: unknown) => {
@@ -114,7 +117,7 @@ export function watch<A>({ api, name, call, shell }: Watched, goal: string, eval
   const waiting = {
     what: `${name} is ${goal}`,
     withinMs: call.duration("timeout") ?? patienceMs,
-    hint: `it goes on without you: aether workload show ${name}`,
+    hint: `it goes on without you: aether workload show ${nameFor(call, name)}`,
     inform: (text: string) => progress.inform(text),
   };
   return waitFor(waiting, async () => {

@@ -1,4 +1,5 @@
 /** Stops, starts or restarts one instance, and follows that to its end. With `--empty` its volumes are emptied first. */
+import { splitEnding } from "@aether/core/internal/workloads/names/words";
 import { StartWorkloadInstance } from "@aether/core/internal/delivery/application/commands";
 import type { OrderKind } from "@aether/core/internal/delivery/application/events";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
@@ -25,9 +26,9 @@ export async function orderInstance(ordering: Ordering, kind: OrderKind, id: str
   const { api } = connection;
   const [owner = "", slot = "", rest] = id.split(".");
   if (slot === "" || rest !== undefined)
-    throw usage(`${name} is no instance, such as ${owner}.0`, `see: aether workload show ${owner}`);
+    throw usage(`${name} is no instance, such as ${owner}.0`, `see: aether workload show ${splitEnding(name).name}`);
   const jobs = await sendOrder(ordering, kind, id);
-  const showCommand = `aether workload show ${owner}`;
+  const showCommand = `aether workload show ${splitEnding(name).name}`;
   // A remark on the release would be repeated at each poll.
   const read = () => readTarget(api, owner, { ...shell, err: () => undefined });
   if (call.switched("detach"))
@@ -73,19 +74,26 @@ async function followEmptying(ordering: Ordering, id: string): Promise<void> {
   const { connection, shell } = ordering;
   const probe = async (): Promise<Probed<JobShown>> => {
     const job = await clientOf(connection.api).volumeBackups.job(id);
-    return job.endedAt === null ? { waiting: `emptying ${job.volume}: ${printable(job.waiting ?? job.state)}` } : { ready: job };
+    return job.endedAt === null
+      ? { waiting: `emptying ${job.volumeName ?? job.volume}: ${printable(job.waiting ?? job.state)}` }
+      : { ready: job };
   };
-  const { state, volume, outcome } = await followOrder(ordering, `job ${id} has ended`, "aether volume job list", probe);
+  const {
+    state,
+    volume,
+    volumeName = volume,
+    outcome,
+  } = await followOrder(ordering, `job ${id} has ended`, "aether volume job list", probe);
   if (state !== "succeeded")
     throw new Failure(
       exit.failed,
-      `${volume} is not emptied: ${printable(outcome.fault ?? state)}`,
-      `see: aether volume show ${volume}`,
+      `${volumeName} is not emptied: ${printable(outcome.fault ?? state)}`,
+      `see: aether volume show ${volumeName}`,
     );
   if (outcome.kept?.volumes.includes(volume) === true)
-    shell.err(`to undo this within a day: aether volume restore ${volume} --undo\n`);
+    shell.err(`to undo this within a day: aether volume restore ${volumeName} --undo\n`);
   else if (outcome.kept?.whyNot !== undefined)
-    shell.err(`warning: the data of ${volume} is not kept: ${printable(outcome.kept.whyNot)}\n`);
+    shell.err(`warning: the data of ${volumeName} is not kept: ${printable(outcome.kept.whyNot)}\n`);
 }
 
 const instancesIn = ({ name, instances }: WorkloadShown, slot: string) =>

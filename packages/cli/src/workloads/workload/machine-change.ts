@@ -4,6 +4,7 @@ import { hasTemporaryRoot } from "@aether/core/internal/workloads/spec/scratch-r
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/workload/shapes";
 import { isLiveChange } from "@aether/core/internal/workloads/spec/live-change";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { ownerName } from "@aether/core/internal/workloads/names/words";
 import { printable } from "../../base/terminal/printable.ts";
 
 export interface MachineChange {
@@ -29,8 +30,8 @@ export function describeMachineChange(
   return { takesEffect: "by-restart", text: `${need}${loss}` };
 }
 
-export const deferredNote = ({ name, revision, workload }: InstanceShown): string =>
-  `${name} runs revision ${revision} until its next restart: aether workload restart ${workload}`;
+export const deferredNote = ({ name, fullName, revision, workload }: InstanceShown): string =>
+  `${name} runs revision ${revision} until its next restart: aether workload restart ${ownerName(workload, { fullName })}`;
 
 export const powerCutText = (instance: string, why: string): string => `the power of ${instance} was cut, because ${why}`;
 

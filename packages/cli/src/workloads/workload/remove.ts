@@ -8,6 +8,7 @@ import { counted } from "../../base/terminal/counted.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { askWorkload } from "./change.ts";
 import { followStop } from "./follow.ts";
 import { withWorkloads } from "./with-workloads.ts";
@@ -24,6 +25,7 @@ export const run: Run = async (call, shell) => {
 
 async function remove(api: Api, name: string, call: Invocation, shell: Shell): Promise<void> {
   const purge = call.switched("purge");
+  const fullName = nameFor(call, name);
   const { volumes: held, rootDisks = [] } = await readWorkload(api, name);
   // A root disk that is no volume goes only with the purge.
   const diskCount = held.length + (purge ? rootDisks.length : 0);
@@ -33,7 +35,7 @@ async function remove(api: Api, name: string, call: Invocation, shell: Shell): P
     // Without --purge the volumes are deleted one by one, which is the same for their data.
     const stakes = await readStakes(api, RemoveWorkload.unparsed(name, { purge: true, volumes }));
     shell.err(stakesText(stakes));
-    await confirmByName(shell, `this deletes the data in ${count} of ${name} for good`, name, call.switched("yes"));
+    await confirmByName(shell, `this deletes the data in ${count} of ${fullName} for good`, fullName, call.switched("yes"));
   }
   const { index } = await askWorkload(api, name, "remove", { purge, volumes });
   if (volumes && !purge) {
@@ -42,8 +44,8 @@ async function remove(api: Api, name: string, call: Invocation, shell: Shell): P
   }
   if (!call.switched("detach")) await followStop({ api, name, call, shell }, purge ? "purged" : "stopped");
   const lines = [
-    purge ? `${name} is removed for good` : `${name} is removed; to undo it: aether workload recover ${name}`,
-    held.length === 0 || volumes ? [] : `it keeps ${count}; to delete the data: aether workload remove ${name} --volumes`,
+    purge ? `${name} is removed for good` : `${name} is removed; to undo it: aether workload recover ${fullName}`,
+    held.length === 0 || volumes ? [] : `it keeps ${count}; to delete the data: aether workload remove ${fullName} --volumes`,
   ];
   printResult(call, shell, { name, state: "removed", purged: purge, index }, lines.flat().join("\n"));
 }

@@ -6,6 +6,7 @@ import { readStakes } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { nameFor } from "../../base/terminal/command.ts";
 import { followStart } from "./follow.ts";
 import { withWorkloads } from "./with-workloads.ts";
 
@@ -21,7 +22,7 @@ export const run: Run = (call, shell) =>
       throw usage(`${name} is a daemon, with one instance on each matching node`, "change its constraints");
     // Declaring it would also start it.
     if (["stopping", "stopped", "removed"].includes(state))
-      throw new Failure(exit.rejected, `${name} is ${state}`, `see: aether workload show ${name}`);
+      throw new Failure(exit.rejected, `${name} is ${state}`, `see: aether workload show ${nameFor(call, name)}`);
     const body = { spec: { ...spec, replicas } };
     const consent = await confirmStakes(
       shell,

@@ -21,7 +21,7 @@ import { deferredNote, powerCutText } from "./machine-change.ts";
 import { formatNics } from "./nic-text.ts";
 import { factLines, specFacts } from "./spec-text.ts";
 import { withWorkloads } from "./with-workloads.ts";
-import { shownName } from "@aether/core/internal/workloads/names/words";
+import { shownName, splitEnding } from "@aether/core/internal/workloads/names/words";
 import { volumeSizeText } from "@aether/core/internal/storage/volume/size-text";
 
 const earlierShown = 3;
@@ -63,7 +63,11 @@ async function readRefusals(api: Api, workload: string): Promise<{ readonly refu
 type Measured = Awaited<ReturnType<typeof withUsage>> & Awaited<ReturnType<typeof readRefusals>>;
 
 const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
-  { title: "VOLUME", cell: ({ id, deleting }) => (deleting ? `${id} (being deleted)` : id), long: "cut" },
+  {
+    title: "VOLUME",
+    cell: ({ id, fullName = id, deleting }) => (deleting ? `${fullName} (being deleted)` : fullName),
+    long: "cut",
+  },
   { title: "NODE", cell: ({ node }) => node },
   { title: "DRIVER", cell: ({ driver }) => driver },
   { title: "SIZE", cell: ({ sizeBytes }) => volumeSizeText(sizeBytes), right: true },
@@ -72,14 +76,16 @@ const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
 const overdueText = ", overdue: the run before has not ended";
 
 /** What the instances do when their node loses contact. They are named only where they differ. */
-function cutOffText({ name, spec, instances }: WorkloadShown): string {
+function cutOffText({ name, fullName = name, spec, instances }: WorkloadShown): string {
   const isBound = hasHomeNode(spec) || spec.type === "daemon" || isTiedToNode(spec.template);
   const texts = {
     stop: `stops with its node's lease${spec.template.failoverMs === undefined ? "" : ", and fails over"}`,
     run: isBound ? "runs on" : "runs on, and moves only when a fence device or a person has proven its node off",
   };
   const groups = Map.groupBy(instances, ({ whenCutOff: now, whenCutOffAfterRestart: next }) =>
-    now === undefined ? "" : `${texts[now]}${next === undefined ? "" : ` (to make it ${next}: aether workload restart ${name})`}`,
+    now === undefined
+      ? ""
+      : `${texts[now]}${next === undefined ? "" : ` (to make it ${next}: aether workload restart ${fullName})`}`,
   );
   return groupText(groups);
 }
@@ -100,10 +106,10 @@ export function migrationText({ spec: { onDrain }, instances }: WorkloadShown): 
   return groupText(groups);
 }
 
-function stoppedText({ name, stoppedInstances = [] }: WorkloadShown): string {
+function stoppedText({ name, fullName = name, stoppedInstances = [] }: WorkloadShown): string {
   const [first, second] = stoppedInstances;
   if (first === undefined) return "";
-  return `${stoppedInstances.join(", ")} (next: aether workload start ${second === undefined ? first : name})`;
+  return `${stoppedInstances.join(", ")} (next: aether workload start ${second === undefined ? `${fullName}${splitEnding(first).ending}` : fullName})`;
 }
 
 function groupText(groups: Map<string, WorkloadShown["instances"]>): string {
@@ -128,7 +134,9 @@ function render(workload: Measured, shell: Shell, wide: boolean): string {
     ...specFacts(workload.spec),
     "if cut off": cutOffText(workload),
     "root disk": workload.rootDisks?.map(({ instance, node }) => `${instance} on ${node}, not backed up`).join("; ") ?? "",
-    attached: workload.attachedVolumes?.map(({ id, instance }) => `volume ${id} to ${instance}`).join(", ") ?? "",
+    attached:
+      workload.attachedVolumes?.map(({ id: standaloneName, instance }) => `volume ${standaloneName} to ${instance}`).join(", ") ??
+      "",
     migration: migrationText(workload),
   });
   const notes = [

@@ -45,7 +45,7 @@ const proofs = {
   declared: { by: "operator", evidence: "the operator has declared it lost in the recovery" },
 } as const;
 
-export function listMemberInventory(world: World, nameOf: (volume: string) => string | undefined): MemberInventory {
+export function listMemberInventory(world: World, nameOf: (volume: string) => string): MemberInventory {
   const cluster = theCluster(world)?.row;
   const members = allMembers(world)
     .filter(({ left }) => !left)
@@ -57,7 +57,7 @@ export function listMemberInventory(world: World, nameOf: (volume: string) => st
   const former = allMembers(world).flatMap(({ name, left }) => (left ? [name] : []));
   const unfinished = [...world.all(cloudInstances)].filter(({ row }) => isUnfinished(world, row)).map(({ id }) => id);
   const ids = members.flatMap(({ volumes }) => volumes);
-  const volumeNames = Object.fromEntries(ids.map((id) => [id, nameOf(id) ?? id]));
+  const volumeNames = Object.fromEntries(ids.map((id) => [id, nameOf(id)]));
   return { volumeNames, former, unfinished, size: cluster?.size ?? 1, recoveries: cluster?.recoveries?.length ?? 0, members };
 }
 

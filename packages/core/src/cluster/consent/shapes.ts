@@ -11,7 +11,7 @@ export type VolumeEffect = (typeof volumeEffects)[number];
 
 export interface VolumeAtStake {
   readonly volume: string;
-  /** Such as `shop/db.0.data`. Only where the id is ambiguous as a name, or is not the name that people wrote. */
+  /** Such as `shop/db.0.data`. Absent for a volume of no application, whose name is its id. */
   readonly fullName?: string;
   readonly effect: VolumeEffect;
   /** The change is refused unless its consent names this volume. */
@@ -28,6 +28,8 @@ export interface VolumeAtStake {
   readonly newOwner?: string;
   /** Of `empty`: the volume that has the data. It is that of the name before a rename, or that of instance 0. */
   readonly insteadOf?: string;
+  /** The full name of `insteadOf`. */
+  readonly insteadOfName?: string;
   /** Of `empty` and `unused`, where a service or an application seems to have another name: what the file should say. */
   readonly renameHint?: string;
   /** Of a disk that is given up: the other nodes that have a copy. An asynchronous copy lacks the newest writes. */
@@ -52,6 +54,8 @@ export interface Stakes {
 
 export const noStakes: Stakes = { volumes: [], serving: [] };
 
+export const nameOfStake = ({ volume, fullName }: VolumeAtStake): string => fullName ?? volume;
+
 export const hasStakes = ({ volumes, serving }: Stakes): boolean => volumes.length + serving.length > 0;
 
 /** Those of several commands that are sent one after another. */
@@ -71,8 +75,8 @@ export const withDiskKept = (stakes: Stakes): Stakes => ({
   volumes: withoutSetAside(stakes).volumes.map((stake) => ({ ...stake, effect: "left-behind" })),
 });
 
-/** The volumes that need consent and are not among `confirmed`. */
+/** The volumes that need consent and are not among `confirmed`, by their id or their name. */
 export const unconfirmedVolumes = ({ volumes }: Stakes, confirmed: readonly string[] = []): readonly VolumeAtStake[] => {
   const named = new Set(confirmed);
-  return volumes.filter(({ volume, needsConsent }) => needsConsent && !named.has(volume));
+  return volumes.filter((stake) => stake.needsConsent && !named.has(stake.volume) && !named.has(nameOfStake(stake)));
 };

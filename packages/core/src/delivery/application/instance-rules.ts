@@ -19,6 +19,7 @@ import { stoppedSlotsMax, WorkloadRestarted, WorkloadStarted } from "../../workl
 import { setStoppedSlots, sortSlots } from "../../workloads/workload/restore.ts";
 import { isSlotStopped } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 import * as commands from "./commands.ts";
 import { ServiceSlotsStopped } from "./events.ts";
 import { computeSides, countUnstopped } from "./sides.ts";
@@ -50,7 +51,7 @@ function stopInstance(world: World, target: Target): Decision {
   const { service, instance } = target;
   const stopped = stoppedSlotsOf(target);
   if (stopped.includes(instance.slot)) return { events: [], answer: { warnings: [] } };
-  if (stopped.length >= stoppedSlotsMax) return tooManyStops(target);
+  if (stopped.length >= stoppedSlotsMax) return tooManyStops(world, target);
   const events = storeStops(target, [...stopped, instance.slot]);
   if (service === undefined || service.row.isStopped === true) return { events, answer: { warnings: [] } };
   const left = countUnstopped(service.row, service.row.total) - 1;
@@ -66,7 +67,7 @@ function startInstance(world: World, target: Target, isEmptied: boolean, context
   const isWhole = isWhollyStopped(target);
   const isStartQueued = service !== undefined && !endsUpStopped(service.row);
   const stopped = isWhole && !isStartQueued ? instances.map(({ slot }) => slot) : stoppedSlotsOf(target);
-  if (stopped.length > stoppedSlotsMax) return tooManyStops(target);
+  if (stopped.length > stoppedSlotsMax) return tooManyStops(world, target);
   // The jobs are in the same entry, and an instance gets no placement while one is open. So it never starts on its old data in between.
   const emptying = isEmptied ? requestEmptying(world, workload, instance.slot, context) : undefined;
   if (emptying !== undefined && "rejected" in emptying) return emptying;
@@ -116,11 +117,11 @@ function storeStops(target: Target, given: readonly string[]): readonly DomainEv
   return isSameJson(stoppedSlotsOf(target), slots) ? [] : [ServiceSlotsStopped.of(service.id, { slots })];
 }
 
-const tooManyStops = ({ workload }: Target): Rejection =>
+const tooManyStops = (world: World, { workload }: Target): Rejection =>
   reject(
     "too_large",
     `at most ${stoppedSlotsMax} instances can be stopped one by one`,
-    `first: aether workload start ${workload.id}`,
+    `first: aether workload start ${nameOfWorkload(world, workload.id)}`,
   );
 
 function withInstance<C extends Command>(
@@ -148,7 +149,10 @@ function findTarget(world: World, { id, type }: Command, { actor }: DecideContex
   const service = findOwningService(world, workload);
   const wholeName = fullNameOf(world, service?.id ?? workload.id);
   if (isRemoved(wanted)) {
-    const hint = service === undefined ? `first: aether workload recover ${workload.id}` : `see: aether app show ${wholeName}`;
+    const hint =
+      service === undefined
+        ? `first: aether workload recover ${nameOfWorkload(world, workload.id)}`
+        : `see: aether app show ${wholeName}`;
     return reject("conflict", `workload ${workload.id} is removed`, hint);
   }
   if (spec.type === "job") {

@@ -28,7 +28,7 @@ import { routings } from "../routing/state.ts";
 import type { Finding } from "../../kernel/condition.ts";
 import { listNeeded } from "../../scheduling/workload/trace.ts";
 import { describeMissingData, volumeUnavailable } from "../../storage/backup/unavailable.ts";
-import { withTypableHints } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 import { findClosedRoute, findMissingEntrance, routeClosed, routesUnserved } from "../routing/conditions.ts";
 
 interface Cause {
@@ -62,7 +62,7 @@ export function findOutage(world: World, id: string, now: number): Outage | unde
 
 export function toOutage(world: World, id: string, cause: Cause): Outage {
   const name = fullNameOf(world, id);
-  const command = withTypableHints(world, cause.command ?? `aether why ${name}`);
+  const command = cause.command ?? `aether why ${name}`;
   return { id, name, application: world.get(services, id)?.row.application ?? null, ...cause, command };
 }
 
@@ -100,7 +100,7 @@ function checkService(world: World, service: Service, now: number): Cause | unde
   }
   const open = deploymentsOf(world, id, "open");
   const returning = open.find((each) => each.row.cause === "restore" || each.row.state === "rolling-back");
-  if (returning !== undefined) return checkStops(world, service, returning) ?? describeReturn(returning);
+  if (returning !== undefined) return checkStops(world, service, returning) ?? describeReturn(world, returning);
   const [first] = running;
   if (first !== undefined) return checkRoutes(world, id, first) ?? checkRestoredRelease(world, id);
   const [opened] = open;
@@ -112,14 +112,14 @@ function checkService(world: World, service: Service, now: number): Cause | unde
 function checkStops(world: World, service: Service, deployment: Deployment): Cause | undefined {
   const stop = deployment.row.state === "queued" ? findStopInTheWay(world, service, deployment) : undefined;
   if (stop?.needsPerson !== true) return undefined;
-  const command = `aether app status ${deployment.id}`;
+  const command = `aether app status ${nameOfWorkload(world, deployment.id)}`;
   return { why: `deployment ${deployment.id} waits for ${stop.waitsFor}`, outlook: "lasting", command };
 }
 
-const describeReturn = ({ id, row }: Deployment): Cause => ({
+const describeReturn = (world: World, { id, row }: Deployment): Cause => ({
   why: `deployment ${id} is ${row.state}`,
   outlook: row.waiting === null ? "starting" : "lasting",
-  command: `aether app status ${id}`,
+  command: `aether app status ${nameOfWorkload(world, id)}`,
 });
 
 function checkSide(world: World, side: Side, now: number): Cause | undefined {
@@ -165,5 +165,5 @@ function checkRestoredRelease(world: World, service: string): Cause | undefined 
   const [newest] = deploymentsOf(world, service);
   if (newest?.row.cause !== "restore" || newest.row.state !== "rolled-back") return undefined;
   const why = `another release serves, because the restored one was rolled back: ${newest.row.reason}`;
-  return { why, outlook: "lasting", command: `aether app status ${newest.id}` };
+  return { why, outlook: "lasting", command: `aether app status ${nameOfWorkload(world, newest.id)}` };
 }

@@ -15,6 +15,7 @@ import { inTenant } from "../../workloads/spec/secrets.ts";
 import { services } from "./state.ts";
 import { hiddenVisitorWarnings } from "../ingress/hidden-visitors.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 
 /** Warns of a missing ACME server or TLS secret. It does not refuse: the secret may be in an outside store, and both can be added later. */
 export const tlsWarnings = (world: World, { routes, spec }: Content, comingSecrets: readonly string[]): readonly string[] =>
@@ -101,7 +102,7 @@ export function handoverHint(world: World, application: string, name: string, ro
     .find(({ id }) => id !== name && world.get(routings, id)?.row.routing.routes.some((route) => wanted.has(routeText(route))));
   return (
     holder &&
-    `to rename ${holder.id}: deploy ${name} with its port but without the route, then aether app remove ${holder.id}, ` +
+    `to rename ${holder.id}: deploy ${name} with its port but without the route, then aether app remove ${nameOfWorkload(world, holder.id)}, ` +
       `then deploy it with the route. To move only the route, first deploy ${holder.id} without it`
   );
 }

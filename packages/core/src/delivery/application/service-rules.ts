@@ -21,6 +21,7 @@ import { revertProjectValues, withValuesOf } from "./project-values.ts";
 import { hasSize, resizeForRollback } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 
 export function noService(world: World, caller: Identity, name: string): Rejection {
   const isPlain = visibleWorkload(world, caller, name) !== undefined;
@@ -41,7 +42,11 @@ export const serviceRules = [
           total === 0 ? `to stop it: aether app stop ${fullNameOf(world, id)}` : "lower it there first, then: aether deploy FILE",
         );
       if (total < floor)
-        return reject("conflict", `${id} has a floor of ${floor} instances`, `aether app scale ${id} --instances N sets it`);
+        return reject(
+          "conflict",
+          `${id} has a floor of ${floor} instances`,
+          `aether app scale ${nameOfWorkload(world, id)} --instances N sets it`,
+        );
       // Scaling may have decided just before an operator stopped the service.
       const isLate = actor.role === "member" && ((row.total === 0 && floor === 0) || row.isStopped === true);
       // A total from a person applies to both sides, and survives a rollback. One from autoscaling may only raise the stable side's total.
@@ -57,15 +62,20 @@ export const serviceRules = [
       const { id, row } = service;
       const open = deploymentsOf(world, id, "open").find((each) => each.row.state !== "draining");
       if (open !== undefined)
-        return reject("conflict", `${open.id} is ${open.row.state}`, `to take that back: aether deploy rollback ${open.id}`);
+        return reject(
+          "conflict",
+          `${open.id} is ${open.row.state}`,
+          `to take that back: aether deploy rollback ${nameOfWorkload(world, open.id)}`,
+        );
       const earlier = earlierRelease(world, { id, row }, to);
+      const name = nameOfWorkload(world, id);
       if (earlier === null) {
         const message = to === undefined ? `${id} has no earlier release` : `${id} has no completed release ${to}`;
-        return reject("not_found", message, `see: aether app history ${id}`);
+        return reject("not_found", message, `see: aether app history ${name}`);
       }
       const values = revertProjectValues(world, service, earlier, together);
       if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable) && values.events.length === 0)
-        return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
+        return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${name}`);
       const guarded = withPresentGuards(withPresentSharing(earlier, row.stable), row.stable);
       const next = numbered(world, id, narrowGrant(guarded, row.stable?.spec.sharedWith));
       const release = values.events.length === 0 ? next : withValuesOf(next, next.number);

@@ -24,6 +24,7 @@ import { sharingFault, type Mount } from "../release/application-volume.ts";
 import type { BoundBlueprint } from "./bind-blueprint.ts";
 import { services } from "./state.ts";
 import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 
 type Deploy = BoundBlueprint;
 type Entry = Template["volumes"][number];
@@ -170,7 +171,11 @@ function usersRefusal(world: World, { name, entry, users }: Declaration, id: str
   if (fault !== null) return reject("invalid", fault.message, fault.hint);
   const row = world.get(volumes, id)?.row;
   if (row !== undefined && isMirrored(row.driver))
-    return reject("conflict", `${id} is on DRBD, which serves one instance`, `first: aether volume migrate ${id} --driver lvm`);
+    return reject(
+      "conflict",
+      `${nameOfVolume(world, id)} is on DRBD, which serves one instance`,
+      `first: aether volume migrate ${nameOfVolume(world, id)} --driver lvm`,
+    );
   if (isShared(asMigrated(entry, row).driver)) return snapshotRefusal(world, name, users);
   const why = whyNotOnOneNode(users);
   if (why === null) return null;
@@ -194,8 +199,8 @@ function scatteredDataRefusal(world: World, { name, entry, users }: Declaration,
   if (first === undefined || stray === undefined) return null;
   return reject(
     "conflict",
-    `the users of ${name} run on one node, but ${first.id} is on ${first.row.node}, and ${stray.id} on ${stray.row.node}`,
-    `first: aether volume migrate ${stray.id} --to ${first.row.node}`,
+    `the users of ${name} run on one node, but ${first.id} is on ${first.row.node}, and ${nameOfVolume(world, stray.id)} on ${stray.row.node}`,
+    `first: aether volume migrate ${nameOfVolume(world, stray.id)} --to ${first.row.node}`,
   );
 }
 
@@ -230,6 +235,6 @@ function undeclaredWriterRefusal(world: World, command: Deploy, { name, users }:
   return reject(
     "conflict",
     `${old} is not in the blueprint, and would go on writing to ${command.id}/${name} beside a new service`,
-    `its data stays if you first: aether app remove ${undeclared.id}`,
+    `its data stays if you first: aether app remove ${nameOfWorkload(world, undeclared.id)}`,
   );
 }

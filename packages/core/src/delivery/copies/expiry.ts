@@ -53,14 +53,14 @@ export const expiryRules = [
     const until = isTrusted ? lifetime.until : Math.max(lifetime.until + delayMs, at + Math.min(lifetime.spanMs, checkEveryMs));
     return { events: setLifetime(world, id, withNextCheck({ ...lifetime, until }, at)) };
   }),
-  ExpireApplication.decidedBy((world, { id }, context) => {
-    const [service] = world.by(services, "application", id);
+  ExpireApplication.decidedBy((world, { id: name }, context) => {
+    const [service] = world.by(services, "application", name);
     if (service === undefined || !sees(context.actor, service.row.tenant))
-      return reject("not_found", `there is no application ${id}`, "see: aether app list");
-    const lifetime = findLifetime(world, id);
+      return reject("not_found", `there is no application ${name}`, "see: aether app list");
+    const lifetime = findLifetime(world, name);
     if (lifetime === undefined)
-      return reject("conflict", `${id} has no lifetime`, `to remove it and keep its volumes: aether app remove ${id}`);
-    return actorRefusal(world, context) ?? { events: lifetime.isOver ? [] : expire(world, id, lifetime) };
+      return reject("conflict", `${name} has no lifetime`, `to remove it and keep its volumes: aether app remove ${name}`);
+    return actorRefusal(world, context) ?? { events: lifetime.isOver ? [] : expire(world, name, lifetime) };
   }),
 ];
 

@@ -10,6 +10,7 @@ import { passwordPathOf } from "../../workloads/spec/backup.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import type { DeployApplication } from "../application/commands.ts";
 import { services } from "../application/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { GenerateSecret } from "./commands.ts";
 import type { Copy } from "./parts.ts";
 
@@ -51,13 +52,13 @@ export function generatedSecretsRefusal(
 /** For the secrets that would be generated although their data exists already. */
 export function warnOfNewValues(
   world: World,
-  { id, generatedSecrets = [], tenant }: typeof DeployApplication.Type,
+  { id: application, generatedSecrets = [], tenant }: typeof DeployApplication.Type,
 ): readonly string[] {
   return generatedSecrets.flatMap((name) => {
     const path = inTenant(name, tenant);
     const [volume] = isMissing(world, path) ? listHoldingVolumes(world, path) : [];
     if (volume === undefined) return [];
-    const remedy = `to get both from a backup: aether app restore ${id}`;
-    return `the secret ${name} gets a new value, and the data in ${volume} may need the former one; ${remedy}`;
+    const remedy = `to get both from a backup: aether app restore ${application}`;
+    return `the secret ${name} gets a new value, and the data in ${nameOfVolume(world, volume)} may need the former one; ${remedy}`;
   });
 }

@@ -15,6 +15,7 @@ import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { isReader, isStandalone } from "../../workloads/spec/storage.ts";
 import type { DeployApplication } from "../application/commands.ts";
 import { services } from "../application/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { ServiceLifetimeSet, type Lifetime } from "./events.ts";
 import type { Copy } from "./parts.ts";
 import type { CopyPlan } from "./shapes.ts";
@@ -117,8 +118,8 @@ function olderDataRefusal(world: World, { actor }: DecideContext, application: s
   if (!sees(actor, kept.row.tenant)) return reject("conflict", `the name ${application} is taken`, "choose another --name");
   return reject(
     "conflict",
-    `volume ${kept.id} is kept from an earlier ${application}, and the end of the lifetime would delete it`,
-    `choose another --name; or, to delete it now: aether volume remove ${kept.id}`,
+    `volume ${nameOfVolume(world, kept.id)} is kept from an earlier ${application}, and the end of the lifetime would delete it`,
+    `choose another --name; or, to delete it now: aether volume remove ${nameOfVolume(world, kept.id)}`,
   );
 }
 

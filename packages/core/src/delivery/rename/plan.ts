@@ -10,7 +10,7 @@ import { VolumeKeptFor, VolumeOwnerRenamed, VolumeRenamed } from "../../storage/
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { keptVolumes, listVolumesIn, type Application } from "../../workloads/names/application-names.ts";
 import { joinFullName, scopedNamesIn, shortNameField } from "../../workloads/names/names.ts";
-import { fullNameOfPart } from "../../workloads/names/resolve.ts";
+import { nameOfVolume, fullNameOfPart } from "../../workloads/names/resolve.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { volumeIdOf } from "../../workloads/spec/storage.ts";
 import { WorkloadFormerNameRecorded, WorkloadRenamed } from "../../workloads/workload/events.ts";
@@ -44,7 +44,7 @@ export function renameApplication(world: World, application: Application, to: st
   if (to === application.name || events.length === 0) return noRename;
   if (world.countBy(services, "application", to) > 0) return reject("conflict", `the name ${to} is taken`, "choose another name");
   const [kept] = keptVolumes(world, { ...application, name: to });
-  if (kept !== undefined) return keptRefusal(kept, to);
+  if (kept !== undefined) return keptRefusal(nameOfVolume(world, kept.id), to);
   // A preview that gets another name is meant to stay.
   const mortal = world.by(services, "application", application.name).filter(({ row }) => row.lifetime !== undefined);
   const ended = mortal.flatMap(({ id, row }) =>
@@ -107,14 +107,14 @@ function partRefusal(world: World, application: Application, from: string, to: s
   const kept = keptVolumes(world, application)
     .filter(isOfService)
     .find((volume) => keptName(volume) === to && writerOf(volume) !== source?.id);
-  return kept === undefined ? null : keptRefusal(kept, fullName);
+  return kept === undefined ? null : keptRefusal(nameOfVolume(world, kept.id), fullName);
 }
 
-const keptRefusal = ({ id }: Volume, name: string): Rejection =>
+const keptRefusal = (volumeName: string, name: string): Rejection =>
   reject(
     "conflict",
-    `volume ${id} is kept from an earlier ${name}`,
-    `choose another name; or, to delete its data: aether volume remove ${id}`,
+    `volume ${volumeName} is kept from an earlier ${name}`,
+    `choose another name; or, to delete its data: aether volume remove ${volumeName}`,
   );
 
 function listNameRecords(world: World, application: Application): readonly NameRecord[] {

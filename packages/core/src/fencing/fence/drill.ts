@@ -11,6 +11,7 @@ import { storeFor } from "../../workloads/secret-store/state.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 
 const Text = Schema.String;
 /** `next`: what would keep it going. */
@@ -69,7 +70,7 @@ function explainStop(
   { node }: PlacementRow,
   wouldRunOn: boolean,
 ): Cause {
-  const restart = `aether workload restart ${id}`;
+  const restart = `aether workload restart ${nameOfWorkload(world, id)}`;
   if (wouldRunOn) return { why: "it was placed under an earlier choice", next: restart };
   if (spec.template.whenCutOff === "stop") return { why: "its file says so", next: 'write when_cut_off = "run"' };
   const profile = world.get(agents, node)?.row.profile;

@@ -24,6 +24,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumeMigrations } from "../../migration/volume/state.ts";
 import { fencings } from "../levels/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { isHeard } from "./deletion.ts";
 import { quorumShortfall } from "./guards.ts";
 
@@ -122,6 +123,7 @@ function keptCopyRefusal(world: World, node: string): Rejection | null {
     .find(({ row }) => row.phase === "committed" || row.phase === "disputed" || (row.phase === "verified" && row.keepMs > 0));
   const volume = kept?.row.volumes[0]?.id;
   if (volume === undefined) return null;
-  const hint = `if the present data is intact, first: aether volume remove ${volume} --kept-copy`;
-  return reject("conflict", `${node} keeps a copy of ${volume} from a migration`, hint);
+  const name = nameOfVolume(world, volume);
+  const hint = `if the present data is intact, first: aether volume remove ${name} --kept-copy`;
+  return reject("conflict", `${node} keeps a copy of ${name} from a migration`, hint);
 }

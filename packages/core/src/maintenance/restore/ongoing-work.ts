@@ -13,6 +13,7 @@ import { isRunning } from "../../identity/rotation/transitions.ts";
 import { upgrades } from "../../cluster/upgrade/state.ts";
 import { isOpen, replacesData, volumeJobs } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** Something that is not as the backup has it, and what to type. */
 export interface LooseEnd {
@@ -34,27 +35,39 @@ export function findOngoingWork(world: World): readonly LooseEnd[] {
   return [
     ...each(machines, ({ id, row: { request, phase } }) => {
       const work = request?.purpose ?? (phase === "installing" ? "installation" : null);
-      return work !== null && { what: `the ${work} of machine ${id} goes on`, command: `aether machine cancel ${id}` };
+      const name = nameOfVolume(world, id);
+      return (
+        work !== null && {
+          what: `the ${work} of machine ${name} goes on`,
+          command: `aether machine cancel ${name}`,
+        }
+      );
     }),
     ...each(volumeJobs, ({ id, row }) => {
-      const command = row.state === "swapping" ? `aether volume job list ${row.volume}` : `aether volume job cancel ${id}`;
+      const name = nameOfVolume(world, row.volume);
+      const command =
+        row.state === "swapping" ? `aether volume job list ${name}` : `aether volume job cancel ${nameOfVolume(world, id)}`;
       return (
-        isOpen(row) &&
-        replacesData(row.task) &&
-        !row.cancelling && { what: `the data of ${row.volume} is being replaced`, command }
+        isOpen(row) && replacesData(row.task) && !row.cancelling && { what: `the data of ${name} is being replaced`, command }
       );
     }),
     ...each(
       volumes,
       ({ id, row }) =>
-        row.wanted === "deleted" && { what: `volume ${id} is being deleted`, command: `aether volume restore ${id}` },
+        row.wanted === "deleted" && {
+          what: `volume ${nameOfVolume(world, id)} is being deleted`,
+          command: `aether volume restore ${nameOfVolume(world, id)}`,
+        },
     ),
     ...each(reboots, ({ id, row }) => row.ended === null && openOperation("reboot", id, row.stopped !== null)),
     ...each(operations, ({ id, row }) => row.ended === null && openOperation(row.kind, id, row.stopped !== null)),
     ...each(
       fences,
       ({ id, row }) =>
-        pendingStates.includes(row.state) && { what: `the fence of ${id} goes on`, command: `aether fence show ${id}` },
+        pendingStates.includes(row.state) && {
+          what: `the fence of ${nameOfVolume(world, id)} goes on`,
+          command: `aether fence show ${nameOfVolume(world, id)}`,
+        },
     ),
     ...each(rotations, ({ row }) => {
       const what = "the rotation of the cluster secret goes on; keep the old secret, which opens the backup's secrets";

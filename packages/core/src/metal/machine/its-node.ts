@@ -11,6 +11,7 @@ import { withDiskKept } from "../../cluster/consent/shapes.ts";
 import { consentRefusal } from "../../storage/consent/text.ts";
 import { findStakesOfDisk } from "../../storage/consent/volume.ts";
 import { placements } from "../../workloads/placement/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { MachineTx } from "./transaction.ts";
 import { command, type Verb, type Wait } from "./waits.ts";
 
@@ -89,7 +90,7 @@ export function dataLeft(tx: MachineTx, verb: Verb): Wait | null {
   const [first, ...more] = agentOf(tx) === undefined ? [] : volumesErasedWith(tx.world, nodeOf(tx));
   if (first === undefined) return null;
   return {
-    for: `another copy of volume ${first}${more.length > 0 ? ` and ${more.length} more` : ""}, or its deletion`,
+    for: `another copy of volume ${nameOfVolume(tx.world, first)}${more.length > 0 ? ` and ${more.length} more` : ""}, or its deletion`,
     next: forced(tx, verb),
   };
 }

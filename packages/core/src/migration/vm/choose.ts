@@ -51,6 +51,7 @@ import { startOperation } from "../../maintenance/operation/wave-plan.ts";
 import { operations, targetId, targets, type TargetRow } from "../../maintenance/operation/state.ts";
 import { busyVolume, prepare, sourceFault, vmMigration, type MigrationSpec } from "./kind.ts";
 import { DrbdSecondPrimaryChanged } from "../../storage/drbd/events.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** A migration that waits for its auction. */
 export interface Lot {
@@ -126,8 +127,8 @@ function validateRequest(world: World, id: string, spec: MigrationSpec, source: 
 function hintForImmovable(world: World, source: PlacementRow): string {
   const localVolume = volumesOfPlacement(world, source).find(({ row }) => !migratesInPlace(row.driver));
   if (localVolume === undefined || templateOf(world, source)?.vm?.engine === "qemu")
-    return `see: aether workload show ${source.workload}`;
-  return `it follows its volumes: aether volume migrate ${localVolume.id}`;
+    return `see: aether workload show ${nameOfWorkload(world, source.workload)}`;
+  return `it follows its volumes: aether volume migrate ${nameOfVolume(world, localVolume.id)}`;
 }
 
 /** The auction that this operation waits for, or undefined if none is to be held now. */

@@ -48,6 +48,7 @@ import { tenantChoiceRefusal } from "./tenants.ts";
 import { promotion } from "../../storage/drbd/review.ts";
 import { copyOn, isCurrent } from "../../storage/drbd/state.ts";
 import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const migrationRules = [
   MigrateInstance.decidedBy((world, command, context) => {
@@ -163,7 +164,7 @@ function placementFault(world: World, { source, placement, target }: MigrationRo
       volume.promotion !== null ||
       (isMirrored(volume.driver) && !isCurrent(world, copyOn(volume, target.node))),
   );
-  return changed === undefined ? whyVolumesStay(world, row) : `the volume ${changed.id} has changed`;
+  return changed === undefined ? whyVolumesStay(world, row) : `the volume ${nameOfVolume(world, changed.id)} has changed`;
 }
 
 function targetFault(world: World, { target, source }: MigrationRow): string | null {

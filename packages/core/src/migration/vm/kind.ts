@@ -35,6 +35,7 @@ import {
   type Verdict,
 } from "../../maintenance/operation/kind.ts";
 import { operations } from "../../maintenance/operation/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { describeProgress } from "./progress.ts";
 import { windowFault } from "./tenants.ts";
 
@@ -77,7 +78,7 @@ export function sourceFault(world: World, { placement }: MigrationSpec): string 
 export function busyVolume(world: World, { placement }: MigrationSpec): string | null {
   const source = world.get(placements, placement)?.row;
   const disk = source && findUnsettledDisk(source);
-  if (disk !== undefined) return `the volume ${disk} is being attached or detached`;
+  if (disk !== undefined) return `the volume ${nameOfVolume(world, disk)} is being attached or detached`;
   const jobs = (source === undefined ? [] : volumesOfPlacement(world, source)).flatMap(({ id }) =>
     world.by(volumeJobs, "volume", id),
   );

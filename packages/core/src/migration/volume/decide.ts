@@ -45,6 +45,7 @@ import { decideDrainStep, findStopHold } from "./drain.ts";
 import { whyDrainEnded, type MoveSpec } from "./kind.ts";
 import { findOwner, findUsers, volumeRefusal, whyNotTarget } from "./plan.ts";
 import { decideDiskStep } from "../disk/move.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const volumeMigrationRules = [
   commands.MigrateVolume.decidedBy(decideMove),
@@ -107,11 +108,12 @@ function decideDiscard(world: World, { id, confirmVolumes = [] }: typeof command
   // The order names only the migration. A person who means one of its volumes may not know of the others.
   const needsConsent = row.volumes.length > 1 && !row.source.isReleased;
   const unconfirmed = needsConsent ? listInDoubt(world, row).filter((volume) => !confirmVolumes.includes(volume)) : [];
-  if (unconfirmed.length === 0) return { events: [events.VolumeMigrationDiscardOrdered.of(id, {})] };
+  const names = unconfirmed.map((volume) => nameOfVolume(world, volume)).filter((name) => !confirmVolumes.includes(name));
+  if (names.length === 0) return { events: [events.VolumeMigrationDiscardOrdered.of(id, {})] };
   return reject(
     "conflict",
-    `${row.source.node} may have the last good copy of ${unconfirmed.join(" and ")}`,
-    `to delete it all the same, add --confirm-volume ${unconfirmed.join()} (in the API: confirmVolumes)`,
+    `${row.source.node} may have the last good copy of ${names.join(" and ")}`,
+    `to delete it all the same, add --confirm-volume ${names.join()} (in the API: confirmVolumes)`,
   );
 }
 
@@ -209,7 +211,7 @@ function whyVolumesCannotMove(world: World, row: VolumeMigrationRow): string | n
     const volume = world.get(volumes, move.id);
     const isUnchanged =
       volume?.row.node === source.node && volume.row.sizeBytes === move.sizeBytes && isSamePlace(volume.row, move.from);
-    if (volume === undefined || !isUnchanged) return `${move.id} has changed`;
+    if (volume === undefined || !isUnchanged) return `${nameOfVolume(world, move.id)} has changed`;
     // `whyNotTarget` refuses a node that is off duty or no longer fits the workload, or if the instance has got a further volume that would
     // stay behind. It would also refuse a node that is only silent, so such a target is not checked.
     const isTargetSilent = findCandidate(world, target.node)?.unavailable === "contact";

@@ -38,6 +38,7 @@ import { explainComingSwitchover } from "../../storage/standby/switchover.ts";
 import { whyUsersRunOn } from "../../scheduling/plan/held-drain.ts";
 import { hasLeavingDisk, reviewDrainedDisk } from "../disk/drain.ts";
 import { findDisk } from "../../storage/cloud-disk/users.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const DrainMove = Schema.Struct({
   volumes: Schema.Array(Schema.String),
@@ -88,7 +89,7 @@ export function planDrainMove(world: World, volume: Volume, cold = false): { req
   const request = { volume: volume.id, keepMs: 0, ...(to !== undefined && { to }), ...(cold && { cold }) };
   const plan = planMove(world, request);
   if ("rejected" in plan) return plan;
-  const byHand = `to move it all the same: aether volume migrate ${volume.id}`;
+  const byHand = `to move it all the same: aether volume migrate ${nameOfVolume(world, volume.id)}`;
   const riskClass = riskClassOf(world, "volumeMigration");
   if (riskClass === "disabled" || riskClass === "two-people")
     return reject("forbidden", `the site's profile gives migrations the class ${riskClass}`, "see: aether site gate list");
@@ -113,8 +114,8 @@ export function findStopHold(
   const loading = chosen.find((successor) => !hasInputs(successor.row));
   if (loading !== undefined) {
     const { node, report } = loading.row;
-    if (report === null) return { state: "moving", detail: `${node} loads what ${loading.id} needs` };
-    return { state: "waiting", detail: `${node} cannot load what ${loading.id} needs: ${report.fault}` };
+    if (report === null) return { state: "moving", detail: `${node} loads what ${nameOfVolume(world, loading.id)} needs` };
+    return { state: "waiting", detail: `${node} cannot load what ${nameOfVolume(world, loading.id)} needs: ${report.fault}` };
   }
   const why = whyUsersRunOn(world, users, now);
   return why === null ? null : { state: "waiting", detail: `the switch waits: ${why}` };

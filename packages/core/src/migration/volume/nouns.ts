@@ -3,6 +3,7 @@ import type { Condition } from "../../kernel/condition.ts";
 import { reviewEach, type Controller } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { agents } from "../../cluster/agent/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { MoveDrainedVolumes, ReviewVolumeMigration } from "./commands.ts";
 import { decideDrainStep } from "./drain.ts";
 import { volumeMigrationEvents } from "./events.ts";
@@ -31,11 +32,12 @@ const volumeUnverified: Condition<VolumeMigrationRow> = {
   severity: "critical",
   forMs: 0,
   effect: "data",
-  check({ phase, why, volumes: [volume], source }) {
-    if (phase !== "disputed") return null;
+  check({ phase, why, volumes: [volume], source }, _id, world) {
+    if (phase !== "disputed" || volume === undefined) return null;
+    const name = nameOfVolume(world, volume.id);
     return {
-      summary: `${volume?.id} has migrated, but ${why}; ${source.node} keeps its copy`,
-      next: { when: "to see where that is", command: `aether volume show ${volume?.id}` },
+      summary: `${name} has migrated, but ${why}; ${source.node} keeps its copy`,
+      next: { when: "to see where that is", command: `aether volume show ${name}` },
       needsPerson: true,
     };
   },

@@ -8,6 +8,7 @@ import type { Volume } from "../../storage/volume/state.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import type { Storage } from "../../workloads/spec/storage.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 import { volumeMigrations } from "./state.ts";
 
 /**
@@ -17,10 +18,11 @@ import { volumeMigrations } from "./state.ts";
 export function validateNoLeftovers(world: World, { id, row }: Volume, changesStorage: boolean): Rejection | null {
   const leftover = changesStorage ? row.leftovers.find(({ node }) => findCandidate(world, node) !== undefined) : undefined;
   if (leftover === undefined) return null;
+  const name = nameOfVolume(world, id);
   return reject(
     "conflict",
-    `${leftover.node} has set earlier data of ${id} aside`,
-    `delete that first; see: aether volume show ${id}`,
+    `${leftover.node} has set earlier data of ${name} aside`,
+    `delete that first; see: aether volume show ${name}`,
   );
 }
 
@@ -29,8 +31,8 @@ export function validateNoReaders(world: World, volume: Volume): Rejection | nul
   if (reader === undefined) return null;
   return reject(
     "conflict",
-    `${reader.id} reads ${volume.id}`,
-    `stop it first: aether workload stop ${stopTargetOf(world, reader)}`,
+    `${reader.id} reads ${nameOfVolume(world, volume.id)}`,
+    `stop it first: aether workload stop ${nameOfWorkload(world, stopTargetOf(world, reader))}`,
   );
 }
 
@@ -39,7 +41,7 @@ export function validateSnapshots(world: World, { id, row }: Volume, storage: St
   const [snapshot] = [row.driver, storage.driver].includes("drbd") ? listTravelling(world, id) : [];
   if (snapshot === undefined) return null;
   const hint = `remove each first, as with: ${formatSnapshotRemoval(world, id, snapshot)}`;
-  return reject("conflict", `${id} has snapshots, which cannot move from or to DRBD`, hint);
+  return reject("conflict", `${nameOfVolume(world, id)} has snapshots, which cannot move from or to DRBD`, hint);
 }
 
 /**
@@ -48,18 +50,19 @@ export function validateSnapshots(world: World, { id, row }: Volume, storage: St
  */
 export function validateNoKeptCopy(world: World, { id }: Volume): Rejection | null {
   for (const { id: migration, row: earlier } of world.by(volumeMigrations, "volume", id)) {
+    const name = nameOfVolume(world, id);
     if (earlier.phase === "committed")
-      return volumeConflict(id, `migration ${migration} of ${id} has not passed its full verification`);
+      return volumeConflict(world, id, `migration ${migration} of ${name} has not passed its full verification`);
     const keepsCopy = earlier.phase === "disputed" || (earlier.phase === "verified" && earlier.keepMs > 0);
     if (keepsCopy)
       return reject(
         "conflict",
-        `${earlier.source.node} keeps its copy of ${id} from migration ${migration}`,
-        `if the present data is intact, first: aether volume remove ${id} --kept-copy`,
+        `${earlier.source.node} keeps its copy of ${name} from migration ${migration}`,
+        `if the present data is intact, first: aether volume remove ${name} --kept-copy`,
       );
   }
   return null;
 }
 
-export const volumeConflict = (id: string, message: string): Rejection =>
-  reject("conflict", message, `see: aether volume show ${id}`);
+export const volumeConflict = (world: World, id: string, message: string): Rejection =>
+  reject("conflict", message, `see: aether volume show ${nameOfVolume(world, id)}`);

@@ -65,6 +65,8 @@ import { noCloudRefusal } from "../../workloads/workload/volume-refusals.ts";
 import { describeLoss } from "../../storage/volume/loss.ts";
 import { supports } from "../../cluster/cluster/state.ts";
 import { refuseFeature } from "../../kernel/features.ts";
+import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { validateNoKeptCopy, validateNoLeftovers, validateNoReaders, validateSnapshots, volumeConflict } from "./other-copies.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
@@ -100,7 +102,7 @@ const movedMax = 64;
 
 export function planMove(world: World, request: MoveRequest): MovePlan | Rejection {
   const volume = world.get(volumes, request.volume);
-  if (volume === undefined) return reject("not_found", `there is no volume ${request.volume}`, "see: aether volume list");
+  if (volume === undefined) return noVolume(request.volume);
   const { id, row } = volume;
   const owner = findOwner(world, volume);
   const destination = resolveDestination(volume, request);
@@ -121,16 +123,21 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
     describeMove(volume, owner, destination.changesStorage ? destination.storage : undefined),
     ...companions.map((companion) => describeMove(companion, owner, asDeclared(companion.row))),
   ];
+  const name = nameOfVolume(world, id);
   if (moves.length > movedMax)
-    return reject("too_large", `${moves.length} volumes would go with ${id}, and at most ${movedMax} can`, "run fewer instances");
+    return reject(
+      "too_large",
+      `${moves.length} volumes would go with ${name}, and at most ${movedMax} can`,
+      "run fewer instances",
+    );
   const users = findUsers(world, moves);
   const user = users.find((each) => isActive(each.row)) ?? users[0];
   if (user !== undefined && owner.spec === undefined)
-    return reject("conflict", `${user.id} has not yet let go of ${id}`, `see: aether volume show ${id}`);
+    return reject("conflict", `${user.id} has not yet let go of ${name}`, `see: aether volume show ${name}`);
   const instance = owner.spec === undefined ? null : `${owner.workload}.${owner.slot}`;
   const plan = { ...owner, from: row.node, to, volumes: moves, instance, user };
   const targetFault = to === null ? null : whyNotTarget(world, plan, to);
-  if (targetFault !== null) return reject("conflict", `${to} cannot take ${id}: ${targetFault}`, `see: aether node show ${to}`);
+  if (targetFault !== null) return reject("conflict", `${to} cannot take ${name}: ${targetFault}`, `see: aether node show ${to}`);
 
   const chosen = request.cold === true ? ({ mode: "cold" } as const) : chooseMode(world, plan, destination);
   if ("rejected" in chosen) return chosen;
@@ -219,21 +226,22 @@ function validateRequest(world: World, { id, row }: Volume, { spec }: Owner, des
   if (!isSettled(world)) return unsettledRefusal();
   if (to !== null && findCandidate(world, to) === undefined)
     return reject("not_found", `there is no node ${to} with an agent`, "see: aether node list");
+  const name = nameOfVolume(world, id);
   if (!changesNode && !changesStorage)
-    return reject("conflict", `${id} is on ${to} already, with the driver ${row.driver}`, "name another node or driver");
+    return reject("conflict", `${name} is on ${to} already, with the driver ${row.driver}`, "name another node or driver");
   const diskRefusal = isOnCloudDisk(storage.driver) ? validateCloudDisk(world, storage, spec) : null;
   if (diskRefusal !== null) return diskRefusal;
   if (changesNode && isShared(storage.driver))
     return reject(
       "invalid",
-      `on shared storage ${id} belongs to no node`,
+      `on shared storage ${name} belongs to no node`,
       "leave the node out, or name a driver that is not shared",
     );
   if (changesNode && spec?.type === "daemon")
-    return reject("conflict", `${id} belongs to a daemon, whose instance cannot leave its node`, "only its driver can change");
-  if (!row.used) return noDataYet(id);
+    return reject("conflict", `${name} belongs to a daemon, whose instance cannot leave its node`, "only its driver can change");
+  if (!row.used) return noDataYet(world, id);
   if (!isResponding(world, row.node))
-    return reject("conflict", `${id} is on ${row.node}, which does not answer`, `see: aether volume show ${id}`);
+    return reject("conflict", `${name} is on ${row.node}, which does not answer`, `see: aether volume show ${name}`);
   const unfit = whyAgentIsUnfit(world, row.node);
   return unfit === null ? null : reject("conflict", `the agent of ${row.node} ${unfit}`, `see: aether node show ${row.node}`);
 }
@@ -260,20 +268,21 @@ export function volumeRefusal(world: World, volume: Volume, storage: Storage): R
 
 function validateVolumeState(world: World, volume: Volume): Rejection | null {
   const { id, row } = volume;
-  if (row.wanted !== "kept") return volumeConflict(id, `${id} is being deleted`);
+  const name = nameOfVolume(world, id);
+  if (row.wanted !== "kept") return volumeConflict(world, id, `${name} is being deleted`);
   if (row.drbd !== undefined)
     return reject(
       "conflict",
-      `${id} has synchronous copies`,
-      `to move among them: aether node drain ${row.node}; else first: aether volume remove ${id} --copy NODE`,
+      `${name} has synchronous copies`,
+      `to move among them: aether node drain ${row.node}; else first: aether volume remove ${name} --copy NODE`,
     );
-  if (!row.used) return noDataYet(id);
+  if (!row.used) return noDataYet(world, id);
   const loss = describeLoss(world, row);
-  if (loss !== undefined) return volumeConflict(id, `${id} is lost: ${loss}`);
+  if (loss !== undefined) return volumeConflict(world, id, `${name} is lost: ${loss}`);
   // A rival is another node that, after a recovery, claims to have newer data of the volume than its row knows.
   const rival = findRival(world, volume);
-  if (rival !== undefined) return volumeConflict(id, rivalText(volume, rival));
-  if (row.promotion !== null) return volumeConflict(id, `the replica of ${id} is being promoted`);
+  if (rival !== undefined) return volumeConflict(world, id, rivalText(world, volume, rival));
+  if (row.promotion !== null) return volumeConflict(world, id, `the replica of ${name} is being promoted`);
   return null;
 }
 
@@ -287,29 +296,33 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
     const [, message] = locationFault;
     return reject("invalid", message, "see: aether volume migrate --help");
   }
+  const name = nameOfVolume(world, id);
   if (row.sizeBytes === 0 && abilitiesOf(storage.driver).form !== "folder")
-    return reject("conflict", `${id} has no size, and ${storage.driver} needs one`, "first give it a size in its file");
-  const conversionRefusal = convertsImage({ from: row, to: storage }) ? validateConversion(volume, spec, storage) : null;
+    return reject("conflict", `${name} has no size, and ${storage.driver} needs one`, "first give it a size in its file");
+  const conversionRefusal = convertsImage({ from: row, to: storage })
+    ? validateConversion(nameOfVolume(world, volume.id), spec, storage)
+    : null;
   if (conversionRefusal !== null) return conversionRefusal;
   if (row.replica !== null || replicationOf(world, id) !== undefined)
     return reject(
       "conflict",
-      `${id} is replicated, and its replica has the driver ${row.driver}`,
+      `${name} is replicated, and its replica has the driver ${row.driver}`,
       "leave replicate_every out, migrate it, and then write the new driver and replicate_every",
     );
   const entry = entryOfVolume(world, id);
   if (entry?.isLocal === true && isOnCloudDisk(storage.driver))
-    return reject("conflict", `the file of ${id} says local = true`, "run the file again without that");
-  const firmwareRefusal = spec === undefined || entry === undefined ? null : validateFirmware(volume, spec, entry, storage);
+    return reject("conflict", `the file of ${name} says local = true`, "run the file again without that");
+  const firmwareRefusal =
+    spec === undefined || entry === undefined ? null : validateFirmware(nameOfVolume(world, volume.id), spec, entry, storage);
   if (firmwareRefusal !== null) return firmwareRefusal;
   // DRBD and shared storage need a workload that can move, and is a singleton. DRBD also needs a workload's file that names the volume.
   if (isMirrored(storage.driver) && !isMirrored(row.driver)) {
     const lack = spec === undefined || entry === undefined ? "no workload's file names it" : whyNotDrbd(spec, entry);
-    if (lack !== null) return reject("conflict", `${id} cannot be on DRBD: ${lack}`, "run the file again with that change");
+    if (lack !== null) return reject("conflict", `${name} cannot be on DRBD: ${lack}`, "run the file again with that change");
   }
   if (isShared(storage.driver) && spec !== undefined) {
     const lack = whyNotShared(spec);
-    if (lack !== null) return reject("conflict", `${id} cannot be shared: ${lack}`, "run the file again with that change");
+    if (lack !== null) return reject("conflict", `${name} cannot be shared: ${lack}`, "run the file again with that change");
   }
   return usersRefusal(world, volume, storage);
 }
@@ -323,7 +336,7 @@ function usersRefusal(world: World, { id, row }: Volume, { driver }: Storage): R
   const why = isShared(driver) ? whyNotAnywhere(members) : (whyNotOnOneNode(members) ?? whyNotOn(world, members, row.node));
   return why === null
     ? null
-    : reject("conflict", `${id} cannot be on ${driver}: ${why}`, "deploy the blueprint with that changed");
+    : reject("conflict", `${nameOfVolume(world, id)} cannot be on ${driver}: ${why}`, "deploy the blueprint with that changed");
 }
 
 function whyNotAnywhere(members: readonly Member[]): string | null {
@@ -363,16 +376,20 @@ export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" |
     ...readByMembers,
   ];
   const staying = neededVolumes.find(({ id }) => plan.volumes.every((move) => move.id !== id));
-  if (staying !== undefined) return `the instance also needs ${staying.id}, which would stay on ${plan.from}`;
+  if (staying !== undefined)
+    return `the instance also needs ${nameOfVolume(world, staying.id)}, which would stay on ${plan.from}`;
   for (const { id } of plan.volumes) {
     const row = world.get(volumes, id)?.row;
+    const volumeName = nameOfVolume(world, id);
     // A node with a replica or with leftovers would set the arriving data aside.
     if (row?.replica?.node === node && row.replica.standbySince !== undefined)
-      return `it has the standby of ${id}; to switch over: aether volume promote ${id}`;
+      return `it has the standby of ${volumeName}; to switch over: aether volume promote ${volumeName}`;
     if (row?.replica?.node === node)
-      return `it has the replica of ${id}; name another node, or leave replicate_every out meanwhile`;
-    if (row?.leftovers.some((leftover) => leftover.node === node)) return `it has earlier data of ${id}; delete that there`;
-    if (spareHolders(world, "volume", id).includes(node)) return `it has not yet deleted its copy of ${id} from a live migration`;
+      return `it has the replica of ${volumeName}; name another node, or leave replicate_every out meanwhile`;
+    if (row?.leftovers.some((leftover) => leftover.node === node))
+      return `it has earlier data of ${volumeName}; delete that there`;
+    if (spareHolders(world, "volume", id).includes(node))
+      return `it has not yet deleted its copy of ${volumeName} from a live migration`;
   }
   return null;
 }
@@ -393,7 +410,11 @@ function chooseMode(world: World, plan: Omit<MovePlan, "mode">, { changesStorage
   if (user === undefined || !isActive(user.row) || move === undefined) return { mode: "cold" };
   if (!move.isMachine) return { mode: "precopy" };
   const cannotRunOn = (why: string): Rejection =>
-    reject("conflict", `${plan.instance} cannot run on while ${move.id} moves: ${why}`, "to stop it meanwhile, add --cold");
+    reject(
+      "conflict",
+      `${plan.instance} cannot run on while ${nameOfVolume(world, move.id)} moves: ${why}`,
+      "to stop it meanwhile, add --cold",
+    );
   // The machine may be the user of a companion only.
   if (findUser(world, move.id) === undefined) return cannotRunOn("it has not opened that volume yet");
   // `whyImmovable` has the conditions of any live migration, such as a running service under QEMU without `stay`.
@@ -427,5 +448,5 @@ const localVolumesOn = (
   node: string,
 ): readonly Volume[] => volumesOf(world, workload, slot, entries).filter(({ row }) => row.node === node && !isShared(row.driver));
 
-const noDataYet = (id: string): Rejection =>
-  reject("conflict", `${id} has no data yet`, "remove it, and make it where you want it");
+const noDataYet = (world: World, id: string): Rejection =>
+  reject("conflict", `${nameOfVolume(world, id)} has no data yet`, "remove it, and make it where you want it");

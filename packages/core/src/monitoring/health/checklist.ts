@@ -15,7 +15,7 @@ import { restoreWindowMsOf } from "../../storage/database/window.ts";
 import { usersOfVolume } from "../../storage/failover/volume-failover.ts";
 import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { endsByFence, placements } from "../../workloads/placement/state.ts";
-import { mountingWorkloads, volumeFullName } from "../../workloads/placement/volume-users.ts";
+import { mountingWorkloads } from "../../workloads/placement/volume-users.ts";
 import { isTiedToNode } from "../../workloads/spec/lease.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { someOf } from "../alert/names.ts";
@@ -28,6 +28,7 @@ import { zoneOfNode } from "../../cluster/cloud-instance/zone.ts";
 import { joinedMembers } from "../../cluster/member/state.ts";
 import { spotVendorField } from "../../cluster/agent/machine-labels.ts";
 import { isLostWithSpotMachine } from "../../workloads/placement/spot.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 const namesMax = 3;
 
@@ -66,7 +67,7 @@ export function findVolumesWithoutBackup(world: World): string | null {
   for (const volume of world.all(volumes)) {
     const hasWorkload = world.get(workloads, writerOf(volume)) !== undefined || mountingWorkloads(world, volume.id).length > 0;
     const isInUse = volume.row.wanted === "kept" && volume.row.used && hasWorkload;
-    if (isInUse && catalogOf(world, volume.id).backups.length === 0) lacking.push(volumeFullName(world, volume.id));
+    if (isInUse && catalogOf(world, volume.id).backups.length === 0) lacking.push(nameOfVolume(world, volume.id));
   }
   return lacking.length === 0 ? null : `volumes without a backup: ${someOf(lacking.toSorted(), namesMax)}`;
 }
@@ -77,7 +78,7 @@ function findDatabasesWithoutLog(world: World): string | null {
     usersOfVolume(world, id).length > 0 && restoreWindowMsOf(resolveBackupPolicy(world, id)) !== null;
   const lacking = [...world.all(databases)].filter(({ id, row }) => row.terms === null && isWanted(id));
   if (lacking.length === 0) return null;
-  const names = lacking.map(({ id }) => volumeFullName(world, id)).toSorted();
+  const names = lacking.map(({ id }) => nameOfVolume(world, id)).toSorted();
   return `databases without scheduled backups, whose log is not copied: ${someOf(names, namesMax)}`;
 }
 
@@ -85,7 +86,7 @@ function findDatabasesWithoutLog(world: World): string | null {
 function findLocalRepositories(world: World): string | null {
   const names = [...world.all(volumes)]
     .filter(({ id, row }) => row.wanted === "kept" && findNewestBackupOutcome(world, id)?.isRepositoryLocal === true)
-    .map(({ id }) => volumeFullName(world, id));
+    .map(({ id }) => nameOfVolume(world, id));
   if (names.length === 0) return null;
   return `volumes whose backups are on the same disk or node, and would be lost with them: ${someOf(names.toSorted(), namesMax)}`;
 }
@@ -129,7 +130,7 @@ function findVolumesOnSpot(world: World): string | null {
   const names = [...world.all(volumes)].flatMap(({ id, row }) => {
     const { spotVendor } = spotVendorField(world, row.node);
     const isAtRisk = spotVendor !== undefined && row.wanted === "kept" && isLostWithSpotMachine(row.driver);
-    return isAtRisk ? `${volumeFullName(world, id)} on ${row.node}` : [];
+    return isAtRisk ? `${nameOfVolume(world, id)} on ${row.node}` : [];
   });
   return names.length === 0 ? null : `volumes that would be lost with their spot machines: ${someOf(names.toSorted(), namesMax)}`;
 }

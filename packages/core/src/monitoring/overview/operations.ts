@@ -28,6 +28,7 @@ import { restorations, type RestorationRow } from "../../cluster/restoration/sta
 import { rotations, type RotationRow } from "../../identity/rotation/state.ts";
 import { isRunning } from "../../identity/rotation/transitions.ts";
 import { upgrades, type UpgradeRow } from "../../cluster/upgrade/state.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 import type { Operation, OverviewParts } from "./shapes.ts";
 
 /** Without `since`, the line gets the time of the row's last change. Without `progress` or `command`, it gets null. */
@@ -103,18 +104,18 @@ function describeDeployment({ id, row }: Stored<DeploymentRow>, world: World): L
     text: withReason(`deployment ${id} is ${row.state}${trafficShare}`, row.reason),
     since: row.requestedAt,
     progress: { done: row.step, total: row.rollout.steps.length },
-    command: commandForWait(id, row),
+    command: commandForWait(nameOfWorkload(world, id), row),
   };
 }
 
-function commandForWait(deployment: string, row: DeploymentRow): string | null {
+function commandForWait(name: string, row: DeploymentRow): string | null {
   if (row.waiting === null) return null;
-  if (isSuspended(row)) return `aether app status ${deployment}`;
+  if (isSuspended(row)) return `aether app status ${name}`;
   const commands: Record<WaitReason, string | null> = {
-    gate: `aether app promote ${deployment}`,
-    "little-traffic": `aether app promote ${deployment}`,
-    paused: `aether app resume ${deployment}`,
-    "stable-unhealthy": `aether app status ${deployment}`,
+    gate: `aether app promote ${name}`,
+    "little-traffic": `aether app promote ${name}`,
+    paused: `aether app resume ${name}`,
+    "stable-unhealthy": `aether app status ${name}`,
     // The deployment waits for an entrance that is late, and not for a person.
     "proxy-behind": null,
   };

@@ -12,7 +12,7 @@ import { showVolume } from "../../storage/volume/show.ts";
 import { viewersOf, volumes, type Volume } from "../../storage/volume/state.ts";
 import { isReady } from "../../workloads/placement/instances.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { applicationOfSpec, isLeftByRemoval, volumeFullName, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
+import { applicationOfSpec, isLeftByRemoval, workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Aftermath } from "./aftermath.ts";
@@ -21,6 +21,7 @@ import { returns, waits, type Impact } from "./subjects.ts";
 import { isSetInSync, wantsStandby } from "../../storage/failover/with-standby.ts";
 import { mustWait, silenceMs } from "../../storage/standby/order.ts";
 import { standbyOf } from "../../storage/standby/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export interface DataLoss {
   readonly application: string;
@@ -65,7 +66,7 @@ function findDataLoss({ before, silent }: Aftermath, volume: Volume, now: number
       // An image's unused VOLUME beside a database.
       if (volume.row.replica?.copy?.bytes === 0 && isSetInSync(before, volume)) return undefined;
       const improvement = wantsStandby(before, volume.id)
-        ? `bring its standby back in sync: aether volume show ${volume.id}`
+        ? `bring its standby back in sync: aether volume show ${name}`
         : `shorten replicate_every of ${name}, or give it synchronous copies`;
       return {
         application,
@@ -111,7 +112,7 @@ export function findFrozenWriters({ nodes, before, keepsQuorum, untilLostMs }: A
     const losesStandby = standby !== undefined && mustWait(standby);
     const losesPeer = peersOf(row).some((copy) => isAwaited(copy) && nodes.includes(copy.node));
     if (nodes.includes(row.node) || !(losesStandby || losesPeer)) continue;
-    const cause = `writes to ${volumeFullName(before, id)} pause until a leader gives up its lost copy`;
+    const cause = `writes to ${nameOfVolume(before, id)} pause until a leader gives up its lost copy`;
     const impact = keepsQuorum ? returns(losesStandby ? releaseMs : untilLostMs, cause, null) : waits(cause, moreMembers);
     for (const user of usersOfVolume(before, id)) frozen.set(user.row.workload, impact);
   }

@@ -7,9 +7,9 @@ import { databases } from "../../storage/database/state.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { hasPromotableStandby } from "../../storage/standby/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
-import { volumeFullName } from "../../workloads/placement/volume-users.ts";
 import type { Aftermath } from "./aftermath.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** The log reaches the repository within this time. */
 const logDelayMs = 60_000;
@@ -18,7 +18,7 @@ export function describeRowsAtRisk({ before, nodes }: Aftermath, now: number): r
   return nodes
     .flatMap((node) => [...before.by(volumes, "kept", node), ...before.by(volumes, "onCloudDisk", node)])
     .filter(({ id }) => before.get(databases, id) !== undefined)
-    .map((volume) => `the database in ${volumeFullName(before, volume.id)} ${describeLoss(before, volume, nodes, now)}`);
+    .map((volume) => `the database in ${nameOfVolume(before, volume.id)} ${describeLoss(before, volume, nodes, now)}`);
 }
 
 function describeLoss(world: World, volume: Volume, lostNodes: readonly string[], now: number): string {

@@ -1,12 +1,16 @@
 import { expect, it } from "vitest";
+import { blueprintText } from "../../sources/testing/apply-bench.ts";
+import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { chooseNextStep } from "./waiting-rules.ts";
 
+const backup = '[services.backup]\nrepository = "/backups"\npassword = "${secrets:file/restic}"\n';
+
 it.each([
-  ["the data of volume db.0.data is missing", "aether volume restore db.0.data"],
-  ["the data of volume db.0.cache is missing", "aether volume show db.0.cache"],
-  ["there is no folder /mnt", "aether workload show db"],
-])("when a node says that %s, the next step is %s", (lack, command) => {
-  expect(chooseNextStep("db", `volume: 1 node cannot provide it (n1: ${lack})`, (volume) => volume === "db.0.data")).toBe(
-    command,
-  );
+  ["the data of volume db.0.data is missing", backup, "aether volume restore shop/db.0.data"],
+  ["the data of volume db.0.data is missing", "", "aether volume show shop/db.0.data"],
+  ["there is no folder /mnt", backup, "aether workload show shop/db"],
+])("when a node says that %s, the next step depends on a repository (%#)", (lack, policy, command) => {
+  const bench = new StakesBench();
+  bench.run({ "shop.toml": blueprintText("shop", policy + serviceVolumeText(), "db") });
+  expect(chooseNextStep(bench.world, "db", `volume: 1 node cannot provide it (n1: ${lack})`)).toBe(command);
 });

@@ -1,4 +1,5 @@
 /** Why no node takes an instance. The scheduler gives the reasons, and these rules find what has brought them about. */
+import type { World } from "../../kernel/world.ts";
 import { AgentLabelled } from "../../cluster/agent/events.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { AuctionClosed, AuctionFailed } from "../../workloads/auction/events.ts";
@@ -35,6 +36,7 @@ import { absenceRules, explainNode, fullDisk } from "./node-rules.ts";
 import { hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { lostVolume, waitingDisk } from "./volume-rules.ts";
 import { resolveBackupPolicy } from "../../storage/backup/target.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 
 interface Wait {
   readonly workload: Workload;
@@ -62,16 +64,17 @@ export function explainWait(workload: Workload, waiting: Waiting, inquiry: Inqui
   const own = waiting.reasons.filter(({ reason }) => reason !== "pool" || reasons.length === 1);
   const text = `no node takes ${count}: ${own.map((each) => each.text).join("; ")}`;
   const symptom = link(`auction/${workload.id}`, text, onset);
-  const hasRepository = (volume: string): boolean => resolveBackupPolicy(world, volume).repository !== undefined;
   const cause = firstOf(waitingRules, { workload, reasons, former, lastPlaced: all[0]?.row.placed.index ?? 0 }, inquiry);
-  return cause === undefined ? fault(symptom, chooseNextStep(workload.id, text, hasRepository)) : because(symptom, cause);
+  return cause === undefined ? fault(symptom, chooseNextStep(world, workload.id, text)) : because(symptom, cause);
 }
 
 /** Only the words of a bid tell that a node lacks a volume's data, as each node does in a cluster that was made from a backup. */
-export function chooseNextStep(workload: string, reasons: string, hasRepository: (volume: string) => boolean): string {
+export function chooseNextStep(world: World, workload: string, reasons: string): string {
   const volume = /the data of volume ([\w.-]+) is missing/.exec(reasons)?.[1];
-  if (volume === undefined) return `aether workload show ${workload}`;
-  return hasRepository(volume) ? `aether volume restore ${volume}` : `aether volume show ${volume}`;
+  if (volume === undefined) return `aether workload show ${nameOfWorkload(world, workload)}`;
+  const name = nameOfVolume(world, volume);
+  const hasRepository = resolveBackupPolicy(world, volume).repository !== undefined;
+  return hasRepository ? `aether volume restore ${name}` : `aether volume show ${name}`;
 }
 
 const stoppedService: Rule<Wait> = ({ workload, reasons }, inquiry) =>
@@ -98,7 +101,7 @@ const preempted: Rule<Wait> = ({ workload, former: [last], lastPlaced }, inquiry
   if (found.keys.length > 0 || rival.row.spec.service !== undefined) return because(preemption, found.explanation);
   const [created] = found.explanation.links;
   const links = found.explanation.links.map((each) => (each === created ? { ...each, text: `${name} was told to start` } : each));
-  const stop = isFromGit(found.explanation) ? undefined : `aether workload stop ${rival.id}`;
+  const stop = isFromGit(found.explanation) ? undefined : `aether workload stop ${nameOfWorkload(inquiry.world, rival.id)}`;
   return because(preemption, { ...found.explanation, links, undo: found.explanation.undo ?? stop });
 };
 

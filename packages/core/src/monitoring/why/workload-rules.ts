@@ -9,6 +9,7 @@ import { isReady, type Workload } from "../../workloads/placement/instances.ts";
 import { summariseWorkload } from "../../scheduling/workload/show.ts";
 import { WorkloadRemoved, WorkloadRunEnded, WorkloadSlotsStopped, WorkloadStopped } from "../../workloads/workload/events.ts";
 import { isSlotStopped } from "../../workloads/workload/state.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 import {
   allOf,
   because,
@@ -64,7 +65,8 @@ const notWanted: Rule<Workload> = (workload, inquiry) => {
     `${fullNameOf(inquiry.world, id)} is ${isStopped ? "stopped" : "removed"}`,
     order ?? { at: row.since },
   );
-  const undo = { stopped: `aether workload start ${id}`, removed: `aether workload recover ${id}`, purged: undefined }[
+  const name = nameOfWorkload(inquiry.world, id);
+  const undo = { stopped: `aether workload start ${name}`, removed: `aether workload recover ${name}`, purged: undefined }[
     row.wanted
   ];
   return { ...change(inquiry, last, order, undo), gravity: "down" };
@@ -76,7 +78,7 @@ const noReplicas: Rule<Workload> = (workload, inquiry) => {
   const symptom = link(`workload/${id}`, `${id} has no instances`);
   const found = findNewestChange(inquiry, workload);
   const before = found?.keys.find(({ key }) => key === "replicas")?.before;
-  const scale = `aether workload scale ${id} --instances ${before ?? "N"}`;
+  const scale = `aether workload scale ${nameOfWorkload(inquiry.world, id)} --instances ${before ?? "N"}`;
   if (found === undefined || before == null) return { links: [symptom], cause: "change", next: scale, gravity: "down" };
   return because(symptom, { ...found.explanation, ...(!isFromGit(found.explanation) && { undo: scale }) }, "down");
 };
@@ -90,7 +92,7 @@ const stoppedInstances: Rule<Workload> = (workload, inquiry) => {
     inquiry,
     link(`workload/${id}`, `${id}.${slot} is stopped`, order),
     order,
-    `aether workload start ${id}.${slot}`,
+    `aether workload start ${nameOfWorkload(inquiry.world, id)}.${slot}`,
   );
   return { ...stop, gravity: countReady(inquiry, workload) === 0 ? "down" : "mild" };
 };

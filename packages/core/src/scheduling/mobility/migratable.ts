@@ -29,6 +29,7 @@ import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { isUnguarded } from "../../old-data/unguarded-workloads.ts";
 import { isBasicMachine } from "./basic-machine.ts";
 import { isMirrored, isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const migrationKind = "vm-migration";
 
@@ -84,16 +85,19 @@ export const whyVolumesStay = (world: World, row: PlacementRow): string | null =
 function whyVolumeStays(world: World, volume: Volume): string | null {
   const { id, row } = volume;
   if (isShared(row.driver)) return null;
-  if (isOnCloudDisk(row.driver)) return `its volume ${id} is on a cloud disk, which one node has at a time`;
+  if (isOnCloudDisk(row.driver)) return `its volume ${nameOfVolume(world, id)} is on a cloud disk, which one node has at a time`;
   const reader = readersOf(world, volume).find((each) => each.row.workload !== writerOf(volume));
-  if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${id}`;
+  if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${nameOfVolume(world, id)}`;
   if (!isMirrored(row.driver)) return null;
   // Two kernels must never mount one ext4.
-  if (row.drbd?.type === "folder") return `its DRBD volume ${id} is a file system, and no device`;
+  if (row.drbd?.type === "folder") return `its DRBD volume ${nameOfVolume(world, id)} is a file system, and no device`;
   // DRBD 9 lets a primary go on without a peer that it reaches through a third copy, so the target could lack writes.
-  if (peersOf(row).length > 1) return `its DRBD volume ${id} has three copies, and two primaries are safe only with two`;
+  if (peersOf(row).length > 1)
+    return `its DRBD volume ${nameOfVolume(world, id)} has three copies, and two primaries are safe only with two`;
   const hasPeer = peersOf(row).some((copy) => isCurrent(world, copy));
-  return hasPeer ? null : `its volume ${id} has no current copy on another node (see: aether volume show ${id})`;
+  return hasPeer
+    ? null
+    : `its volume ${nameOfVolume(world, id)} has no current copy on another node (see: aether volume show ${nameOfVolume(world, id)})`;
 }
 
 /**
@@ -126,16 +130,16 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
     return `${node} has not yet deleted its copy from an earlier migration`;
   const kept = volumesOfPlacement(world, source.row).find(({ id }) => spareCopyHolders(world, id).includes(node));
   if (kept !== undefined)
-    return `${node} keeps a former copy of a volume (to remove it: aether volume remove ${kept.id} --kept-copy)`;
+    return `${node} keeps a former copy of a volume (to remove it: aether volume remove ${nameOfVolume(world, kept.id)} --kept-copy)`;
   const absent = volumesOfPlacement(world, source.row).find(
     ({ row }) => isMirrored(row.driver) && !isCurrent(world, copyOn(row, node)),
   );
-  if (absent !== undefined) return `${node} has no current copy of the volume ${absent.id}`;
+  if (absent !== undefined) return `${node} has no current copy of the volume ${nameOfVolume(world, absent.id)}`;
   // Such a node would set the arriving data aside.
   const held = volumesOfPlacement(world, source.row).find(
     ({ row }) => row.replica?.node === node || row.leftovers.some((each) => each.node === node),
   );
-  return held === undefined ? null : `${node} has a replica or leftovers of the volume ${held.id}`;
+  return held === undefined ? null : `${node} has a replica or leftovers of the volume ${nameOfVolume(world, held.id)}`;
 }
 
 /** What its volumes take of a node. A DRBD volume has its room there already. */

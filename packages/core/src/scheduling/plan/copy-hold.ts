@@ -11,11 +11,12 @@ export function explainCopyHold(world: World, workload: string, spec: WorkloadSp
   const copy = findUnreadyCopy(world, spec);
   if (copy === undefined) return null;
   const { phase, mask } = copy.row;
-  if (phase === "failed") return `the copy ${copy.id} has failed, and never starts; to delete it: aether app expire ${copy.id}`;
+  const name = copy.id;
+  if (phase === "failed") return `the copy ${name} has failed, and never starts; to delete it: aether app expire ${name}`;
   const isForMask = workload === mask?.job || mask?.services.includes(spec.service ?? "") === true;
   const isMasking = phase === "starting-for-mask" || phase === "masking";
-  if (isMasking) return isForMask ? null : `it starts when the data of the copy ${copy.id} is masked`;
-  return `it starts when the copy ${copy.id} has its data`;
+  if (isMasking) return isForMask ? null : `it starts when the data of the copy ${name} is masked`;
+  return `it starts when the copy ${name} has its data`;
 }
 
 function findUnreadyCopy(world: World, { service, application }: WorkloadSpec): AppCopy | undefined {

@@ -24,6 +24,7 @@ import { isInRoster, rosters } from "../../workloads/roster/state.ts";
 import { tellsOfPeerData } from "../../workloads/spec/peers.ts";
 import { placementPresence } from "../../workloads/placement/eligibility.ts";
 import { isReady, type Instance, type Workload } from "../../workloads/placement/instances.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 import type { Obstacle } from "./pending-instance.ts";
 
 interface PeersPlan {
@@ -80,8 +81,10 @@ export function planPeers(world: World, workload: Workload, instances: readonly 
     };
     if (!isSameJson(placement.row.admission, admission)) events.push(PlacementAdmitted.of(placement.id, { admission }));
   }
-  const stale = peers.filter((peer) => hasStaleData(peer, group)).map(({ slot }) => explainStaleData(`${id}.${slot}`));
-  return { events, obstacles: row.wanted === "running" ? [...stale, ...explainHook(id, due, order)] : [] };
+  const stale = peers
+    .filter((peer) => hasStaleData(peer, group))
+    .map(({ slot }) => explainStaleData(nameOfWorkload(world, `${id}.${slot}`)));
+  return { events, obstacles: row.wanted === "running" ? [...stale, ...explainHook(world, id, due, order)] : [] };
 }
 
 function readFacts(world: World, placement: Placement | undefined): ReturnType<Group["factsOf"]> {
@@ -139,18 +142,21 @@ function readOutcome({ runner, hook }: Order): string | null | undefined {
     : undefined;
 }
 
-const explainStaleData = (instance: string): Obstacle => ({
+const explainStaleData = (name: string): Obstacle => ({
   reason: "peers",
-  detail: `${instance} has left its group, and still has the data from then; to let it join: aether workload start ${instance} --empty`,
+  detail: `${name} has left its group, and still has the data from then; to let it join: aether workload start ${name} --empty`,
 });
 
-function explainHook(workload: string, due: Hook | undefined, order: Order | undefined): readonly Obstacle[] {
+function explainHook(world: World, workload: string, due: Hook | undefined, order: Order | undefined): readonly Obstacle[] {
   if (due === undefined) return [];
   const name = `the hook ${due.kind} for ${workload}.${due.slot}`;
   if (order === undefined) return [{ reason: "peers", detail: `${name} waits for a ready member to run in` }];
   const fault = readOutcome(order);
   if (typeof fault !== "string") return [];
   return [
-    { reason: "peers", detail: `${name} ${fault}, and is tried again; see: aether logs ${workload}.${order.runner.row.slot}` },
+    {
+      reason: "peers",
+      detail: `${name} ${fault}, and is tried again; see: aether logs ${nameOfWorkload(world, workload)}.${order.runner.row.slot}`,
+    },
   ];
 }

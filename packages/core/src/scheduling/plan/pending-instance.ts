@@ -27,7 +27,7 @@ import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import type { Successor } from "../../workloads/successor/state.ts";
 import { locateGroup } from "../../storage/claim/application-volumes.ts";
 import { needsOfGroup, type Group } from "../../storage/claim/volume-group.ts";
-import { applicationOfSpec, volumeFullName } from "../../workloads/placement/volume-users.ts";
+import { applicationOfSpec } from "../../workloads/placement/volume-users.ts";
 import { findOwnerNode, findOwnerObstacle, findSideNode } from "./shared-network.ts";
 import { findDataFolder, hasHomeNode } from "../../workloads/spec/node-folders.ts";
 import { findRootDiskNode, listFileHolders } from "../../workloads/placement/own-files.ts";
@@ -35,6 +35,7 @@ import { findSwitchingDisk } from "../../storage/failover/with-standby.ts";
 import { requestOfInstance, type DiskRequest } from "../../storage/cloud-disk/allocate.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { explainDiskWait } from "../../storage/cloud-disk/show.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -249,24 +250,24 @@ function explainSetHold(world: World, workload: string, slot: string, spec: Work
   const failed = jobsOfSet(world, hold).find(({ row }) => row.state === "failed" && row.set?.passed === "stopped");
   if (failed === undefined) return `it starts when all volumes of restore ${hold.row.set?.id} are restored`;
   const name = applicationOfSpec(world, spec) ?? workload;
-  return `the restore of ${failed.row.volume} has failed, and other volumes may be restored; see: aether app backup list ${name}`;
+  return `the restore of ${nameOfVolume(world, failed.row.volume)} has failed, and other volumes may be restored; see: aether app backup list ${name}`;
 }
 
 function explainUnreadyData(world: World, stem: string): string | null {
   const restore = restoreOf(world, stem);
   if (restore !== undefined)
-    return `${restore.row.volume} is being ${restore.row.task.kind === "clone" ? "cloned" : "restored"} by job ${restore.id}`;
+    return `${nameOfVolume(world, restore.row.volume)} is being ${restore.row.task.kind === "clone" ? "cloned" : "restored"} by job ${restore.id}`;
   const [torn] = world.by(volumeJobs, "torn", stem);
   if (torn?.row.vm?.isNew === true)
-    return `its restore has failed: ${torn.row.outcome.fault}. To remove it: aether workload remove ${stem.split(".")[0]} --purge --volumes`;
+    return `its restore has failed: ${torn.row.outcome.fault}. To remove it: aether workload remove ${nameOfWorkload(world, stem.split(".")[0] ?? stem)} --purge --volumes`;
   if (torn !== undefined) {
-    const choices = `To finish: aether workload restore ${stem}; to start it as it is: aether volume job cancel ${torn.id}`;
+    const choices = `To finish: aether workload restore ${nameOfWorkload(world, stem)}; to start it as it is: aether volume job cancel ${nameOfVolume(world, torn.id)}`;
     return `a restore was cut short, so its disks may be of two moments. ${choices}`;
   }
   const [snapshot] = world.by(vmSnapshots, "reverting", stem);
   if (snapshot === undefined) return null;
   const name = snapshotNameOf(snapshot.id);
-  const ways = `To finish: aether workload revert ${stem} ${name}; to start it as it is: aether workload snapshot remove ${stem} ${name}`;
+  const ways = `To finish: aether workload revert ${nameOfWorkload(world, stem)} ${name}; to start it as it is: aether workload snapshot remove ${nameOfWorkload(world, stem)} ${name}`;
   return `a revert was cut short, so its disks may be of two moments. ${ways}`;
 }
 
@@ -290,13 +291,13 @@ function volumeObstacle(
   const diskWait = explainDiskWait(world, volume);
   if (diskWait !== null) return diskWait;
   const rival = findRival(world, volume);
-  if (rival !== undefined) return `${rivalText(volume, rival)}; to go on there: ${choiceCommand(id, rival)}`;
+  if (rival !== undefined) return `${rivalText(world, volume, rival)}; to go on there: ${choiceCommand(world, id, rival)}`;
   // A set that is whole on a node that answers starts there, whatever an earlier promotion has met.
   const isAway = promotion !== null || !isResponding(world, node) || node !== pinned;
   const failed = isAway && replica !== null ? findFailedDisk(world, volume) : undefined;
   if (failed !== undefined) {
-    const cause = `${replica?.node} could not take ${failed.id} over from ${node}: ${failed.row.replica?.unpackFault}`;
-    return `${cause}; bring ${node} back, or try again: aether volume promote ${failed.id}`;
+    const cause = `${replica?.node} could not take ${nameOfVolume(world, failed.id)} over from ${node}: ${failed.row.replica?.unpackFault}`;
+    return `${cause}; bring ${node} back, or try again: aether volume promote ${nameOfVolume(world, failed.id)}`;
   }
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
   if (findSwitchingDisk(world, volume) !== undefined) return `${id} switches over to ${replica?.node}`;
@@ -309,7 +310,7 @@ function volumeObstacle(
       : ineligibility(candidate, spec.constraints);
   if (why === null && node === pinned) return null;
   const advice = isResponding(world, node) ? "" : replicaAdvice(world, volume, now);
-  return `${volumeFullName(world, id)} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;
+  return `${nameOfVolume(world, id)} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;
 }
 
 const volumeNodeText: Readonly<Record<string, string>> = {

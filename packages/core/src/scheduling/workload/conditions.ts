@@ -18,7 +18,7 @@ import type { InstanceShown } from "../../workloads/workload/shapes.ts";
 import { planWorkload } from "../plan/plan.ts";
 import { explainWait, showInstance, summariseWorkload } from "./show.ts";
 import type { Remedy } from "../../kernel/remedy.ts";
-import { fullNameOfPart } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, fullNameOfPart } from "../../workloads/names/resolve.ts";
 import { traceWork } from "./trace.ts";
 import { describeMissingData } from "../../storage/backup/unavailable.ts";
 
@@ -129,12 +129,12 @@ function checkPaused({ spec }: WorkloadRow, name: string, world: World): Verdict
   if (paused === undefined) return null;
   return {
     summary: `${name}.${paused.slot} on ${paused.node} is paused, because the storage of a disk is full`,
-    next: { when: "to see which disk needs room", command: showCommand(name) },
+    next: { when: "to see which disk needs room", command: showCommand(world, name) },
     needsPerson: true,
   };
 }
 
-function checkOverdue(workload: WorkloadRow, name: string, _world: World, now: number): Verdict {
+function checkOverdue(workload: WorkloadRow, name: string, world: World, now: number): Verdict {
   const { nextRunAt, spec } = workload;
   // A workload has no due time if it has no schedule, or is stopped or removed.
   if (nextRunAt === null) return null;
@@ -143,7 +143,10 @@ function checkOverdue(workload: WorkloadRow, name: string, _world: World, now: n
   if (isBetweenRuns && now < nextRunAt) return null;
   if (now < nextRunAt + overdueAfterMs) return "unknown";
   const when = spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
-  return { summary: `job ${name} is overdue: its previous run is still going`, next: { when, command: showCommand(name) } };
+  return {
+    summary: `job ${name} is overdue: its previous run is still going`,
+    next: { when, command: showCommand(world, name) },
+  };
 }
 
 function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number): Verdict {
@@ -232,7 +235,7 @@ function describeFailure({ row }: Placement, { state, exit }: InstanceShown): st
 /** The log's time may be ahead of the clock, so the distance counts in both directions. */
 const isWithin = (distanceMs: number, loggedAt: number, now: number): boolean => Math.abs(now - loggedAt) < distanceMs;
 
-const showCommand = (name: string): string => `aether workload show ${name}`;
+const showCommand = (world: World, id: string): string => `aether workload show ${nameOfWorkload(world, id)}`;
 
 /** People know a release's workload by the name of its service. */
 function askWhy(world: World, name: string): Remedy {

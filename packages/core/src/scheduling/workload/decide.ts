@@ -38,6 +38,7 @@ import { blockedRestartRefusal } from "../../workloads/workload/stopped-instance
 import { declareWorkload } from "../../workloads/workload/declare.ts";
 import { changedImageRefusal } from "../../workloads/workload/changed-image.ts";
 import { listLastingRootDisks } from "../../workloads/placement/own-files.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 
 /** The rule of a command, once its workload is found and the caller may command it. */
 type WorkloadRule<C extends Command> = (workload: Workload, command: C, world: World, actor: Identity) => Decision;
@@ -50,12 +51,12 @@ export const workloadRules = [
     return "rejected" in decision ? decision : (changedImageRefusal(world, id, spec) ?? decision);
   }),
   commands.StartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => startWorkload(world, actor, workload))),
-  commands.StopWorkload.decidedBy(withWorkload((workload) => stopWorkload(workload))),
+  commands.StopWorkload.decidedBy(withWorkload((workload, _command, world) => stopWorkload(world, workload))),
   commands.RestartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => restartWorkload(world, actor, workload))),
-  commands.RecoverWorkload.decidedBy(withWorkload((workload) => recoverWorkload(workload))),
+  commands.RecoverWorkload.decidedBy(withWorkload((workload, _command, world) => recoverWorkload(world, workload))),
   commands.RemoveWorkload.decidedBy(
     withWorkload((workload, command, world) =>
-      command.purge === true ? purgeWorkload(world, workload, command.volumes === true) : removeWorkload(workload),
+      command.purge === true ? purgeWorkload(world, workload, command.volumes === true) : removeWorkload(world, workload),
     ),
   ),
   commands.ReconcileWorkload.decidedBy((world, { id }, { at }) => reconcileWorkload(world, id, at)),
@@ -91,32 +92,32 @@ function startRun(world: World, actor: Identity, workload: Workload): Decision {
   // A tenant's policy may have changed since the spec was declared, or an operator may have declared it. So the policy is checked again.
   const refusal = specRefusal(world, actor, spec);
   if (refusal !== null) return refusal;
-  if (wanted !== "running") return transition(workload, events.WorkloadStarted);
+  if (wanted !== "running") return transition(world, workload, events.WorkloadStarted);
 
   // A job whose run has ended runs again, unless it has a schedule: then it waits for its next due time.
   const hasRunEnded = outcome !== null;
-  if (hasRunEnded) return spec.schedule === undefined ? transition(workload, events.WorkloadStarted) : nothing;
+  if (hasRunEnded) return spec.schedule === undefined ? transition(world, workload, events.WorkloadStarted) : nothing;
 
   // The workload is running already. Retiring the placements that have finished makes their instances run again, and leaves the others alone.
   const finishedPlacements = listInstances(world, workload).flatMap(({ finished }) => finished ?? []);
   return { events: finishedPlacements.map(({ id }) => PlacementRetired.of(id, {})) };
 }
 
-const stopWorkload = (workload: Workload): Decision =>
-  workload.row.wanted === "stopped" ? nothing : transition(workload, events.WorkloadStopped);
+const stopWorkload = (world: World, workload: Workload): Decision =>
+  workload.row.wanted === "stopped" ? nothing : transition(world, workload, events.WorkloadStopped);
 
 /** A restart checks the tenant's policy again, as a start does. */
 const restartWorkload = (world: World, actor: Identity, workload: Workload): Decision =>
   specRefusal(world, actor, workload.row.spec) ??
   blockedRestartRefusal(world, workload) ??
-  transition(workload, events.WorkloadRestarted);
+  transition(world, workload, events.WorkloadRestarted);
 
 /** `isRemoved` holds for a purged workload too, whose recovery is then refused. A running or stopped workload has nothing to recover. */
-const recoverWorkload = (workload: Workload): Decision =>
-  isRemoved(workload.row.wanted) ? transition(workload, events.WorkloadRecovered) : nothing;
+const recoverWorkload = (world: World, workload: Workload): Decision =>
+  isRemoved(workload.row.wanted) ? transition(world, workload, events.WorkloadRecovered) : nothing;
 
-const removeWorkload = (workload: Workload): Decision =>
-  isRemoved(workload.row.wanted) ? nothing : transition(workload, events.WorkloadRemoved);
+const removeWorkload = (world: World, workload: Workload): Decision =>
+  isRemoved(workload.row.wanted) ? nothing : transition(world, workload, events.WorkloadRemoved);
 
 /** A purge deletes the workload's volumes, but no standalone ones. The caller must ask for that, and no instance may still read them. */
 function purgeWorkload(world: World, workload: Workload, deletesVolumes: boolean): Decision {
@@ -124,10 +125,10 @@ function purgeWorkload(world: World, workload: Workload, deletesVolumes: boolean
   if (row.wanted === "purged") return nothing;
   const hasVolumes = world.countBy(volumes, "workload", id) > 0;
   if (!deletesVolumes && (hasVolumes || listLastingRootDisks(world, id).length > 0)) {
-    const hint = `to delete their data too: aether workload remove ${id} --purge --volumes`;
+    const hint = `to delete their data too: aether workload remove ${nameOfWorkload(world, id)} --purge --volumes`;
     return reject("conflict", `workload ${id} has ${hasVolumes ? "volumes" : "root disks"}`, hint);
   }
-  return readerRefusal(world, world.by(volumes, "workload", id)) ?? transition(workload, events.WorkloadPurgeOrdered);
+  return readerRefusal(world, world.by(volumes, "workload", id)) ?? transition(world, workload, events.WorkloadPurgeOrdered);
 }
 
 /** Writes what the scheduler's plan has decided. Any prefix of a plan may be committed alone, and the next plan finds the rest. */
@@ -155,12 +156,14 @@ function withWorkload<C extends Command>(rule: WorkloadRule<C>): Decide<C> {
 
 /** The event that changes what is wanted of the workload, or a refusal if that step is not legal now. */
 function transition(
+  world: World,
   { id, row: { wanted } }: Workload,
   event: { readonly type: Step; of(id: string, payload: object): DomainEvent },
 ): Decision {
   if (allows(wanted, event.type)) return { events: [event.of(id, {})] };
   if (wanted === "purged")
     return reject("illegal_transition", `workload ${id} is being purged`, "when that has ended: aether run FILE");
-  const hint = wanted === "removed" ? `aether workload recover ${id}` : `aether workload start ${id}`;
+  const name = nameOfWorkload(world, id);
+  const hint = wanted === "removed" ? `aether workload recover ${name}` : `aether workload start ${name}`;
   return reject("illegal_transition", `workload ${id} is ${wanted}`, hint);
 }

@@ -54,7 +54,7 @@ import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { successorId, successors } from "../../workloads/successor/state.ts";
 import { hasInputs } from "../plan/succession.ts";
 import { showFurtherNics, showNic } from "../../workloads/network/show.ts";
-import { fullNameField } from "../../workloads/names/resolve.ts";
+import { fullNameField, volumeNameField } from "../../workloads/names/resolve.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 import { minAvailableOf } from "../../workloads/workload/stopped-instances.ts";
 import { rolesField } from "../../workloads/placement/roles.ts";
@@ -101,7 +101,7 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
       ...showMigration(world, workload, placement),
     })),
     earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((placement) => showInstance(world, placement)),
-    volumes: volumesOfWorkload(world, workload.id).map((volume) => showOwnVolume(world, volume)),
+    volumes: volumesOfWorkload(world, workload.id).map((volume) => showOwnVolume(world, workload, volume)),
     ...showRootDisks(world, workload.id),
     ...(secrets.length > 0 && { secrets }),
     ...(attachedVolumes.length > 0 && { attachedVolumes }),
@@ -404,12 +404,13 @@ function showMigration(world: World, workload: Workload, placement: Placement): 
   };
 }
 
-function showOwnVolume(world: World, volume: Volume): WorkloadShown["volumes"][number] {
+function showOwnVolume(world: World, { row: { spec } }: Workload, volume: Volume): WorkloadShown["volumes"][number] {
   const { id, row } = volume;
   const stayingSnapshots = peersOf(row).length === 0 ? [] : listSnapshots(world, id).map(({ name }) => name);
   const hasCurrentDrbdCopy = peersOf(row).some((copy) => isCurrent(world, copy));
   return {
     id,
+    ...(spec.service === undefined && spec.application === undefined ? {} : volumeNameField(world, id)),
     node: row.node,
     driver: row.driver,
     sizeBytes: row.sizeBytes,

@@ -26,6 +26,7 @@ import { drbdOfNode, whyNotPeer, whyOverQuota } from "./plan.ts";
 import { UpgradeSpec, type PlannedVolume } from "./spec.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
 import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 type Context = StepContext<UpgradeSpec>;
 /** The volume whose turn it is. */
@@ -56,15 +57,15 @@ function findTurn(context: Context): Turn | string {
   const stop = world.get(operations, target.operation)?.row.stopped;
   if (stop != null) return stop.why || `it was ${stop.as}`;
   if (planned === undefined) return "its volumes have their copies already";
-  if (volume?.row.wanted !== "kept" || !isMirrored(volume.row.driver)) return `${planned.id} was deleted`;
-  if (volume.row.node !== planned.from) return `${planned.id} has moved to ${volume.row.node}`;
+  if (volume?.row.wanted !== "kept" || !isMirrored(volume.row.driver)) return `${nameOfVolume(world, planned.id)} was deleted`;
+  if (volume.row.node !== planned.from) return `${nameOfVolume(world, planned.id)} has moved to ${volume.row.node}`;
   // The snapshot proves that the host has the data. One that has joined since must not be recorded as having a current copy.
   const snapshotAt = world.get(volumeJobs, jobId(planned.id, target.operation))?.row.requested.index ?? Infinity;
   if (volume.row.drbd === undefined && (findCandidate(world, planned.from)?.incarnation ?? 0) > snapshotAt)
     return `${planned.from} is another host now`;
   const isPlanned =
     copiesOf(volume.row) + planned.to.length === context.spec.copies && volume.row.sizeBytes === planned.sizeBytes;
-  return isPlanned ? { ...context, planned, volume } : `${planned.id} has changed since the plan`;
+  return isPlanned ? { ...context, planned, volume } : `${nameOfVolume(world, planned.id)} has changed since the plan`;
 }
 
 interface VolumeStep {
@@ -105,7 +106,7 @@ function findBlocker(world: World, spec: UpgradeSpec, now: number): ReturnType<t
 function whyBusy({ world, planned }: Turn): string | null {
   const neighbours = [planned.from, ...planned.to].flatMap((node) => world.by(volumes, "is", `drbd/on/${node}`));
   const degraded = neighbours.find((volume) => whyDegraded(world, volume) !== null);
-  return degraded === undefined ? null : `${degraded.id} is degraded: ${whyDegraded(world, degraded)}`;
+  return degraded === undefined ? null : `${nameOfVolume(world, degraded.id)} is degraded: ${whyDegraded(world, degraded)}`;
 }
 
 const snapshot = stepOf({
@@ -131,7 +132,7 @@ function addCopies({ world, spec: { limits, copies }, planned, volume }: Turn): 
   const excess = whyOverQuota(world, row.tenant, row.sizeBytes * planned.to.length);
   const why =
     obstacle ?? flip ?? excess ?? whyPrimaryUnsure(world, volume) ?? (restoreOf(world, parentOf(id)) && "it is being restored");
-  if (why !== undefined) return `${id}: ${why}`;
+  if (why !== undefined) return `${nameOfVolume(world, id)}: ${why}`;
   const hostOf = (node: string) => ({
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
     address: drbdOfNode(world, node)?.address ?? "",
@@ -163,7 +164,7 @@ const forEachCopy =
       if (copy === undefined || copy.state === "leaving") return failed(`its copy on ${node} is gone`);
       if (copy.state === "diverged")
         return failed(
-          `its copy on ${node} was written to (split brain), and stays until: aether volume remove ${turn.planned.id} --copy ${node}`,
+          `its copy on ${node} was written to (split brain), and stays until: aether volume remove ${nameOfVolume(turn.world, turn.planned.id)} --copy ${node}`,
         );
       return isPresent(turn.world, copy) ? check(turn, copy) : waiting(`${node} does not answer`);
     });
@@ -244,9 +245,9 @@ const switchOver: Step<UpgradeSpec> = {
     );
     if (broken !== undefined)
       return failed(
-        `the copy on ${broken.node} differs from its primary; afterwards: aether volume resync ${broken.id} ${broken.node}`,
+        `the copy on ${broken.node} differs from its primary; afterwards: aether volume resync ${nameOfVolume(world, broken.id)} ${broken.node}`,
       );
-    if (late !== undefined) return waiting(`${late.id}: ${whyDegraded(world, late)}`);
+    if (late !== undefined) return waiting(`${nameOfVolume(world, late.id)}: ${whyDegraded(world, late)}`);
     if (next === undefined) return done;
     const why = paused === null ? findBlocker(world, context.spec, context.now)?.why : "the operation is paused";
     return why === undefined ? again : waiting(why);
@@ -274,7 +275,7 @@ const detach: Step<UpgradeSpec> = {
     const trials = trialsOf(context).filter(({ copy }) => copy.state !== "leaving");
     for (const { volume } of trials) {
       const why = whyPrimaryUnsure(context.world, volume);
-      if (why !== null) return waiting(`the new copy of ${volume.id} stays while ${why}`);
+      if (why !== null) return waiting(`the new copy of ${nameOfVolume(context.world, volume.id)} stays while ${why}`);
     }
     return beginning([
       ...trials.map(({ volume, copy: { node } }) => events.DrbdCopyMarked.of(volume.id, { node, state: "leaving" })),
@@ -283,7 +284,9 @@ const detach: Step<UpgradeSpec> = {
   },
   observe(context) {
     const left = trialsOf(context).find(({ copy }) => isPresent(context.world, copy));
-    return left === undefined ? done : waiting(`${left.copy.node} deletes its copy of ${left.volume.id}`);
+    return left === undefined
+      ? done
+      : waiting(`${left.copy.node} deletes its copy of ${nameOfVolume(context.world, left.volume.id)}`);
   },
 };
 

@@ -19,6 +19,7 @@ import { thresholdsOf } from "../profile/state.ts";
 import { volumesMax, type PlannedVolume, type UpgradeRequest, type UpgradeSpec } from "./spec.ts";
 import { listBackupNeeds } from "../../workloads/placement/backup-needs.ts";
 import { isMirrored } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export interface UpgradePlan {
   readonly spec: UpgradeSpec;
@@ -96,12 +97,18 @@ const cannotBackUp = (world: World, volume: string, node: string): boolean =>
 const listBackupNotes = (world: World, { id, to }: PlannedVolume): readonly string[] =>
   to
     .filter((node) => cannotBackUp(world, id, node))
-    .map((node) => `${node} lacks restic, so ${id} gets no backup after a failover; first: aether node check ${node} --fix`);
+    .map(
+      (node) =>
+        `${node} lacks restic, so ${nameOfVolume(world, id)} gets no backup after a failover; first: aether node check ${node} --fix`,
+    );
 
 function volumeRefusal(world: World, volume: Volume, copies: number): Rejection | null {
   const { id, row } = volume;
-  const refusal = (why: string, hint = `see: aether volume show ${id}`) => reject("conflict", `volume ${id} ${why}`, hint);
-  if (!isMirrored(row.driver)) return refusal(`has the driver ${row.driver}`, `first: aether volume migrate ${id} --driver drbd`);
+  const refusal = (why: string, hint = `see: aether volume show ${nameOfVolume(world, id)}`) =>
+    reject("conflict", `volume ${nameOfVolume(world, id)} ${why}`, hint);
+  const name = nameOfVolume(world, id);
+  if (!isMirrored(row.driver))
+    return refusal(`has the driver ${row.driver}`, `first: aether volume migrate ${name} --driver drbd`);
   if (row.wanted !== "kept") return refusal("is being deleted");
   if (!row.used) return refusal("has no data yet", "wait until its instance runs");
   if (copiesOf(row) >= copies) return refusal(`has ${copiesOf(row)} copies already`);
@@ -111,13 +118,13 @@ function volumeRefusal(world: World, volume: Volume, copies: number): Rejection 
   if (stray !== undefined)
     return refusal(
       `has an unfinished copy on ${stray.node}`,
-      `see: aether operation list; else: aether volume remove ${id} --copy ${stray.node}`,
+      `see: aether operation list; else: aether volume remove ${name} --copy ${stray.node}`,
     );
   const leaving = row.drbd?.copies.find(({ state }) => state === "leaving");
   if (leaving !== undefined)
     return refusal(
       `waits for ${leaving.node} to delete its copy`,
-      `if that node is dead: aether volume remove ${id} --copy ${leaving.node}`,
+      `if that node is dead: aether volume remove ${name} --copy ${leaving.node}`,
     );
   const degraded = whyDegraded(world, volume);
   if (degraded !== null) return refusal(`is degraded: ${degraded}`);
@@ -166,7 +173,7 @@ function choosePeers(world: World, volume: Volume, { copies, to }: UpgradeReques
   const reasons = unfit.slice(0, 3).map((node) => `; ${whyNotPeer(world, volume, node, copies)}`);
   return reject(
     "conflict",
-    `${id} needs ${needed} more ${needed === 1 ? "node" : "nodes"} with DRBD, and has ${fit.length} to choose from${reasons.join("")}`,
+    `${nameOfVolume(world, id)} needs ${needed} more ${needed === 1 ? "node" : "nodes"} with DRBD, and has ${fit.length} to choose from${reasons.join("")}`,
     "give the agents AETHER_DRBD, AETHER_DRBD_SECRET and AETHER_LVM; see: aether node list",
   );
 }

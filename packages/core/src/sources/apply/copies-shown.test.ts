@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { RenameService } from "../../delivery/rename/commands.ts";
 import { operator } from "../../testing/rules-bench.ts";
-import { withTypableHints } from "../../workloads/names/resolve.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { workloadGrant } from "../../workloads/secret/grants.ts";
 import { listSecrets } from "../../workloads/secret/show.ts";
 import { CopiesBench, shopText } from "../testing/copies-bench.ts";
@@ -18,7 +18,7 @@ it("a hint names an application's volume as people do", () => {
   bench.deploy(
     shopText({ top: '[[volumes]]\nname = "uploads"\nsize = "1GiB"', web: 'volumes = [{ name = "uploads", path = "data" }]' }),
   );
-  expect(withTypableHints(bench.world, "see: aether volume show shop._app.uploads")).toBe("see: aether volume show shop/uploads");
+  expect(nameOfVolume(bench.world, "shop._app.uploads")).toBe("shop/uploads");
 });
 
 it("a secret's users have their present names", () => {

@@ -36,6 +36,7 @@ import { asNamedNow, renamedTwiceRefusal } from "../object/renames.ts";
 import { isOfFleet, findUnlisted, listUndeclared } from "../ownership/unlisted.ts";
 import { assumeSet, assumeUploaded } from "../object/assumed.ts";
 import { planRefusal } from "../scope/command-decisions.ts";
+import { nameOfWorkload } from "../../workloads/names/resolve.ts";
 
 export interface PlanRequest extends ApplyRequest, ProjectValues {
   readonly rollOut?: boolean;
@@ -201,7 +202,7 @@ function noteOutcome(
     notes.push(
       isStarted
         ? `${name} is stopped, and its change starts it`
-        : `${name} stays stopped; to run it: aether workload start ${name}`,
+        : `${name} stays stopped; to run it: aether workload start ${nameOfWorkload(world, name)}`,
     );
   }
   if (kind !== "application") return;
@@ -212,7 +213,11 @@ function noteOutcome(
   notes.push(
     ...renamed.map(({ from, to }) => `${from} is renamed to ${to}, and keeps its data`),
     ...advice,
-    ...(prune ? [] : left.map((each) => `${each} is not in the blueprint, and runs on; to stop it: aether app remove ${each}`)),
+    ...(prune
+      ? []
+      : left.map(
+          (each) => `${each} is not in the blueprint, and runs on; to stop it: aether app remove ${nameOfWorkload(world, each)}`,
+        )),
   );
   warnings.push(...listWarning(prune ? left : [], `this removes from ${name}:`), ...listWarning(replaced, "this rolls back"));
 }

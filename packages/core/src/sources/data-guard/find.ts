@@ -10,8 +10,8 @@ import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../cluster/consent/shapes.ts";
-import { describeVolume, nameOfStake, ownerOfVolume, type NameVolume } from "../../storage/consent/volume.ts";
-import { typableVolumeNames } from "../../workloads/names/resolve.ts";
+import { describeVolume, fullNameOfStake, ownerOfVolume, type NameVolume } from "../../storage/consent/volume.ts";
+import { nameManyVolumes } from "../../workloads/names/resolve.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import {
   applicationSlot,
@@ -66,7 +66,7 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   }
   for (const name of names) for (const { id } of before.by(volumes, "workload", name)) volumeIds.add(id);
   const claims = [...names].toSorted().map((name) => ({ old: claimOf(before, name), next: claimOf(after, name) }));
-  const comparison = { before, after, claims, nameVolume: typableVolumeNames(before) };
+  const comparison = { before, after, claims, nameVolume: nameManyVolumes(before) };
 
   const unused = findUnused(comparison);
   const abandoned = undeclared.flatMap((name) => listVolumesOf(before, name)).filter(hasData);
@@ -183,11 +183,11 @@ function findHandedOver({ before, after, claims, nameVolume }: Comparison): read
  * - A further instance would serve it beside one that has data. Clients then reach two separate databases at one address.
  */
 function findEmpty(
-  { before, after, claims }: Comparison,
+  { before, after, claims, nameVolume }: Comparison,
   unused: readonly VolumeAtStake[],
   abandoned: readonly Volume[],
 ): readonly VolumeAtStake[] {
-  const nameNewVolume = typableVolumeNames(after);
+  const nameNewVolume = nameManyVolumes(after);
   const unusedIds = unused.filter(({ needsConsent }) => needsConsent).map(({ volume }) => volume);
   const unusedByInstance = new Map(unusedIds.map((id) => [instancePart(id), id]));
   const unusedByName = new Map(unusedIds.map((id) => [namePart(id), id]));
@@ -213,9 +213,13 @@ function findEmpty(
       const stake = { volume: id, effect: "empty", needsConsent, sizeBytes, owner: next.owner } as const;
       return {
         ...stake,
-        ...nameOfStake(nameNewVolume, id),
+        ...fullNameOfStake(nameNewVolume, id),
         ...blank,
-        ...(insteadOf !== undefined && { insteadOf, ...adviseRename(before, after, next.name, insteadOf) }),
+        ...(insteadOf !== undefined && {
+          insteadOf,
+          insteadOfName: nameVolume(insteadOf),
+          ...adviseRename(before, after, next.name, insteadOf),
+        }),
       };
     });
   });

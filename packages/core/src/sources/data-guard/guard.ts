@@ -30,6 +30,7 @@ import { catalogs } from "../../storage/backup/state.ts";
 import type { Proposal } from "../../kernel/guard.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** The events that can end a volume. Controllers and agents write many entries, and theirs are compared only if they have one of these. */
 export const deletingEvents: ReadonlySet<string> = new Set(
@@ -93,7 +94,7 @@ function clusterRefusal(
   const lost = unconfirmedVolumes(stakes).find(({ effect }) => effect === "deleted");
   if (lost === undefined) return null;
   const order = lost.isSetAside === true ? `node shutdown ${lost.node} --confirm-volume` : "volume remove";
-  const hint = `only a person can order that: aether ${order} ${lost.volume}`;
+  const hint = `only a person can order that: aether ${order} ${nameOfVolume(world, lost.volume)}`;
   return reject("conflict", `${type} is refused, because ${formatVolumeAtStake(lost)}`, hint);
 }
 

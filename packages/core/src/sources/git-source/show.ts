@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { NullOr, String as Text, Struct } from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { World } from "../../kernel/world.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
 import { LastLinesShown } from "../../workloads/placement/failure.ts";
 import { ownerships } from "../ownership/state.ts";
 import { Commit, Faults, listedMax, Summary } from "./events.ts";
@@ -43,6 +44,8 @@ export const GitSourceShown = named(
         reason: Text,
         /** The one that `reason` is about, if any. */
         workload: Schema.optionalKey(Text),
+        /** Of that workload, or else of the one that has written `lastLines`. */
+        fullName: Schema.optionalKey(Text),
         /** Of an instance that keeps it from being healthy. */
         lastLines: Schema.optionalKey(LastLinesShown),
       }),
@@ -115,7 +118,9 @@ function showApplied(world: World, source: GitSource, now: number): GitSourceSho
   const { commit, at, index, plan, health, reason } = applied;
   if (found.health === "healthy") return { commit, at, index, plan, health, reason };
   const lastLines = findCommitLines(world, source, found);
-  return { commit, at, index, plan, ...found, ...(lastLines && { lastLines }) };
+  const workload = found.workload ?? lastLines?.workload;
+  const name = workload === undefined ? {} : fullNameField(world, workload);
+  return { commit, at, index, plan, ...found, ...name, ...(lastLines && { lastLines }) };
 }
 
 function findState(

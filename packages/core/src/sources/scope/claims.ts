@@ -156,9 +156,9 @@ function claimPeerGroup({ world, scope }: Claimant, { spec }: Part): readonly Cl
 
 function claimVolumes({ world, after, scope }: Claimant, { id, spec }: Part): readonly Claim[] {
   const isForeign = (volume: string): boolean => world.get(volumes, volume) !== undefined && !ownsVolume(world, scope, volume);
-  const describeForeign = ({ name, from = id, volume, ofApplication }: VolumeUse): string | undefined => {
-    if (ofApplication?.id !== undefined) return isForeign(ofApplication.id) ? `the volume ${ofApplication.id}` : undefined;
-    if (volume !== undefined) return `the volume ${volume}`;
+  const describeForeign = ({ name, from = id, volume: standaloneName, ofApplication }: VolumeUse): string | undefined => {
+    if (ofApplication?.id !== undefined) return isForeign(ofApplication.id) ? `the volume ${name}` : undefined;
+    if (standaloneName !== undefined) return `the volume ${standaloneName}`;
     // A volume's id begins with the id of its first writer, and anybody's workload may get a free id later.
     const existing = world.by(volumes, "name", stemOf(from)).filter((each) => each.id.endsWith(`.${name}`));
     const isOwn = existing.length === 0 ? ownsPart(after, scope, stemOf(from)) : !existing.some((each) => isForeign(each.id));

@@ -14,6 +14,7 @@ import { volumes } from "../volume/state.ts";
 import { planRestore } from "./replaced-data.ts";
 import { needsData } from "./target.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** A task that needs the present data, or that names the node, waits for that node on purpose. */
 const givesUpNode = (task: JobTask, node: string): boolean =>
@@ -34,7 +35,7 @@ export function lapsedConsentRefusal(
   if (lapsed === undefined) return null;
   return reject(
     "conflict",
-    `${lapsed.volume} is available again, and its data may be newer; nothing was replaced`,
+    `${nameOfVolume(world, lapsed.volume)} is available again, and its data may be newer; nothing was replaced`,
     "if you still want to replace that data, restore again",
   );
 }

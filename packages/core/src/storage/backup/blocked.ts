@@ -5,6 +5,7 @@ import type { World } from "../../kernel/world.ts";
 import { statement } from "../../workloads/placement/fence-progress.ts";
 import { volumeJobs, type VolumeJobRow } from "../job/state.ts";
 import { isStoreStep, parseLockHost } from "../job/waits.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { isOff } from "./dead-hosts.ts";
 
 export const volumeBackupBlocked: Condition = {
@@ -23,8 +24,9 @@ export const storeOrigin = (location: string): string => `store/${location}`;
 
 function findWait(world: World, volume: string, { task, report, order }: VolumeJobRow): Finding | undefined {
   const step = report?.progress.step ?? "";
-  const job = `the ${task.kind === "verify" ? "verification of the backups" : task.kind} of volume ${volume}`;
-  const command = `aether volume job list ${volume}`;
+  const name = nameOfVolume(world, volume);
+  const job = `the ${task.kind === "verify" ? "verification of the backups" : task.kind} of volume ${name}`;
+  const command = `aether volume job list ${name}`;
   if (isStoreStep(step)) {
     const location = order?.policy.repository?.location ?? "";
     const summary = `${job} waits for the store of ${location}, which does not answer`;

@@ -4,6 +4,7 @@ import type { World } from "../../kernel/world.ts";
 import { isBelow } from "../job/backup-path.ts";
 import { busyFileRemedy } from "../job/limits.ts";
 import { volumeJobs } from "../job/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { excludedFoldersOf, resolveBackupPolicy } from "./target.ts";
 
 /** None if the volume's last backup has met no such file, or the policy has been changed to avoid it. */
@@ -16,6 +17,6 @@ export function explainBusyFile(world: World, volume: string): readonly string[]
   const file = last?.row.outcome.busyFile;
   if (file === undefined || resolveBackupPolicy(world, volume).method === "live") return [];
   if (excludedFoldersOf(world, volume).some((folder) => isBelow(file.path, folder))) return [];
-  const fact = `${file.path} (${bytesText(file.bytes)}) in ${volume} keeps changing`;
+  const fact = `${file.path} (${bytesText(file.bytes)}) in ${nameOfVolume(world, volume)} keeps changing`;
   return [`${fact}, so its backups pause the instance for seconds, or fail; ${busyFileRemedy}`];
 }

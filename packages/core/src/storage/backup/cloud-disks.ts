@@ -16,6 +16,7 @@ import { replacedBy, replacesData, type VolumeJob, type VolumeJobRow } from "../
 import { VolumeMoved, VolumeRebound } from "../volume/events.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { VolumeSnapshotsListed } from "./events.ts";
 import { declarationOf, needsData } from "./target.ts";
 
@@ -29,7 +30,8 @@ export function explainDiskDelay(world: World, volume: string, task: JobTask): s
   // A restore at another node is the way on from a disk that its node cannot mount, or that no node of its zone can take.
   const namesOtherNode = "node" in task && (task.node ?? disk.node) !== disk.node;
   const isGivenUp = !needsData(task) && (isUsable ? namesOtherNode && disk.target === undefined : disk.delay !== undefined);
-  return isGivenUp ? null : `${volume} waits for its cloud disk; see: aether volume show ${volume}`;
+  const name = nameOfVolume(world, volume);
+  return isGivenUp ? null : `${name} waits for its cloud disk; see: aether volume show ${name}`;
 }
 
 /** Undefined if the job makes no volume that needs a disk on this node. Without a node: on any node. */

@@ -2,6 +2,7 @@ import type { Condition } from "../../kernel/condition.ts";
 import { isLeftByRemoval } from "../../workloads/placement/volume-users.ts";
 import { volumeJobs } from "../job/state.ts";
 import { parseSilentStore } from "../job/waits.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { storeOrigin } from "./blocked.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
 import { catalogs } from "./state.ts";
@@ -38,8 +39,13 @@ export const volumeBackupFailing: Condition = {
       if (kind === "drill" && world.get(catalogs, id)?.row.next.drill == null) continue;
       // Whoever asks for a snapshot sees it fail, and may never ask again.
       if (kind === "snapshot" && last.dueAt === null) continue;
-      const summary = `the last ${what} of volume ${id} has failed`;
-      const finding = { summary, next: { when: "to see why", command: `aether volume job list ${id}` }, needsPerson: true };
+      const name = nameOfVolume(world, id);
+      const summary = `the last ${what} of volume ${name} has failed`;
+      const finding = {
+        summary,
+        next: { when: "to see why", command: `aether volume job list ${name}` },
+        needsPerson: true,
+      };
       const location = parseSilentStore(fault);
       if (location === undefined) return finding;
       const origin = storeOrigin(resolveBackupPolicy(world, id).repository?.location ?? location);

@@ -51,6 +51,7 @@ import { rankOf } from "./sets/advance.ts";
 import { maySeeVolume } from "./target.ts";
 import { request } from "./request.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const volumeJobRules = [
   RequestVolumeJob.decidedBy(decideRequest),
@@ -129,7 +130,8 @@ function decideCancellation(world: World, { id }: typeof CancelVolumeJob.Type, c
   if (row.cancelling || row.state === "cancelled") return nothing;
   // The person accepts the disks as they are, and the machine may start. A new machine that has none is purged.
   if (row.isTorn === true) return { events: endJob(world, job, cancellation(id)) };
-  if (!isOpen(row)) return reject("conflict", `job ${id} has ${row.state}`, `see: aether volume job list ${row.volume}`);
+  if (!isOpen(row))
+    return reject("conflict", `job ${id} has ${row.state}`, `see: aether volume job list ${nameOfVolume(world, row.volume)}`);
   // The order to swap is the commit point of a restore.
   if (row.state === "swapping")
     return reject("conflict", `${row.node} is replacing the data`, `if it is dead: aether fence start ${row.node} --reason TEXT`);

@@ -71,6 +71,7 @@ import { whyAgentIsUnfit } from "../../old-data/old-agent-work.ts";
 import { explainDiskDelay, placeRestored, requestOfJob, whyNoDiskFor } from "./cloud-disks.ts";
 import { isVolumeLost } from "../volume/loss.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -83,7 +84,7 @@ export function planDispatch(world: World, job: VolumeJob): Dispatch {
   // A backup that began alone would wait for the others with its hook's locks held.
   for (const other of others) {
     const dispatch = other.row.state === "queued" && !replacesData(job.row.task) ? planOwnDispatch(world, other) : own;
-    if ("waits" in dispatch) return { waits: `${other.row.volume}: ${dispatch.waits}` };
+    if ("waits" in dispatch) return { waits: `${nameOfVolume(world, other.row.volume)}: ${dispatch.waits}` };
   }
   return own;
 }
@@ -138,10 +139,11 @@ function dispatchFor(world: World, job: VolumeJob, volume: string): Dispatch {
   const diskDelay = explainDiskDelay(world, volume, task);
   if (diskDelay !== null) return { waits: diskDelay };
   if (task.kind === "restore" && isResponding(world, home ?? "") && isBeingDeletedOn(world, volume, home ?? ""))
-    return { waits: `${volume} is being deleted on ${home}` };
+    return { waits: `${nameOfVolume(world, volume)} is being deleted on ${home}` };
   if (asked !== undefined && asked !== home) return { among: [asked] };
   if (home === undefined || !isResponding(world, home)) {
-    if (needsData(task) || asked !== undefined) return { waits: `${volume} is on ${home}, which does not answer` };
+    if (needsData(task) || asked !== undefined)
+      return { waits: `${nameOfVolume(world, volume)} is on ${home}, which does not answer` };
     const sibling = task.kind === "restore" ? nodeOfSiblings(world, volume) : undefined;
     return { among: sibling === undefined ? null : [sibling] };
   }

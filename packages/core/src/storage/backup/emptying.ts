@@ -12,6 +12,7 @@ import { parentOf } from "../job/state.ts";
 import type { VolumeAtStake } from "../../cluster/consent/shapes.ts";
 import { describeVolume } from "../consent/volume.ts";
 import { volumes, writerOf, type Volume } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { cancelJobsInTheWay } from "./decide.ts";
 import { whyNotKept } from "./replaced-data.ts";
 import { jobRefusal } from "./request-refusals.ts";
@@ -42,7 +43,7 @@ export function requestEmptying(
     return reject(
       "conflict",
       `${name} is a machine, whose disks are recreated from their images`,
-      `to delete one: aether volume remove ${first.id}`,
+      `to delete one: aether volume remove ${nameOfVolume(world, first.id)}`,
     );
   const [refusal] = own.flatMap((volume) => emptyingRefusal(world, workload, volume) ?? []);
   if (refusal !== undefined) return refusal;
@@ -58,7 +59,11 @@ export function requestEmptying(
 
 function emptyingRefusal(world: World, workload: Workload, { id, row: { node } }: Volume): Rejection | null {
   if (!isResponding(world, node))
-    return reject("conflict", `${id} is on ${node}, which does not answer`, `to give its data up: aether volume remove ${id}`);
+    return reject(
+      "conflict",
+      `${nameOfVolume(world, id)} is on ${node}, which does not answer`,
+      `to give its data up: aether volume remove ${nameOfVolume(world, id)}`,
+    );
   return jobRefusal(world, workload, id, task);
 }
 

@@ -6,6 +6,7 @@ import type { Schedule } from "../../workloads/spec/backup.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { isOpen, volumeJobs } from "../job/state.ts";
 import type { Backup } from "../job/shapes.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { listMisdated } from "./dates.ts";
 import type { Next } from "./events.ts";
 import { catalogOf, listIncompleteBackups } from "./state.ts";
@@ -23,13 +24,17 @@ export const volumeBackupOverdue: Condition = {
   check(_row, id, world, now) {
     if (now < findDeadline(world, id)) return null;
     const newest = findLastGood(world, id);
+    const name = nameOfVolume(world, id);
     return {
       summary:
         newest === undefined
-          ? `volume ${id} has no good backup, although one was due`
-          : `volume ${id} has had no good backup since ${minuteText(newest.at)}, although one was due`,
-      next: { when: "to back it up now, or see why that fails", command: `aether volume backup create ${id}` },
-      alternatives: [{ when: "to see what its jobs wait for", command: `aether volume job list ${id}` }],
+          ? `volume ${name} has no good backup, although one was due`
+          : `volume ${name} has had no good backup since ${minuteText(newest.at)}, although one was due`,
+      next: {
+        when: "to back it up now, or see why that fails",
+        command: `aether volume backup create ${name}`,
+      },
+      alternatives: [{ when: "to see what its jobs wait for", command: `aether volume job list ${name}` }],
       needsPerson: true,
     };
   },

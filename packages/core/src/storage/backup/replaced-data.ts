@@ -15,6 +15,7 @@ import { replacedBy, replacesData, type VolumeJob, type VolumeJobRow } from "../
 import { describeVolume } from "../consent/volume.ts";
 import { formatData } from "../consent/text.ts";
 import { volumes } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { listSnapshotsOn } from "./blank-snapshots.ts";
 import { isDataGone } from "./gone-data.ts";
 import type { RestorePlan } from "./shapes.ts";
@@ -32,7 +33,7 @@ export function whyNotKept(world: World, disks: readonly string[], node: string)
     if (row?.wanted !== "kept" || !row.used) return "there is none";
     if (row.node !== node && !isShared(row.driver)) return `${row.node} sets it aside`;
     if (listSnapshots(world, volume).filter(({ scheduled }) => !scheduled).length >= ownSnapshotsMax)
-      return `${volume} has ${ownSnapshotsMax} snapshots`;
+      return `${nameOfVolume(world, volume)} has ${ownSnapshotsMax} snapshots`;
   }
   return snapshotExcess(world, disks[0] ?? "", false, disks);
 }

@@ -37,6 +37,7 @@ import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./
 import { disksWith } from "./sets/machine/disks.ts";
 import { parseBackupPath } from "../job/backup-path.ts";
 import { specOfVolume } from "../volume/replicas.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 import { reclaimRefusal } from "./set-aside.ts";
 import { diskExcess } from "./snapshot-quota.ts";
 
@@ -78,25 +79,26 @@ function backupToolsRefusal(world: World, id: string, task: JobTask): Rejection 
     return reject("invalid", "only the backup of a whole machine has disks", "see: aether workload backup show --help");
   // That command gets the consent, and empties all volumes of the instance at once.
   if (task.kind === "empty") {
-    const hint = formatEmptyStart(world, id) ?? `use: aether workload start ${parentOf(id)} --empty`;
+    const hint = formatEmptyStart(world, id) ?? `use: aether workload start ${nameOfWorkload(world, parentOf(id))} --empty`;
     return reject("invalid", "only an instance's own volumes are emptied, at its start", hint);
   }
   if (isAllDisks(from))
     return task.kind === "restore"
       ? reject("invalid", "a whole machine is no volume", "see: aether workload restore --help")
       : null;
+  const name = nameOfVolume(world, id);
   if (specOfVolume(world, id)?.template.kind === "vm")
     return reject(
       "conflict",
-      `${id} is a machine's disk, whose files are read from the backups of the whole machine`,
-      `see: aether workload backup show ${parentOf(id)}`,
+      `${name} is a machine's disk, whose files are read from the backups of the whole machine`,
+      `see: aether workload backup show ${nameOfWorkload(world, parentOf(id))}`,
     );
   if (task.kind !== "restore") return null;
   if (![task.path ?? "", ...(task.morePaths ?? [])].every((path) => parseBackupPath(path)))
     return reject(
       "invalid",
       "the path must name a file or folder below the top of the volume",
-      `see: aether volume backup show ${id}`,
+      `see: aether volume backup show ${name}`,
     );
   return task.node === undefined ? null : reject("invalid", "one path is restored where the volume is", "leave out --node");
 }
@@ -137,7 +139,7 @@ function wholeMachineRefusal(world: World, id: string, task: JobTask): Rejection
   return reject(
     "conflict",
     `${task.name} is a snapshot of the whole machine`,
-    `to remove it from all disks: aether workload snapshot remove ${parentOf(machineSnapshot.id)} ${task.name}`,
+    `to remove it from all disks: aether workload snapshot remove ${nameOfWorkload(world, parentOf(machineSnapshot.id))} ${task.name}`,
   );
 }
 
@@ -149,10 +151,15 @@ function taskRefusal(world: World, workload: Workload | undefined, id: string, t
 
   // The repository is named in a workload's file, so a standalone volume without a workload has only its snapshots.
   if (workload === undefined) {
+    const name = nameOfVolume(world, id);
     if (usesRepository(task) && !isStandalone(id))
-      return reject("conflict", `no service mounts ${id}, so it has no repository`, "deploy a blueprint that mounts it");
+      return reject("conflict", `no service mounts ${name}, so it has no repository`, "deploy a blueprint that mounts it");
     if (usesRepository(task))
-      return reject("conflict", `${id} has no workload, and so no repository`, "attach it to a machine whose file has [backup]");
+      return reject(
+        "conflict",
+        `${name} has no workload, and so no repository`,
+        "attach it to a machine whose file has [backup]",
+      );
     return dataRefusal(world, id, task);
   }
 
@@ -174,12 +181,17 @@ function taskRefusal(world: World, workload: Workload | undefined, id: string, t
 /** Refuses any task while the instance's queue is full, and a second restore or rollback of one volume unless the first is being cancelled. */
 function queueRefusal(world: World, id: string, task: JobTask): Rejection | null {
   const openJobs = world.by(volumeJobs, "instance", parentOf(id));
+  const name = nameOfVolume(world, id);
   if (openJobs.length >= openJobsMax)
-    return reject("too_large", `${openJobsMax} jobs wait already`, `see: aether volume job list ${id}`);
+    return reject("too_large", `${openJobsMax} jobs wait already`, `see: aether volume job list ${name}`);
   if (!replacesData(task)) return null;
   const otherRestore = openJobs.find(({ row }) => replacedBy(row).includes(id) && !row.cancelling);
   if (otherRestore === undefined) return null;
-  return reject("conflict", `${id} is being restored already`, `wait, or: aether volume job cancel ${otherRestore.id}`);
+  return reject(
+    "conflict",
+    `${name} is being restored already`,
+    `wait, or: aether volume job cancel ${nameOfVolume(world, otherRestore.id)}`,
+  );
 }
 
 function isDeclared(world: World, workload: Workload, id: string): boolean {
@@ -197,7 +209,8 @@ function isDeclared(world: World, workload: Workload, id: string): boolean {
 function attachmentRefusal(world: World, id: string): Rejection | null {
   const machine = world.get(volumes, id)?.row.attachedTo ?? world.by(placements, "disk", id)[0]?.id;
   if (machine === undefined) return null;
-  return reject("conflict", `${id} is attached to ${machine}`, `first: aether volume detach ${id}`);
+  const name = nameOfVolume(world, id);
+  return reject("conflict", `${name} is attached to ${machine}`, `first: aether volume detach ${name}`);
 }
 
 /** The new data takes the place of the logical volume below DRBD, where no other copy would see the change. */
@@ -205,10 +218,11 @@ function drbdPeerRefusal(world: World, id: string): Rejection | null {
   const volume = world.get(volumes, id);
   const [peer] = volume === undefined ? [] : peersOf(volume.row);
   if (peer === undefined) return null;
+  const name = nameOfVolume(world, id);
   return reject(
     "conflict",
-    `${id} is restored only while it has one copy`,
-    `first: aether volume remove ${id} --copy ${peer.node}`,
+    `${name} is restored only while it has one copy`,
+    `first: aether volume remove ${name} --copy ${peer.node}`,
   );
 }
 
@@ -246,7 +260,7 @@ function daemonRefusal(world: World, workload: Workload, id: string, chosenNode:
   return reject(
     "conflict",
     `the volume of a daemon stays on ${ownNode}`,
-    `add --node ${ownNode}, or restore another with --from-volume ${id}`,
+    `add --node ${ownNode}, or restore another with --from-volume ${nameOfVolume(world, id)}`,
   );
 }
 
@@ -277,11 +291,12 @@ export function quotaRefusal(world: World, workload: Declared, id: string, sizeB
 
 function dataRefusal(world: World, id: string, task: JobTask): Rejection | null {
   const row = world.get(volumes, id)?.row;
-  if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
+  const name = nameOfVolume(world, id);
+  if (row?.wanted !== "kept") return reject("conflict", `volume ${name} is being deleted`);
   // A volume is `used` once an instance has run with it, or a restore has filled it.
   if (!row.used && !worksOnUnusedVolume(world, id, task)) {
-    const showCommand = isStandalone(id) ? `volume show ${id}` : `workload show ${workloadOfVolume(world, id)}`;
-    return reject("conflict", `volume ${id} has no data yet`, `see: aether ${showCommand}`);
+    const showCommand = isStandalone(id) ? `volume show ${name}` : `workload show ${workloadOfVolume(world, id)}`;
+    return reject("conflict", `volume ${name} has no data yet`, `see: aether ${showCommand}`);
   }
   if (["backup", "restore", "empty", "reclaim"].includes(task.kind)) return null;
   if (task.kind === "snapshot") return newSnapshotRefusal(world, id, task.name);
@@ -302,19 +317,27 @@ function newSnapshotRefusal(world: World, id: string, name: string | undefined):
   const snapshots = listSnapshots(world, id);
   const exists = snapshots.some((snapshot) => snapshot.name === name);
   const isNamedByOpenJob = jobsOf(world, id).some(({ row }) => isOpen(row) && "name" in row.task && row.task.name === name);
-  if (exists || isNamedByOpenJob) return reject("conflict", `${id} has a snapshot ${name} already`, "choose another name");
+  const volumeName = nameOfVolume(world, id);
+  if (exists || isNamedByOpenJob)
+    return reject("conflict", `${volumeName} has a snapshot ${name} already`, "choose another name");
 
   // Scheduled snapshots do not count here, because the other half of a volume's limit is reserved for them.
   const unscheduledCount = snapshots.filter(({ scheduled }) => !scheduled).length;
   if (unscheduledCount < ownSnapshotsMax) return null;
-  return reject("too_large", `${id} has ${ownSnapshotsMax} snapshots`, `first: aether volume remove ${id} --snapshot NAME`);
+  return reject(
+    "too_large",
+    `${volumeName} has ${ownSnapshotsMax} snapshots`,
+    `first: aether volume remove ${volumeName} --snapshot NAME`,
+  );
 }
 
 /** For a rollback, a removal or a clone. Snapshots stay behind when their volume moves to another node, and then count as missing. */
 function existingSnapshotRefusal(world: World, id: string, task: JobTask): Rejection | null {
   const matching = listSnapshots(world, id).filter(({ name }) => "name" in task && name === task.name);
-  if (matching.length === 0) return reject("not_found", `${id} has no such snapshot`, `see: aether volume backup list ${id}`);
+  const volumeName = nameOfVolume(world, id);
+  if (matching.length === 0)
+    return reject("not_found", `${volumeName} has no such snapshot`, `see: aether volume backup list ${volumeName}`);
   if (task.kind === "rollback" && matching.some(({ blank }) => blank))
-    return reject("conflict", `${id} had no data when ${task.name} was taken`, "make a new volume instead");
+    return reject("conflict", `${volumeName} had no data when ${task.name} was taken`, "make a new volume instead");
   return null;
 }

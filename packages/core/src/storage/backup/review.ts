@@ -85,6 +85,7 @@ import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { rebindRestored, whyNoDiskFor } from "./cloud-disks.ts";
 import { describeLoss } from "../volume/loss.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -240,7 +241,7 @@ function restoreFault(world: World, { volume, order }: VolumeJobRow): string | n
   if (declaration === undefined) return "its workload no longer has this volume";
   if (order === null) return null;
   // A deletion on the job's node would also remove the restored data.
-  if (isBeingDeletedOn(world, volume, order.node)) return `${volume} is removed`;
+  if (isBeingDeletedOn(world, volume, order.node)) return `${nameOfVolume(world, volume)} is removed`;
   // The order chooses between a cloud disk and the node's own.
   const isChosenByOrder = isOnCloudDisk(order.driver) || isOnCloudDisk(declaration.driver);
   return isChosenByOrder || order.driver === declaration.driver ? null : "the volume's driver has changed";
@@ -256,10 +257,12 @@ function dataFault(world: World, { volume, task, requested, order }: VolumeJobRo
     if (target?.wanted !== "kept" || (target.created ?? 0) > requested.index) return `${targetId} is removed`;
   }
   const row = world.get(volumes, volume)?.row;
-  if (row?.wanted !== "kept") return `${volume} is removed`;
-  if (order !== null) return order.node === row.node ? null : `${volume} has moved to ${row.node}`;
+  if (row?.wanted !== "kept") return `${nameOfVolume(world, volume)} is removed`;
+  if (order !== null) return order.node === row.node ? null : `${nameOfVolume(world, volume)} has moved to ${row.node}`;
   if (isOnCloudDisk(row.driver)) return describeLoss(world, row) ?? null;
-  return findCandidate(world, row.node) === undefined ? `${volume} is on ${row.node}, which is no node any more` : null;
+  return findCandidate(world, row.node) === undefined
+    ? `${nameOfVolume(world, volume)} is on ${row.node}, which is no node any more`
+    : null;
 }
 
 /** What a staged restore waits for, or null if its data can be swapped in. No time limit ends this wait. */
@@ -281,7 +284,7 @@ function explainVolumeInUse(world: World, id: string): string | null {
   if (volume === undefined) return null;
   const reader = readerRefusal(world, [volume]);
   if (reader !== null) return `${reader.message}; ${reader.hint}`;
-  return volume.row.promotion == null ? null : `the replica of ${id} is being promoted`;
+  return volume.row.promotion == null ? null : `the replica of ${nameOfVolume(world, id)} is being promoted`;
 }
 
 /**

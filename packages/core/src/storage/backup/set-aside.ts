@@ -16,6 +16,7 @@ import { workloadOfVolume } from "../../workloads/placement/volume-users.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { groupOfVolume } from "../claim/application-volumes.ts";
 import { volumesOfGroup } from "../claim/volume-group.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** Oldest first. */
 export function listSetAside(world: World, volume: string): readonly SetAside[] {
@@ -31,10 +32,11 @@ export function listSetAside(world: World, volume: string): readonly SetAside[] 
 export function reclaimRefusal(world: World, volume: string, { node, time }: Pick<SetAside, "node" | "time">): Rejection | null {
   if (world.get(agents, node)?.row.left === true)
     return reject("conflict", `${node} has left the cluster`, "to get data that it has set aside, let that host join again");
+  const name = nameOfVolume(world, volume);
   if (!listSetAside(world, volume).some((each) => each.node === node && each.time === time))
-    return reject("not_found", `${node} has set no such data of ${volume} aside`, `see: aether volume backup list ${volume}`);
+    return reject("not_found", `${node} has set no such data of ${name} aside`, `see: aether volume backup list ${name}`);
   if (!isResponding(world, node))
-    return reject("conflict", `that data of ${volume} is on ${node}, which does not answer`, `see: aether node show ${node}`);
+    return reject("conflict", `that data of ${name} is on ${node}, which does not answer`, `see: aether node show ${node}`);
   return keptCopyRefusal(world, [volume], node);
 }
 
@@ -44,8 +46,9 @@ export function keptCopyRefusal(world: World, arriving: readonly string[], node:
   const following = arriving.flatMap((id) => listSiblings(world, id)).flatMap(({ id, row }) => (row.node === node ? [] : id));
   const volume = [...arriving, ...following].find((id) => spareCopyHolders(world, id).includes(node));
   if (volume === undefined) return null;
-  const hint = `to give that copy up, first: aether volume remove ${volume} --kept-copy`;
-  return reject("conflict", `${node} keeps a copy of ${volume} from a migration`, hint);
+  const name = nameOfVolume(world, volume);
+  const hint = `to give that copy up, first: aether volume remove ${name} --kept-copy`;
+  return reject("conflict", `${node} keeps a copy of ${name} from a migration`, hint);
 }
 
 /** The local volumes of the volume's instance and of its group. They all need one node. */

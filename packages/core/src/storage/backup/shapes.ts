@@ -15,6 +15,8 @@ export const JobShown = named(
     /** The id with its volume's full name in front, for a volume of an application. */
     fullName: Schema.optionalKey(Text),
     volume: Text,
+    /** Absent if it is the volume's id. */
+    volumeName: Schema.optionalKey(Text),
     task: JobTask,
     state: Schema.Literals(jobStates),
     cancelling: Schema.Boolean,
@@ -62,6 +64,7 @@ export const CatalogShown = named(
   "VolumeBackups",
   Schema.Struct({
     volume: Text,
+    fullName: Schema.optionalKey(Text),
     repository: Schema.NullOr(Text),
     /** Both oldest first. */
     backups: Schema.Array(Backup),

@@ -10,7 +10,7 @@ import type { CatalogShown, JobShown } from "./shapes.ts";
 import { explainBusyFile } from "./busy-file.ts";
 import { catalogOf, isOfWorkload } from "./state.ts";
 import { resolveBackupPolicy, listSnapshots } from "./target.ts";
-import { fullNameField } from "../../workloads/names/resolve.ts";
+import { fullNameField, volumeNameField } from "../../workloads/names/resolve.ts";
 import { isStandalone } from "../../workloads/spec/storage.ts";
 import { hasSilentUser } from "./sets/advance.ts";
 import { withoutStandIns } from "./sets/jobs.ts";
@@ -37,7 +37,9 @@ export function showJob(world: World, job: VolumeJob): JobShown {
   const progress = report?.progress ?? null;
   const times = { dueAt, requestedAt: requested.at, startedAt, endedAt };
   const named = isStandalone(volume) ? {} : fullNameField(world, job.id);
-  return { id: job.id, ...named, volume, task, state, cancelling, node, ...wait, progress, outcome, ...times };
+  const { fullName: volumeName } = volumeNameField(world, volume);
+  const names = { ...named, ...(volumeName !== undefined && { volumeName }) };
+  return { id: job.id, ...names, volume, task, state, cancelling, node, ...wait, progress, outcome, ...times };
 }
 
 function showWait(world: World, job: VolumeJob): Pick<JobShown, "waiting" | "unplaced"> {
@@ -80,6 +82,7 @@ export function showCatalog(world: World, volume: string): CatalogShown {
   const overdue = open.filter(({ dueAt }) => isStuck && dueAt !== null);
   return {
     volume,
+    ...volumeNameField(world, volume),
     repository,
     backups: location === repository ? listBackups(world, volume).map(showBackup) : [],
     snapshots: listSnapshots(world, volume),

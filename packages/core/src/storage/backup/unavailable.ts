@@ -17,6 +17,7 @@ import { isPreview } from "../../delivery/application/state.ts";
 import { describeLoss, isVolumeLost } from "../volume/loss.ts";
 import { describeWaitingDisk } from "../cloud-disk/show.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const volumeUnavailable: Condition = {
   name: "volume-unavailable",
@@ -49,11 +50,12 @@ export function describeMissingData(world: World, id: string): Finding {
   const volume = world.get(volumes, id);
   const loss = volume && describeLostVolume(world, volume);
   if (loss !== undefined) return loss;
+  const name = nameOfVolume(world, id);
   const next =
     catalogOf(world, id).backups.length > 0
-      ? { when: "to bring it back from its last backup", command: `aether volume restore ${id}` }
-      : { when: "it has no known backup; to see what is left", command: `aether volume show ${id}` };
-  return { summary: `the data of volume ${id} is missing`, next, needsPerson: true };
+      ? { when: "to bring it back from its last backup", command: `aether volume restore ${name}` }
+      : { when: "it has no known backup; to see what is left", command: `aether volume show ${name}` };
+  return { summary: `the data of volume ${name} is missing`, next, needsPerson: true };
 }
 
 /** One recovery brings back all lost volumes of a node, so that they come to one node again. */
@@ -61,10 +63,11 @@ export function describeLostVolume(world: World, { id, row }: Volume): Finding |
   const cause = describeLoss(world, row);
   if (cause === undefined) return undefined;
   const canComeBack = row.replica?.copy != null || catalogOf(world, id).backups.length > 0;
+  const name = nameOfVolume(world, id);
   const next = canComeBack
     ? { when: "to bring it back from its newest copy or backup", command: `aether node recover ${row.node}` }
-    : { when: "it has no copy and no backup; to start empty", command: `aether volume remove ${id}` };
-  return { summary: `volume ${id} is lost: ${cause}`, next, needsPerson: true };
+    : { when: "it has no copy and no backup; to start empty", command: `aether volume remove ${name}` };
+  return { summary: `volume ${name} is lost: ${cause}`, next, needsPerson: true };
 }
 
 /** A drained node may be switched off. */
@@ -78,9 +81,13 @@ function describeStranded(world: World, id: string, node: string, user: Workload
   // These run on without the cluster, and their node has its own alert.
   if (type === "daemon" || template.stay === true) return null;
   const hasReadyInstance = world.by(placements, "workload", user.id).some((each) => isReady(world, each));
+  const name = nameOfVolume(world, id);
   return {
-    summary: `the only copy of volume ${id} is on the lost node ${node}, and ${fullNameOf(world, service)} needs it`,
-    next: recoveryRemedy(world, node) ?? { when: "to see what is left", command: `aether volume show ${id}` },
+    summary: `the only copy of volume ${name} is on the lost node ${node}, and ${fullNameOf(world, service)} needs it`,
+    next: recoveryRemedy(world, node) ?? {
+      when: "to see what is left",
+      command: `aether volume show ${name}`,
+    },
     origin: nodeOrigin(node),
     needsPerson: true,
     ...(isPreview(world, service) && { severity: "warning" }),

@@ -25,9 +25,9 @@ import {
   findDistantWriter,
   leadOf,
   liveUsersOf,
-  volumeFullName,
   workloadOfVolume,
 } from "../../workloads/placement/volume-users.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 type Entry = Template["volumes"][number];
 
@@ -96,9 +96,9 @@ function listMountedBeside(world: World, id: string): readonly Volume[] {
 
 /** Why this user cannot have the application's volume now, or null. */
 export function sharingObstacle(world: World, workload: string, spec: WorkloadSpec, id: string): string | null {
-  const name = volumeFullName(world, id);
+  const name = nameOfVolume(world, id);
   const owner = world.get(volumes, id)?.row.keptFor;
-  if (owner !== undefined && owner !== applicationOfSpec(world, spec)) return `${id} belongs to the application ${owner}`;
+  if (owner !== undefined && owner !== applicationOfSpec(world, spec)) return `${name} belongs to the application ${owner}`;
   const restore = findRestore(world, id);
   if (restore !== undefined) return `${name} is being restored by job ${restore.id}`;
   const isOnSharedStorage = isShared(world.get(volumes, id)?.row.driver ?? "");
@@ -140,7 +140,7 @@ export function whyNoSnapshot(world: World, id: string, node: string): string | 
   const writer = findDistantWriter(world, id, node);
   if (writer === undefined) return null;
   const remedy = 'stop its writers first, or back it up with method = "live"';
-  return `${writer.id} writes to ${volumeFullName(world, id)} on ${writer.row.node}, where ${node} cannot pause it; ${remedy}`;
+  return `${writer.id} writes to ${nameOfVolume(world, id)} on ${writer.row.node}, where ${node} cannot pause it; ${remedy}`;
 }
 
 /** For the entry that places a user on this node. A node must have the volume in its view, or it would not know that the data must exist. */

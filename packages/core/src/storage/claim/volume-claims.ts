@@ -44,12 +44,7 @@ import {
 } from "../../workloads/spec/storage.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
-import {
-  workloadOfVolume,
-  isApplicationVolume,
-  mountingWorkloads,
-  volumeFullName,
-} from "../../workloads/placement/volume-users.ts";
+import { workloadOfVolume, isApplicationVolume, mountingWorkloads } from "../../workloads/placement/volume-users.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
 import { sharingEvents, sharingObstacle } from "./application-volumes.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
@@ -59,6 +54,7 @@ import { type Entry, storageMismatch } from "../../workloads/workload/volume-ref
 import { beginEvents, asBorn } from "./new-volume.ts";
 import { sizeEvents } from "../../workloads/capacity/volume-limit.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** One instance of a workload. */
 export interface Claimant {
@@ -76,15 +72,15 @@ export function claimObstacle(world: World, { workload, slot, spec }: Claimant, 
   const id = volumeIdOf(workload, slot, entry);
   const volume = world.get(volumes, id);
   if (volume !== undefined && volume.row.tenant !== (spec.tenant ?? null)) return `the id ${id} is taken`;
-  if (volume?.row.wanted === "deleted") return `${id} is being deleted on ${volume.row.node}`;
+  if (volume?.row.wanted === "deleted") return `${nameOfVolume(world, id)} is being deleted on ${volume.row.node}`;
   const obstacle = standaloneObstacle(world, spec, entry, volume, leaving) ?? migrationObstacle(world, id, entry);
   if (obstacle !== null) return obstacle;
   if (volume !== undefined) {
     // The spec was checked when it was declared, but a restore can bring back a spec from before the volume was made again.
-    const mismatch = storageMismatch(volume, entry);
+    const mismatch = storageMismatch(world, volume, entry);
     if (mismatch !== null) return mismatch;
     const handover = volume.row.drbd?.handover;
-    if (handover != null) return `${id} is moving to its copy on ${handover.to}`;
+    if (handover != null) return `${nameOfVolume(world, id)} is moving to its copy on ${handover.to}`;
   }
   if (isReader(entry)) return readerObstacle(world, id, volume);
   if (isApplicationVolume(world, id))
@@ -95,7 +91,7 @@ export function claimObstacle(world: World, { workload, slot, spec }: Claimant, 
 /** No rule would stop a workload that is not among the volume's users, so it must not start. */
 function strangerObstacle(world: World, workload: string, entry: Entry, id: string): string | null {
   const isUser = entry.ofApplication !== undefined || mountingWorkloads(world, id).some((each) => each.id === workload);
-  return isUser ? null : `${id} is the volume ${volumeFullName(world, id)} now`;
+  return isUser ? null : `${id} is the volume ${nameOfVolume(world, id)} now`;
 }
 
 /** Null for an entry that names no standalone volume. */
@@ -106,20 +102,24 @@ function standaloneObstacle(
   volume: Volume | undefined,
   leaving?: string,
 ): string | null {
-  if (entry.volume === undefined) return null;
+  const standaloneName = entry.volume;
+  if (standaloneName === undefined) return null;
   if (volume === undefined)
-    return `there is no volume ${entry.volume}; to make it: aether volume create ${entry.volume} --size SIZE`;
+    return `there is no volume ${standaloneName}; to make it: aether volume create ${standaloneName} --size SIZE`;
   const { id, row } = volume;
-  const detachHint = `To take it away: aether volume detach ${id}`;
+  const detachHint = `To take it away: aether volume detach ${nameOfVolume(world, id)}`;
   // A plugged entry is the attachment itself. An entry of a spec competes with it.
-  if (row.attachedTo !== undefined && !isPlugged(entry)) return `${id} is attached to ${row.attachedTo}. ${detachHint}`;
+  if (row.attachedTo !== undefined && !isPlugged(entry))
+    return `${nameOfVolume(world, id)} is attached to ${row.attachedTo}. ${detachHint}`;
   const holder = world.by(placements, "disk", id).find((placement) => placement.id !== leaving);
-  if (holder !== undefined) return `${holder.id} may still be writing to ${id}`;
-  if (row.node === unbound && row.requestedNode != null) return `${id} waits for its node ${row.requestedNode}`;
-  if (lacksOrigin(row)) return `${id} does not hold its snapshot's data; see: aether volume show ${id}`;
+  if (holder !== undefined) return `${holder.id} may still be writing to ${nameOfVolume(world, id)}`;
+  if (row.node === unbound && row.requestedNode != null)
+    return `${nameOfVolume(world, id)} waits for its node ${row.requestedNode}`;
+  if (lacksOrigin(row))
+    return `${nameOfVolume(world, id)} does not hold its snapshot's data; see: aether volume show ${nameOfVolume(world, id)}`;
   // The spec suited the disk when that was attached, but a restore of the log can bring back another spec.
   const why = isPlugged(entry) ? whyNoDisks(spec, row.driver) : null;
-  return why === null ? null : `${id} is attached to it, and its workload ${why}. ${detachHint}`;
+  return why === null ? null : `${nameOfVolume(world, id)} is attached to it, and its workload ${why}. ${detachHint}`;
 }
 
 /** A migration that is neither committed nor aborted keeps all instances off the volume, except its writer while a pre-copy still copies. */
@@ -128,13 +128,13 @@ function migrationObstacle(world: World, id: string, entry: Entry): string | nul
   if (migration === undefined) return null;
   const copiesWhileInUse = migration.row.mode === "precopy" && migration.row.phase === "copying";
   if (copiesWhileInUse && !isReader(entry)) return null;
-  return `${id} is being migrated by operation ${migration.id}`;
+  return `${nameOfVolume(world, id)} is being migrated by operation ${migration.id}`;
 }
 
 /** A reader waits until the writer has used the volume, and while the volume is restored. It does not wait for the writer to stop. */
 function readerObstacle(world: World, id: string, volume: Volume | undefined): string | null {
-  if (restoreOf(world, parentOf(id))?.row.volume === id) return `${id} is being restored`;
-  return volume?.row.used === true ? null : `there is no volume ${id} to read yet`;
+  if (restoreOf(world, parentOf(id))?.row.volume === id) return `${nameOfVolume(world, id)} is being restored`;
+  return volume?.row.used === true ? null : `there is no volume ${nameOfVolume(world, id)} to read yet`;
 }
 
 /** Another workload's volume can be adopted only when that workload no longer wants it, and its placement that has it has ended. */
@@ -146,10 +146,11 @@ function adoptionObstacle(world: World, workload: string, slot: string, volume: 
   // A workload wants no instances while it is stopped or removed, and a job wants none between its runs.
   const isWantedByWriter =
     writerRow !== undefined && wantsInstances(writerRow) && entryFor(writer, writerRow.spec.template.volumes, id) !== undefined;
-  if (isWantedByWriter) return `${id} has one writer, which is ${writer}. To take it over: aether workload stop ${writer}`;
+  if (isWantedByWriter)
+    return `${nameOfVolume(world, id)} has one writer, which is ${writer}. To take it over: aether workload stop ${nameOfWorkload(world, writer)}`;
   // A placement on a silent node has not ended, so it holds the volume until that node is fenced.
   const holder = world.by(placements, "instance", `${writer}.${slot}`).find((placement) => holdsVolume(world, placement, id));
-  return holder === undefined ? null : `${holder.id} may still be writing to ${id}`;
+  return holder === undefined ? null : `${holder.id} may still be writing to ${nameOfVolume(world, id)}`;
 }
 
 /** Whether the placement has not ended, and has the volume in the template that it runs. That may be an earlier one than its workload's. */
@@ -168,8 +169,8 @@ export function readerRefusal(world: World, doomed: readonly Volume[]): Rejectio
   for (const volume of doomed) {
     const [reader] = readersOf(world, volume);
     if (reader === undefined) continue;
-    const hint = `stop it first: aether workload stop ${stopTargetOf(world, reader)}`;
-    return reject("conflict", `${reader.id} reads volume ${volume.id}`, hint);
+    const hint = `stop it first: aether workload stop ${nameOfWorkload(world, stopTargetOf(world, reader))}`;
+    return reject("conflict", `${reader.id} reads volume ${nameOfVolume(world, volume.id)}`, hint);
   }
   return null;
 }

@@ -1,7 +1,7 @@
 /** What can be wrong with a cloud disk. A disk that waits for a node is reported with its instances. */
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
-import { volumeFullName } from "../../workloads/placement/volume-users.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { locationOfDisk } from "./order.ts";
 import { grownGiBMax, isNearlyFull } from "./size.ts";
 import { answerOf, isMounted, type CloudDiskRow } from "./state.ts";
@@ -13,7 +13,7 @@ function commandToShow(world: World, disk: string): string {
   const [volume] = volumesOnDisk(world, disk);
   return volume === undefined
     ? `aether cluster history cloud-disk/${disk}`
-    : `aether volume show ${volumeFullName(world, volume.id)}`;
+    : `aether volume show ${nameOfVolume(world, volume.id)}`;
 }
 
 export const cloudDiskFailing: Condition<CloudDiskRow> = {

@@ -4,7 +4,6 @@ import { Count } from "../../kernel/route-shapes.ts";
 import type { Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
-import { volumeFullName } from "../../workloads/placement/volume-users.ts";
 import { isResponding, usersOfVolume } from "../failover/volume-failover.ts";
 import type { Volume } from "../volume/state.ts";
 import { zoneOfDisk, isUsableOnNode } from "./holders.ts";
@@ -13,6 +12,7 @@ import { answerOf, isMounted, type CloudDiskRow } from "./state.ts";
 import { isActive, type PlacementRow } from "../../workloads/placement/state.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { lacksDisk } from "../../workloads/spec/storage.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const DiskShown = Schema.Struct({
   id: Schema.String,
@@ -31,9 +31,10 @@ type DiskShown = typeof DiskShown.Type;
 export function explainDiskWait(world: World, { id, row }: Pick<Volume, "id" | "row">): string | null {
   if (!isOnCloudDisk(row.driver) || lacksDisk(row)) return null;
   const disk = findDisk(world, row)?.row;
-  const subject = `the cloud disk of ${volumeFullName(world, id)}`;
+  const name = nameOfVolume(world, id);
+  const subject = `the cloud disk of ${name}`;
   // A restore of the cluster may bring back a volume whose disk has no row.
-  if (disk === undefined || disk.state === "lost") return `${subject} is gone; see: aether volume show ${id}`;
+  if (disk === undefined || disk.state === "lost") return `${subject} is gone; see: aether volume show ${name}`;
   if (disk.target !== undefined) return `${subject} is moving to ${disk.target}`;
   const node = disk.node ?? "";
   const isUsable = isUsableOnNode(world, disk);

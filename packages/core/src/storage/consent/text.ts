@@ -2,7 +2,13 @@
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { minuteText } from "../../kernel/text/day-text.ts";
-import { unconfirmedVolumes, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../cluster/consent/shapes.ts";
+import {
+  nameOfStake,
+  unconfirmedVolumes,
+  type ServingAtStake,
+  type Stakes,
+  type VolumeAtStake,
+} from "../../cluster/consent/shapes.ts";
 
 /** A refusal lists so many volumes, and counts the rest. */
 const refusalLinesMax = 10;
@@ -14,25 +20,25 @@ export const formatStakes = ({ volumes, serving }: Stakes): readonly string[] =>
 ];
 
 export function formatVolumeAtStake(stake: VolumeAtStake): string {
-  const { owner, insteadOf, backups } = stake;
-  const volume = stake.fullName ?? stake.volume;
+  const { owner, insteadOfName = stake.insteadOf, backups } = stake;
+  const name = nameOfStake(stake);
   if (stake.isSetAside === true)
-    return `the last writes to volume ${volume} before its failover are deleted; only ${stake.node} has them`;
+    return `the last writes to volume ${name} before its failover are deleted; only ${stake.node} has them`;
   if (backups !== undefined)
-    return `volume ${volume} loses backups sooner: ${backups.reason} (it has ${backups.count}, the oldest of ${minuteText(backups.oldestAt)})`;
+    return `volume ${name} loses backups sooner: ${backups.reason} (it has ${backups.count}, the oldest of ${minuteText(backups.oldestAt)})`;
   switch (stake.effect) {
     case "deleted":
-      return `volume ${volume} is deleted (${formatData(stake)})`;
+      return `volume ${name} is deleted (${formatData(stake)})`;
     case "emptied":
-      return `volume ${volume} is emptied; its data (${formatData(stake)}) is kept for a day, while there is room`;
+      return `volume ${name} is emptied; its data (${formatData(stake)}) is kept for a day, while there is room`;
     case "unused":
-      return `volume ${volume} is left unused, with its data (${formatData(stake)})`;
+      return `volume ${name} is left unused, with its data (${formatData(stake)})`;
     case "left-behind":
-      return `volume ${volume} stays on its disk, out of the cluster's reach (${formatData(stake)})`;
+      return `volume ${name} stays on its disk, out of the cluster's reach (${formatData(stake)})`;
     case "handed-over":
-      return `volume ${volume} goes with its data from ${owner ?? "a removed application"} to ${stake.newOwner} (${formatData(stake)})`;
+      return `volume ${name} goes with its data from ${owner ?? "a removed application"} to ${stake.newOwner} (${formatData(stake)})`;
     default:
-      return `volume ${volume} starts empty${insteadOf === undefined ? "" : `; the data is in ${insteadOf}`}`;
+      return `volume ${name} starts empty${insteadOfName === undefined ? "" : `; the data is in ${insteadOfName}`}`;
   }
 }
 
@@ -53,12 +59,12 @@ export function formatServingAtStake({ name, stops, routes }: ServingAtStake): s
 /** The ways to keep or get rid of the data without this change's effect. Each is a next step for a hint. */
 export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
   const handedOver = volumes.find(({ effect }) => effect === "handed-over");
-  if (handedOver !== undefined) return [`to start empty, delete the data first: aether volume remove ${handedOver.volume}`];
+  if (handedOver !== undefined) return [`to start empty, delete the data first: aether volume remove ${nameOfStake(handedOver)}`];
   if (volumes.some(({ effect }) => effect === "loses-backups"))
     return ["to keep the backups, leave the rules and the schedule as they were, or write keep_all = true"];
   const aside = volumes.find(({ isSetAside }) => isSetAside === true);
   if (aside !== undefined)
-    return [`or take what you need from ${aside.node}, and delete the folder there: aether volume show ${aside.volume}`];
+    return [`or take what you need from ${aside.node}, and delete the folder there: aether volume show ${nameOfStake(aside)}`];
   const renameHint = volumes.find((each) => each.renameHint !== undefined)?.renameHint;
   if (renameHint !== undefined) return [renameHint];
   if (volumes.some(isOfFurtherInstance))
@@ -73,7 +79,7 @@ const isOfFurtherInstance = ({ volume, insteadOf }: VolumeAtStake): boolean => v
 
 /** "--confirm-volume a,b". */
 export const formatConfirmFlag = (volumes: readonly VolumeAtStake[]): string =>
-  `--confirm-volume ${[...new Set(volumes.map(({ volume }) => volume))].join(",")}`;
+  `--confirm-volume ${[...new Set(volumes.map(nameOfStake))].join(",")}`;
 
 /** Null if `confirmed` names every volume that needs consent. */
 export function consentRefusal(stakes: Stakes, confirmed: readonly string[] = []): Rejection | null {

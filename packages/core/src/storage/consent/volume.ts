@@ -13,7 +13,7 @@ import { VolumeKeptFor } from "../volume/events.ts";
 import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
 import { usedBytesOf } from "../volume/usage.ts";
 import type { Stakes, VolumeAtStake, VolumeEffect } from "../../cluster/consent/shapes.ts";
-import { typableVolumeNames } from "../../workloads/names/resolve.ts";
+import { nameManyVolumes } from "../../workloads/names/resolve.ts";
 import { describeRootDisksOn } from "./root-disk.ts";
 
 export const applicationOwner = (name: string): string => `application ${name}`;
@@ -39,9 +39,9 @@ export function recordOwner(world: World, service: string, application: string):
   return own.map(({ id }) => VolumeKeptFor.of(id, { application, ...name }));
 }
 
-export type NameVolume = ReturnType<typeof typableVolumeNames>;
+export type NameVolume = ReturnType<typeof nameManyVolumes>;
 
-export function nameOfStake(nameVolume: NameVolume, id: string): Pick<VolumeAtStake, "fullName"> {
+export function fullNameOfStake(nameVolume: NameVolume, id: string): Pick<VolumeAtStake, "fullName"> {
   const fullName = nameVolume(id);
   return fullName === id ? {} : { fullName };
 }
@@ -51,12 +51,12 @@ export function describeVolume(
   world: World,
   volume: Volume,
   effect: VolumeEffect,
-  nameVolume = typableVolumeNames(world),
+  nameVolume = nameManyVolumes(world),
 ): VolumeAtStake {
   const { id, row } = volume;
   return {
     volume: id,
-    ...nameOfStake(nameVolume, id),
+    ...fullNameOfStake(nameVolume, id),
     effect,
     needsConsent: row.used,
     node: row.node === unbound ? null : row.node,
@@ -74,7 +74,7 @@ export function describeVolume(
  */
 export function findStakesOfDisk(world: World, node: string): Stakes {
   const held = world.by(volumes, "kept", node).filter(({ row }) => !isShared(row.driver));
-  const nameVolume = typableVolumeNames(world);
+  const nameVolume = nameManyVolumes(world);
   const atStake = held.map((volume): VolumeAtStake => {
     const { replica } = volume.row;
     const current = peersOf(volume.row).filter((copy) => isCurrent(world, copy));

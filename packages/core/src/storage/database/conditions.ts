@@ -7,6 +7,7 @@ import { isCommitted } from "../backup/timeline.ts";
 import { isOpen, replacesData, volumeJobs } from "../job/state.ts";
 import { parseSilentStore } from "../job/waits.ts";
 import { specOfVolume } from "../volume/replicas.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { DatabaseRow } from "./state.ts";
 
 const warning = { severity: "warning", effect: "redundancy" } as const;
@@ -16,11 +17,15 @@ const logBehind: Condition<DatabaseRow> = {
   name: "database-log-behind",
   about: "a database's writes have not reached its repository for more than a minute",
   forMs: 15_000,
-  check({ terms, log }, id) {
+  check({ terms, log }, id, world) {
     if (terms === null || log.kind !== "behind") return null;
+    const name = nameOfVolume(world, id);
     return {
-      summary: `the log of the database in ${id} does not reach its repository: ${log.why}`,
-      next: { when: "it goes on by itself when the cause is gone; to see how far it got", command: `aether database show ${id}` },
+      summary: `the log of the database in ${name} does not reach its repository: ${log.why}`,
+      next: {
+        when: "it goes on by itself when the cause is gone; to see how far it got",
+        command: `aether database show ${name}`,
+      },
       ...(parseSilentStore(log.why) !== undefined && { origin: storeOrigin(terms.repository.location) }),
     };
   },
@@ -33,10 +38,14 @@ const logGap: Condition<DatabaseRow> = {
   forMs: 0,
   check(row, id, world) {
     if (!hasGap(world, id, row)) return null;
+    const name = nameOfVolume(world, id);
     return {
-      summary: `the log of the database in ${id} has a gap, so no restore reaches what was written since`,
-      next: { when: "a new base backup ends it, and begins by itself; to see it", command: `aether volume job list ${id}` },
-      alternatives: [{ when: "to make one now", command: `aether volume backup create ${id}` }],
+      summary: `the log of the database in ${name} has a gap, so no restore reaches what was written since`,
+      next: {
+        when: "a new base backup ends it, and begins by itself; to see it",
+        command: `aether volume job list ${name}`,
+      },
+      alternatives: [{ when: "to make one now", command: `aether volume backup create ${name}` }],
     };
   },
 };
@@ -51,10 +60,14 @@ const baseMissing: Condition<DatabaseRow> = {
     // The first attempt may take hours for a large database.
     const isUnderWay = world.by(volumeJobs, "volume", id).some((job) => isOpen(job.row) && job.row.task.kind === "backup");
     if (isUnderWay && row.attempts <= 1) return null;
+    const name = nameOfVolume(world, id);
     return {
-      summary: `the database in ${id} has no base backup, so its log is not copied`,
-      next: { when: "to see why its backups have failed, if they have", command: `aether volume job list ${id}` },
-      alternatives: [{ when: "to make the present data the newest backup", command: `aether volume backup create ${id}` }],
+      summary: `the database in ${name} has no base backup, so its log is not copied`,
+      next: {
+        when: "to see why its backups have failed, if they have",
+        command: `aether volume job list ${name}`,
+      },
+      alternatives: [{ when: "to make the present data the newest backup", command: `aether volume backup create ${name}` }],
       needsPerson: true,
     };
   },
@@ -69,9 +82,13 @@ const blocked: Condition<DatabaseRow> = {
     if (terms === null || obstacle === null) return null;
     // A group such as Patroni's archives its own log, as it should.
     if (specOfVolume(world, id)?.template.peers !== undefined) return null;
+    const name = nameOfVolume(world, id);
     return {
-      summary: `the log of the database in ${id} cannot be copied: ${obstacle}`,
-      next: { when: "remove the cause, or write restore_window = false; to check", command: `aether database show ${id}` },
+      summary: `the log of the database in ${name} cannot be copied: ${obstacle}`,
+      next: {
+        when: "remove the cause, or write restore_window = false; to check",
+        command: `aether database show ${name}`,
+      },
       needsPerson: true,
     };
   },

@@ -6,6 +6,7 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { DatabaseShown } from "./shapes.ts";
 import { showDatabase } from "./show.ts";
 import { databases } from "./state.ts";
@@ -41,7 +42,7 @@ export const databaseRoutes = routeGroup("databases", "The databases that nodes 
     read: (world, { params: { id }, caller, now }) => {
       const database = world.get(databases, id);
       if (database !== undefined && maySee(world, caller, id)) return showDatabase(world, database, now);
-      return reject("not_found", `no database is known in volume ${id}`, "see: aether database list");
+      return reject("not_found", `no database is known in volume ${nameOfVolume(world, id)}`, "see: aether database list");
     },
   }),
 });

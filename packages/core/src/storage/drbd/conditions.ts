@@ -1,6 +1,7 @@
 /** What can be wrong with a volume's DRBD copies. */
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { VolumeRow } from "../volume/row.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { isPrimaryOff } from "./review.ts";
 import { isCurrent, needsResync, peersOf, whyDegraded } from "./state.ts";
 
@@ -12,8 +13,9 @@ export const volumeDegraded: Condition<VolumeRow> = {
   effect: "redundancy",
   check(row, id, world) {
     const why = whyDegraded(world, { row });
-    if (why === null) return findLoss(id, row);
-    const summary = `volume ${id}: ${why}`;
+    if (why === null) return findLoss(nameOfVolume(world, id), row);
+    const name = nameOfVolume(world, id);
+    const summary = `volume ${name}: ${why}`;
     const peers = peersOf(row);
     const urgent = { severity: "critical", needsPerson: true } as const;
     if (isPrimaryOff(world, row) && !peers.some((copy) => isCurrent(world, copy)))
@@ -22,13 +24,16 @@ export const volumeDegraded: Condition<VolumeRow> = {
         summary: `${summary}, and its primary ${row.node} is off`,
         next: {
           when: "to go on without the newest writes",
-          command: `aether volume choose ${id} ${peers[0]?.node}`,
+          command: `aether volume choose ${name} ${peers[0]?.node}`,
           cost: { kind: "recent-writes", text: `the writes that only ${row.node} has` },
         },
       };
     const odd = peers.find((copy) => needsResync(world, row, copy));
-    if (odd === undefined) return { summary, next: { when: "to see why", command: `aether volume show ${id}` } };
-    const next = { when: `if the data on ${row.node} is the right one`, command: `aether volume resync ${id} ${odd.node}` };
+    if (odd === undefined) return { summary, next: { when: "to see why", command: `aether volume show ${name}` } };
+    const next = {
+      when: `if the data on ${row.node} is the right one`,
+      command: `aether volume resync ${name} ${odd.node}`,
+    };
     return {
       ...urgent,
       summary,
@@ -37,11 +42,11 @@ export const volumeDegraded: Condition<VolumeRow> = {
   },
 };
 
-function findLoss(id: string, { wanted, driver, lostCopies: [node] = [] }: VolumeRow): Finding | null {
+function findLoss(name: string, { wanted, driver, lostCopies: [node] = [] }: VolumeRow): Finding | null {
   if (node === undefined || wanted !== "kept" || driver !== "drbd") return null;
   return {
-    summary: `volume ${id}: its copy on ${node} was lost with that node`,
-    next: { when: "to add another", command: `aether site replicate ${id}` },
+    summary: `volume ${name}: its copy on ${node} was lost with that node`,
+    next: { when: "to add another", command: `aether site replicate ${name}` },
     needsPerson: true,
   };
 }

@@ -27,6 +27,7 @@ import { copyOn, isCurrent, reportOf } from "./state.ts";
 import type { DrbdCopy } from "../volume/row.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** A copy other than the primary's, with its volume. */
 interface Peer {
@@ -50,12 +51,13 @@ function decideResync(world: World, id: string, node: string): Decision {
   const { volume, copy } = peer;
 
   if (copy.state === "preparing") return nothing;
-  if (copy.trial !== undefined) return reject("conflict", `the copy of ${id} on ${node} is not adopted`, showHint(id));
+  const name = nameOfVolume(world, id);
+  if (copy.trial !== undefined) return reject("conflict", `the copy of ${name} on ${node} is not adopted`, showHint(world, id));
   if (copy.state !== "outdated" && copy.state !== "diverged")
-    return reject("conflict", `the copy of ${id} on ${node} is ${copy.state}`, showHint(id));
+    return reject("conflict", `the copy of ${name} on ${node} is ${copy.state}`, showHint(world, id));
 
   const doubt = whyPrimaryUnsure(world, volume);
-  if (doubt !== null) return mustStay(id, node, doubt, showHint(id));
+  if (doubt !== null) return mustStay(world, id, node, doubt, showHint(world, id));
   return { events: [DrbdCopyMarked.of(id, { node, state: "preparing" })] };
 }
 
@@ -76,7 +78,7 @@ function decideRemoval(world: World, id: string, node: string): Decision {
 function orderDeletion(world: World, { volume, copy }: Peer): Decision {
   const { id } = volume;
   const doubt = whyPrimaryUnsure(world, volume);
-  if (doubt !== null) return mustStay(id, copy.node, doubt, showHint(id));
+  if (doubt !== null) return mustStay(world, id, copy.node, doubt, showHint(world, id));
   if (copy.state === "leaving") return nothing;
   return { events: [DrbdCopyMarked.of(id, { node: copy.node, state: "leaving" })] };
 }
@@ -95,7 +97,7 @@ function giveUpSilentCopy(world: World, { volume, copy }: Peer): Decision {
   // Any other copy could still be needed, and the cluster can never go back to one that was given up.
   const doubt = whyPrimaryUnsure(world, volume);
   if (doubt === null) return removal;
-  return mustStay(id, node, doubt, `if that node is dead, first: aether node shutdown ${node} --force --reason TEXT`);
+  return mustStay(world, id, node, doubt, `if that node is dead, first: aether node shutdown ${node} --force --reason TEXT`);
 }
 
 /** Why another copy's data must not be discarded now, as a clause, or null. */
@@ -119,7 +121,7 @@ export function whyPrimaryUnsure(world: World, volume: Volume): string | null {
  */
 export function chooseCopy(world: World, volume: Volume, node: string): Decision {
   const { id, row } = volume;
-  const copy = findCopy(volume, node);
+  const copy = findCopy(world, volume, node);
   if ("rejected" in copy) return copy;
   if (!isSettled(world)) return unsettledRefusal();
 
@@ -131,19 +133,20 @@ export function chooseCopy(world: World, volume: Volume, node: string): Decision
   }
 
   if (!isPresent(world, copy)) return reject("conflict", `${node} does not answer`, `see: aether node show ${node}`);
+  const name = nameOfVolume(world, id);
   if (!hasCompleteData(copy))
-    return reject("conflict", `the copy of ${id} on ${node} is incomplete, or its disk has failed`, showHint(id));
+    return reject("conflict", `the copy of ${name} on ${node} is incomplete, or its disk has failed`, showHint(world, id));
 
   // A primary that responds will let go by itself. A silent one must be proven off by a fence, or have left the cluster.
   const primaryMayStillWrite = !isResponding(world, row.node) && !isPrimaryOff(world, row);
   if (primaryMayStillWrite)
-    return reject("conflict", `nothing proves that ${row.node} has stopped writing to ${id}`, fenceAdvice(world, row.node));
+    return reject("conflict", `nothing proves that ${row.node} has stopped writing to ${name}`, fenceAdvice(world, row.node));
   const placement = userOfVolume(world, id);
   if (placement !== undefined)
     return reject(
       "conflict",
-      `${placement.id} may be using volume ${id}`,
-      `first: aether workload stop ${stopTargetOf(world, placement)}`,
+      `${placement.id} may be using volume ${name}`,
+      `first: aether workload stop ${nameOfWorkload(world, stopTargetOf(world, placement))}`,
     );
 
   return { events: [DrbdHandoverOrdered.of(id, { to: node, isChosen: true })] };
@@ -174,22 +177,28 @@ export function recordDrbdReport(world: World, { id, row }: Volume, node: string
 function findChangeablePeer(world: World, id: string, node: string): Peer | Rejection {
   const volume = world.get(volumes, id);
   if (volume === undefined) return noVolume(id);
-  const copy = findCopy(volume, node);
+  const copy = findCopy(world, volume, node);
   if ("rejected" in copy) return copy;
+  const name = nameOfVolume(world, id);
   if (node === volume.row.node)
-    return reject("conflict", `${node} is the primary of ${id}`, `to go on with another copy: aether volume choose ${id} NODE`);
+    return reject(
+      "conflict",
+      `${node} is the primary of ${name}`,
+      `to go on with another copy: aether volume choose ${name} NODE`,
+    );
   const operation = holderOfThing(world, `volume/${id}`);
   if (operation !== undefined)
-    return reject("conflict", `operation ${operation} holds ${id}`, `see: aether operation show ${operation}`);
+    return reject("conflict", `operation ${operation} holds ${name}`, `see: aether operation show ${operation}`);
   return { volume, copy };
 }
 
-function findCopy({ id, row }: Volume, node: string): DrbdCopy | Rejection {
-  if (row.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`, showHint(id));
-  return copyOn(row, node) ?? reject("not_found", `${id} has no synchronous copy on ${node}`, showHint(id));
+function findCopy(world: World, { id, row }: Volume, node: string): DrbdCopy | Rejection {
+  const name = nameOfVolume(world, id);
+  if (row.wanted !== "kept") return reject("conflict", `volume ${name} is being deleted`, showHint(world, id));
+  return copyOn(row, node) ?? reject("not_found", `${name} has no synchronous copy on ${node}`, showHint(world, id));
 }
 
-const mustStay = (id: string, node: string, doubt: string, hint: string): Rejection =>
-  reject("conflict", `the copy of ${id} on ${node} must stay: ${doubt}`, hint);
+const mustStay = (world: World, id: string, node: string, doubt: string, hint: string): Rejection =>
+  reject("conflict", `the copy of ${nameOfVolume(world, id)} on ${node} must stay: ${doubt}`, hint);
 
-const showHint = (id: string): string => `see: aether volume show ${id}`;
+const showHint = (world: World, id: string): string => `see: aether volume show ${nameOfVolume(world, id)}`;

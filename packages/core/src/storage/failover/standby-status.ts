@@ -4,6 +4,7 @@ import type { World } from "../../kernel/world.ts";
 import { findCandidate } from "../../workloads/placement/eligibility.ts";
 import { answerOf, faultOf, hasPromotableStandby, standbyOf } from "../standby/state.ts";
 import type { Volume } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { isResponding } from "./volume-failover.ts";
 import { findAwaitedNode, isSetInSync, wantsStandby } from "./with-standby.ts";
 import type { StandbyShown } from "./standby-shape.ts";
@@ -12,7 +13,7 @@ import type { StandbyShown } from "./standby-shape.ts";
 export function explainMissingStandby(world: World, volume: Volume): { readonly why: string; readonly next: Remedy } | null {
   const { id, row } = volume;
   const standby = standbyOf(world, volume);
-  const watch = { when: "to follow it", command: `aether volume show ${id}` };
+  const watch = { when: "to follow it", command: `aether volume show ${nameOfVolume(world, id)}` };
   const node = standby?.standby.node ?? findAwaitedNode(world, volume)?.node;
   if (node === undefined && row.fault === null) return { why: "it has no standby yet", next: watch };
   if (node === undefined)

@@ -17,6 +17,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { fenceAdvice } from "../../workloads/placement/fence-progress.ts";
 import { isFailoverAllowed, volumeFailsOver } from "./automatic.ts";
 import { hasPromotableStandby } from "../standby/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export function placementsOf(world: World, id: string): readonly Placement[] {
   if (isApplicationVolume(world, id)) return placementsOfUsers(world, id);
@@ -88,21 +89,23 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
   const { id } = volume;
   const { node, replica, wanted } = volume.row;
   const rival = findRival(world, volume);
-  const show = `see: aether volume show ${id}`;
-  if (rival !== undefined) return reject("conflict", rivalText(volume, rival), `first: ${choiceCommand(id, rival)}`);
-  if (wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, show);
+  const name = nameOfVolume(world, id);
+  const show = `see: aether volume show ${name}`;
+  if (rival !== undefined)
+    return reject("conflict", rivalText(world, volume, rival), `first: ${choiceCommand(world, id, rival)}`);
+  if (wanted === "deleted") return reject("conflict", `volume ${name} is being deleted`, show);
   if (volume.row.drbd !== undefined)
-    return reject("conflict", `volume ${id} has synchronous copies`, `to go on with one: aether volume choose ${id} NODE`);
-  if (replica === null || replica.copy === null) return reject("conflict", `volume ${id} has no replica with a copy`, show);
+    return reject("conflict", `volume ${name} has synchronous copies`, `to go on with one: aether volume choose ${name} NODE`);
+  if (replica === null || replica.copy === null) return reject("conflict", `volume ${name} has no replica with a copy`, show);
   if (!isResponding(world, replica.node, replica.incarnation))
     return reject(
       "conflict",
-      `the replica of ${id} is on ${replica.node}, which does not answer`,
+      `the replica of ${name} is on ${replica.node}, which does not answer`,
       `see: aether node show ${replica.node}`,
     );
   const uncopied = findUncopiedDisk(world, volume);
   if (uncopied !== undefined) {
-    const message = `${replica.node} has no copy of ${uncopied.id}, which moves together with it`;
+    const message = `${replica.node} has no copy of ${nameOfVolume(world, uncopied.id)}, which moves together with it`;
     return reject("conflict", message, "bring its node back, or take that volume out of the file");
   }
   const { source } = replica.copy;
@@ -110,7 +113,7 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
   // A machine whose disks are on two nodes starts on neither, so nothing has written to this one since the first was promoted.
   const hasStopped = isOff || isLeftBehind(world, volume);
   if (hasStopped && disksToPromote(world, volume).every((disk) => userOfVolume(world, disk.id) === undefined)) return null;
-  return reject("conflict", `nothing proves that ${node} has stopped writing to ${id}`, fenceAdvice(world, node));
+  return reject("conflict", `nothing proves that ${node} has stopped writing to ${name}`, fenceAdvice(world, node));
 }
 
 /** The text about the replica that is appended to the reason why an instance waits for the volume's node. */
@@ -121,10 +124,11 @@ export function replicaAdvice(world: World, volume: Volume, now: number): string
   const current = peers.find((copy) => isCurrent(world, copy));
   if (current !== undefined)
     return `. Its copy on ${current.node} takes over if that node can run it, after a proven fence: aether fence start ${row.node} --reason TEXT`;
+  const name = nameOfVolume(world, id);
   if (peers[0] !== undefined)
-    return `. Its other copies may be behind; to go on with one: aether volume choose ${id} ${peers[0].node}`;
+    return `. Its other copies may be behind; to go on with one: aether volume choose ${name} ${peers[0].node}`;
   if (lossMs === null) return ", and has the only copy";
   const refusal = promotionRefusal(world, volume);
-  const next = refusal === null ? `to go on with it: aether volume promote ${id}` : refusal.hint;
+  const next = refusal === null ? `to go on with it: aether volume promote ${name}` : refusal.hint;
   return `. The replica on ${row.replica?.node} lacks up to ${spanText(lossMs)} of writes; ${next}`;
 }

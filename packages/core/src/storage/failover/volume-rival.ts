@@ -15,6 +15,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, mismatch } from "../../workloads/placement/eligibility.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { leadOf } from "../../workloads/placement/volume-users.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export interface Rival {
   readonly node: string;
@@ -46,10 +47,11 @@ export function findRival(world: World, volume: Volume): Rival | undefined {
   return generation > 1 && isNewer && latest.node !== row.node ? latest : undefined;
 }
 
-export const rivalText = ({ id, row }: Volume, { node }: Rival): string =>
-  `the recovered records have ${id} on ${row.node}, but ${node} says that it took the volume over later`;
+export const rivalText = (world: World, { id, row }: Volume, { node }: Rival): string =>
+  `the recovered records have ${nameOfVolume(world, id)} on ${row.node}, but ${node} says that it took the volume over later`;
 
-export const choiceCommand = (id: string, { node }: Rival): string => `aether volume choose ${id} ${node}`;
+export const choiceCommand = (world: World, id: string, { node }: Rival): string =>
+  `aether volume choose ${nameOfVolume(world, id)} ${node}`;
 
 /** A recovery can bring back a placement from before its volume went elsewhere. The rival is the node that says it took the volume over. */
 export function mayHaveStaleData(world: World, workload: Workload, { row }: Placement): boolean {

@@ -3,7 +3,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
-import { typableName } from "../../workloads/names/resolve.ts";
+import { nameOfWorkload, typableName } from "../../workloads/names/resolve.ts";
 import type { Workload } from "../../workloads/placement/instances.ts";
 import { isActive, placements } from "../../workloads/placement/state.ts";
 import { isFirstPasswordVariable } from "../../workloads/secret/places.ts";
@@ -77,7 +77,10 @@ export function listKeepers(world: World, caller: Pick<Identity, "name">, path: 
     const keepsIt = logins.some(({ secret, passwordVariable }) => secret === path && isFirstPasswordVariable(passwordVariable));
     if (!keepsIt || !sees(caller, workload.row.spec.tenant)) return [];
     const service = typableName(world, id, "app");
-    return { service, command: `aether database password ${service} -${logins[0]?.secret === path ? "" : " --root"}` };
+    return {
+      service,
+      command: `aether database password ${nameOfWorkload(world, service)} -${logins[0]?.secret === path ? "" : " --root"}`,
+    };
   });
 }
 

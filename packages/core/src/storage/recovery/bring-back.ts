@@ -40,7 +40,7 @@ export async function bringVolumesBack(client: RecoveryClient, plan: readonly Vo
       notBack.push({
         volume,
         what: `${name}: ${client.describeFailure(error)}`,
-        command: source.kind === "replica" ? `aether volume promote ${volume}` : `aether volume restore ${volume}`,
+        command: source.kind === "replica" ? `aether volume promote ${name}` : `aether volume restore ${name}`,
       });
     }
   }

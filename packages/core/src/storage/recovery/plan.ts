@@ -11,13 +11,14 @@ import { secondText } from "../../kernel/text/day-text.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { WorkloadShown } from "../../workloads/workload/shapes.ts";
-import { findRecoverable } from "../backup/newest.ts";
+import { shownBackupId, findRecoverable } from "../backup/newest.ts";
 import type { LogShown } from "../backup/point-in-time/shapes.ts";
 import { listPlannedSecrets } from "../backup/sets/plan-text.ts";
 import type { CatalogShown, JobShown, RestorePlan } from "../backup/shapes.ts";
 import type { Backup } from "../job/shapes.ts";
 import type { VolumeShown } from "../volume/shapes.ts";
 import { isOnCloudDisk } from "../../workloads/spec/drivers.ts";
+import { shownVolumeName } from "../../workloads/names/words.ts";
 
 export type RecoverySource =
   | { readonly kind: "copy"; readonly node: string }
@@ -84,10 +85,12 @@ export function planRecovery(volume: LostVolume, survivors: Survivors): VolumeRe
   // The end of a database's log has the present passwords.
   const goesBack = "at" in source && !(source.kind === "backup" && source.replay?.kind === "end");
   const secrets = goesBack ? listPlannedSecrets([survivors.restorePlan], source.at) : [];
-  return { volume: volume.id, name: volume.fullName ?? volume.id, source, ...(secrets.length > 0 && { secrets }) };
+  return { volume: volume.id, name: shownVolumeName(volume), source, ...(secrets.length > 0 && { secrets }) };
 }
 
-function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: Survivors): RecoverySource {
+function chooseSource(volume: LostVolume, survivors: Survivors): RecoverySource {
+  const { replication, copies = [] } = volume;
+  const name = shownVolumeName(volume);
   const { backups, answeringNodes, hasReadyPeers } = survivors;
   const otherCopies = copies.slice(1).filter(({ node }) => answeringNodes.includes(node));
   const current = otherCopies.find(({ state }) => state === "current");
@@ -97,10 +100,10 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
     return {
       kind: "none",
       why: `its copy on ${behind.node} may be behind`,
-      command: `aether volume choose ${id} ${behind.node}`,
+      command: `aether volume choose ${name} ${behind.node}`,
     };
 
-  const remove = `aether volume remove ${id}`;
+  const remove = `aether volume remove ${name}`;
   if (hasReadyPeers) return { kind: "none", why: "its peers have the data, and fill an empty volume", command: remove };
 
   const backup = chooseBackup(survivors);
@@ -116,7 +119,11 @@ function chooseSource({ id, replication, copies = [] }: LostVolume, survivors: S
   if (backup !== undefined) return backup;
   const last = backups.at(-1);
   if (last !== undefined)
-    return { kind: "none", why: explainUnfitBackups(backups), command: `aether volume restore ${id} --backup ${last.id}` };
+    return {
+      kind: "none",
+      why: explainUnfitBackups(backups),
+      command: `aether volume restore ${name} --backup ${shownBackupId(last)}`,
+    };
   return { kind: "none", why: "it has no copy and no backup, and waits until you give its data up", command: remove };
 }
 

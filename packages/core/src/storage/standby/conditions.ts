@@ -6,6 +6,7 @@ import { acceptsNoLoss, databasesOfSet, wantsStandby } from "../failover/with-st
 import { explainMissingStandby } from "../failover/standby-status.ts";
 import { replicationOf } from "../volume/replicas.ts";
 import { volumes, type Volume } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { StandbyRow } from "./state.ts";
 
 export const standbyMissing: Condition<StandbyRow> = {
@@ -20,7 +21,10 @@ export const standbyMissing: Condition<StandbyRow> = {
     const volume = findProtected(world, id);
     const lack = volume && wantsStandby(world, id) ? explainMissingStandby(world, volume) : null;
     return (
-      lack && { summary: `database ${id} is not protected against the loss of ${volume?.row.node}: ${lack.why}`, next: lack.next }
+      lack && {
+        summary: `database ${nameOfVolume(world, id)} is not protected against the loss of ${volume?.row.node}: ${lack.why}`,
+        next: lack.next,
+      }
     );
   },
 };
@@ -35,11 +39,12 @@ export const standbyImpossible: Condition<StandbyRow> = {
   check(_row, id, world): Finding | null {
     const volume = findProtected(world, id);
     if (volume === undefined || databasesOfSet(world, volume).length > 0) return null;
+    const name = nameOfVolume(world, id);
     return {
-      summary: `volume ${id} would not fail over: failover = "0s" needs PostgreSQL, and none runs on it`,
+      summary: `volume ${name} would not fail over: failover = "0s" needs PostgreSQL, and none runs on it`,
       next: {
         when: 'give its service a loss that you accept, such as failover = "5m", or put the volume on DRBD; see',
-        command: `aether volume show ${id}`,
+        command: `aether volume show ${name}`,
       },
     };
   },

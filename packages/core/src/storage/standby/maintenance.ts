@@ -3,6 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../failover/volume-failover.ts";
 import { findAwaitedNode, findServer, wantsStandby } from "../failover/with-standby.ts";
 import { volumes } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { answerOf, hasPromotableStandby, standbyOf, standbys } from "./state.ts";
 import { explainComingSwitchover } from "./switchover.ts";
 
@@ -15,7 +16,7 @@ export function whyDrainAwaitsStandby(world: World, node: string): string | null
       const coming = explainComingSwitchover(world, volume);
       if (coming !== null) return coming;
     } else if (row.state !== "following" || (findServer(world, id) && answerOf(row, "primary") === undefined))
-      return `${id} has yet to go on without its standby`;
+      return `${nameOfVolume(world, id)} has yet to go on without its standby`;
   }
   return null;
 }
@@ -23,7 +24,7 @@ export function whyDrainAwaitsStandby(world: World, node: string): string | null
 /** Why a wave may not take the node now, or null. `busy`: the nodes that operations have taken. */
 export function findStandbyConflict(world: World, node: string, busy: ReadonlySet<string>): string | null {
   const withPrimaryBusy = world.by(standbys, "node", node).find(({ row }) => busy.has(row.primary.node));
-  if (withPrimaryBusy !== undefined) return `it has the standby of ${withPrimaryBusy.id}`;
+  if (withPrimaryBusy !== undefined) return `it has the standby of ${nameOfVolume(world, withPrimaryBusy.id)}`;
   for (const volume of world.by(volumes, "kept", node)) {
     if (!wantsStandby(world, volume.id)) continue;
     const other = standbyOf(world, volume)?.standby.node ?? findAwaitedNode(world, volume)?.node;
@@ -31,7 +32,8 @@ export function findStandbyConflict(world: World, node: string, busy: ReadonlySe
     if (other === undefined && volume.row.fault !== null) continue;
     const isCovered =
       other !== undefined && !busy.has(other) && isResponding(world, other) && hasPromotableStandby(world, volume);
-    if (!isCovered && findServer(world, volume.id) !== undefined) return `${volume.id} has no standby that is in sync and up`;
+    if (!isCovered && findServer(world, volume.id) !== undefined)
+      return `${nameOfVolume(world, volume.id)} has no standby that is in sync and up`;
   }
   return null;
 }

@@ -12,6 +12,7 @@ import { loginPathsOf } from "../../workloads/secret/registry-login.ts";
 import { secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { noVolume } from "../../workloads/tenant/tenant-visibility.ts";
 import { volumes } from "../volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { ReportStandby, ReviewStandby, SwitchToStandby } from "./commands.ts";
 import { standbyImpossible, standbyMissing } from "./conditions.ts";
 import { standbyEvents, StandbyReported, StandbySwitchoverOrdered } from "./events.ts";
@@ -28,7 +29,7 @@ const report = ReportStandby.decidedBy((world, { id, stamp, state }, { actor }) 
   const by = (["primary", "standby"] as const).find((role) => row[role].node === actor.name);
   if (by === undefined || world.get(agents, actor.name)?.row.incarnation !== row[by].incarnation) return nothing;
   const last = row.reports[by];
-  if (!isNewer(stamp, last?.stamp)) return reject("stale", `the standby of ${id} has a newer receipt`);
+  if (!isNewer(stamp, last?.stamp)) return reject("stale", `the standby of ${nameOfVolume(world, id)} has a newer receipt`);
   return isSameJson(last?.state ?? null, state) ? nothing : { events: [StandbyReported.of(id, { by, stamp, state })] };
 });
 
@@ -40,7 +41,8 @@ const switchOver = SwitchToStandby.decidedBy((world, { id }, { actor }) => {
   if (volume.row.promotion !== null || standbyOf(world, volume)?.switchover != null) return nothing;
   const obstacle = findObstacle(world, volume);
   if (obstacle === null) return { events: [StandbySwitchoverOrdered.of(id, {})] };
-  return reject("conflict", `${id} cannot switch over: ${obstacle.why}`, `see: aether volume show ${id}`);
+  const name = nameOfVolume(world, id);
+  return reject("conflict", `${name} cannot switch over: ${obstacle.why}`, `see: aether volume show ${name}`);
 });
 
 const view: NounView<StandbyRow, StandbyOrder> = {

@@ -22,6 +22,7 @@ import { promotionOrder } from "../volume/replica-review.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import type { Volume } from "../volume/state.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { StandbySwitchoverBegun, StandbySwitchoverEnded, StandbySwitchoverOrdered } from "./events.ts";
 import { answerOf, faultOf, standbyOf, type StandbyRow } from "./state.ts";
 
@@ -112,15 +113,16 @@ function whyNodeIsUnfit(world: World, volume: Volume, node: string): string | nu
 function findObstacleInSet(world: World, volume: Volume): Obstacle | null {
   const disks = diskSetOf(world, volume);
   const failed = findFailedDisk(world, volume);
-  if (failed !== undefined) return lasting(`the last promotion of ${failed.id} has failed: ${failed.row.replica?.unpackFault}`);
+  if (failed !== undefined)
+    return lasting(`the last promotion of ${nameOfVolume(world, failed.id)} has failed: ${failed.row.replica?.unpackFault}`);
   const full = findDiskWithoutRoom(world, volume);
-  if (full !== undefined) return lasting(`${full.row.replica?.node} has no room to unpack ${full.id}`);
+  if (full !== undefined) return lasting(`${full.row.replica?.node} has no room to unpack ${nameOfVolume(world, full.id)}`);
   const faulty = disks.find(({ row }) => row.fault !== null);
-  if (faulty !== undefined) return lasting(`${faulty.id} is not copied: ${faulty.row.fault}`);
+  if (faulty !== undefined) return lasting(`${nameOfVolume(world, faulty.id)} is not copied: ${faulty.row.fault}`);
   const migrating = disks.find(({ id }) => openMoveOf(world, id) !== undefined);
-  if (migrating !== undefined) return lasting(`${migrating.id} is migrating`);
+  if (migrating !== undefined) return lasting(`${nameOfVolume(world, migrating.id)} is migrating`);
   const uncopied = findUncopiedDisk(world, volume);
-  if (uncopied !== undefined) return passing(`${uncopied.id} has no copy yet`);
+  if (uncopied !== undefined) return passing(`${nameOfVolume(world, uncopied.id)} has no copy yet`);
   // A job that begins after the stop holds nothing up: the promotion ends it, as a failover would.
   if (standbyOf(world, volume)?.switchover?.phase === "stopping") return null;
   const job = disks
@@ -139,7 +141,8 @@ export function explainComingSwitchover(world: World, volume: Volume): string | 
   const [database] = databasesOfSet(world, volume);
   if (database === undefined) return null;
   const obstacle = database.row.promotion === null ? findObstacle(world, database) : null;
-  if (obstacle !== null) return obstacle.isPassing ? `${database.id} waits to switch over: ${obstacle.why}` : null;
+  if (obstacle !== null)
+    return obstacle.isPassing ? `${nameOfVolume(world, database.id)} waits to switch over: ${obstacle.why}` : null;
   const isComing = database.row.promotion !== null || isWanted(world, database);
-  return isComing ? `${database.id} switches over to its standby on ${database.row.replica?.node}` : null;
+  return isComing ? `${nameOfVolume(world, database.id)} switches over to its standby on ${database.row.replica?.node}` : null;
 }

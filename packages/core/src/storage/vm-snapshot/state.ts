@@ -3,6 +3,7 @@ import { foreignEvent } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import { parentOf } from "../job/state.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { VmSnapshotEvent, VmSnapshotTaken } from "./events.ts";
 
 export interface VmSnapshotRow extends Omit<typeof VmSnapshotTaken.Type, "type" | "v" | "id"> {
@@ -26,8 +27,8 @@ export const vmSnapshots: Table<VmSnapshotRow, "workload" | "volume" | "revertin
 /** The command that removes a volume's snapshot. One of a whole machine goes only from all disks at once. */
 export function formatSnapshotRemoval(world: World, volume: string, { name, at }: { name: string; at: number }): string {
   const whole = world.by(vmSnapshots, "volume", volume).find(({ id, row }) => snapshotNameOf(id) === name && row.takenAt === at);
-  if (whole === undefined) return `aether volume remove ${volume} --snapshot ${name}`;
-  return `aether workload snapshot remove ${parentOf(whole.id)} ${name}`;
+  if (whole === undefined) return `aether volume remove ${nameOfVolume(world, volume)} --snapshot ${name}`;
+  return `aether workload snapshot remove ${nameOfWorkload(world, parentOf(whole.id))} ${name}`;
 }
 
 export function evolveVmSnapshot(row: VmSnapshotRow | undefined, event: VmSnapshotEvent): VmSnapshotRow | undefined {

@@ -21,6 +21,7 @@ import { entryFor, isShared } from "../../workloads/spec/storage.ts";
 import { isolationRefusal } from "../../workloads/tenant/policy.ts";
 import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { restoreOf } from "../job/state.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 import { AttachVolume, DetachVolume } from "./commands.ts";
 import { VolumeAttachOrdered, VolumeDetachOrdered } from "./events.ts";
 import { lacksOrigin, unbound, volumes, volumesOf, writerOf, type Volume } from "./state.ts";
@@ -62,7 +63,8 @@ export function busyRefusal(world: World, id: string, instance: string | undefin
       );
   }
   const restore = restoreOf(world, id);
-  return restore === undefined ? null : reject("conflict", `${id} is being restored`, `see: aether volume job list ${id}`);
+  const name = nameOfVolume(world, id);
+  return restore === undefined ? null : reject("conflict", `${name} is being restored`, `see: aether volume job list ${name}`);
 }
 
 export function findVolume(world: World, id: string, context: DecideContext): Volume | Rejection {
@@ -73,17 +75,22 @@ export function findVolume(world: World, id: string, context: DecideContext): Vo
 
 function machineRefusal(world: World, { id, row }: Volume, workload: Workload, instance: string): Rejection | null {
   const { spec, wanted } = workload.row;
-  const show = `see: aether workload show ${workload.id}`;
-  if (row.wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, "see: aether volume list");
-  if (lacksOrigin(row)) return reject("conflict", `${id} does not hold its snapshot's data`, `see: aether volume show ${id}`);
+  const show = `see: aether workload show ${nameOfWorkload(world, workload.id)}`;
+  const name = nameOfVolume(world, id);
+  if (row.wanted === "deleted") return reject("conflict", `volume ${name} is being deleted`, "see: aether volume list");
+  if (lacksOrigin(row)) return reject("conflict", `${name} does not hold its snapshot's data`, `see: aether volume show ${name}`);
   const slot = instance.slice(workload.id.length + 1);
   if (wanted === "purged" || String(Number(slot)) !== slot || Number(slot) >= spec.replicas)
     return reject("not_found", `there is no instance ${instance}`, show);
   if ((spec.tenant ?? null) !== row.tenant)
-    return reject("conflict", `${id} and ${workload.id} have different tenants`, "make the volume with the workload's --tenant");
+    return reject(
+      "conflict",
+      `${name} and ${workload.id} have different tenants`,
+      "make the volume with the workload's --tenant",
+    );
   const why = spec.service === undefined ? whyNoDisks(spec, row.driver) : "is a release, which the next deployment replaces";
   if (why !== null)
-    return reject("conflict", `${workload.id} ${why}`, `change its file, or write volume = "${id}" in [[volumes]] there`);
+    return reject("conflict", `${workload.id} ${why}`, `change its file, or write volume = "${name}" in [[volumes]] there`);
   const count = world.countBy(volumes, "attached", instance);
   return count < pluggedDisksMax ? null : reject("too_large", `${instance} has ${count} attached volumes`, "detach one first");
 }
@@ -91,11 +98,12 @@ function machineRefusal(world: World, { id, row }: Volume, workload: Workload, i
 function userRefusal(world: World, volume: Volume, workload: Workload, instance: string): Rejection | null {
   const { id, row } = volume;
   const writer = world.get(workloads, writerOf(volume));
+  const name = nameOfVolume(world, id);
   if (row.attachedTo !== undefined)
-    return reject("conflict", `${id} is attached to ${row.attachedTo}`, `first: aether volume detach ${id}`);
+    return reject("conflict", `${name} is attached to ${row.attachedTo}`, `first: aether volume detach ${name}`);
   for (const each of [workload, ...(writer !== undefined && wantsInstances(writer.row) ? [writer] : [])])
     if (entryFor(each.id, each.row.spec.template.volumes, id) !== undefined)
-      return reject("conflict", `the file of ${each.id} names ${id}`, "remove it from [[volumes]] there");
+      return reject("conflict", `the file of ${each.id} names ${name}`, "remove it from [[volumes]] there");
   // A machine that has not let go of the disk may get it back.
   const holders = world.by(placements, "disk", id);
   const user = userOfVolume(world, id);
@@ -104,8 +112,8 @@ function userRefusal(world: World, volume: Volume, workload: Workload, instance:
     ? null
     : reject(
         "conflict",
-        `${instanceOf(other.id)} on ${other.row.node} may still have ${id} open`,
-        `see: aether volume show ${id}`,
+        `${instanceOf(other.id)} on ${other.row.node} may still have ${name} open`,
+        `see: aether volume show ${name}`,
       );
 }
 
@@ -117,13 +125,14 @@ function nodeRefusal(world: World, { id, row }: Volume, workload: Workload, inst
   const others = volumesOf(world, workload.id, instance.slice(workload.id.length + 1), template.volumes);
   const nodes = [...activePlacementsOf(world, instance).map((each) => each.row.node), ...others.map((each) => homeOf(each.row))];
   const other = homeOf(row) === unbound ? undefined : nodes.find((node) => node !== unbound && node !== homeOf(row));
+  const name = nameOfVolume(world, id);
   return other === undefined
     ? null
     : reject(
         "conflict",
-        `${id} is on ${homeOf(row)}, and ${instance} on ${other}`,
+        `${name} is on ${homeOf(row)}, and ${instance} on ${other}`,
         row.used
-          ? `move the volume: aether volume migrate ${id} --to ${other}`
+          ? `move the volume: aether volume migrate ${name} --to ${other}`
           : `it has no data yet: remove it, and create it with --node ${other}`,
       );
 }

@@ -12,6 +12,7 @@ import { volumes, type Volume } from "./state.ts";
 import type { VolumeRow } from "./row.ts";
 import { writesSince } from "../../cluster/member/recovery-remedy.ts";
 import { hasPromotableStandby } from "../standby/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const volumeWaits: Condition<VolumeRow> = {
   name: "volume-waits",
@@ -24,17 +25,21 @@ export const volumeWaits: Condition<VolumeRow> = {
     const rival = volume && findRival(world, volume);
     if (volume !== undefined && rival !== undefined)
       return {
-        summary: rivalText(volume, rival),
-        next: { when: "to go on there", command: choiceCommand(id, rival) },
+        summary: rivalText(world, volume, rival),
+        next: { when: "to go on there", command: choiceCommand(world, id, rival) },
         needsPerson: true,
       };
     if (volume === undefined || row.replica === null || row.promotion !== null || promotionRefusal(world, volume) !== null)
       return null;
     const { node: target, copy, unpackFault } = row.replica;
-    const promote = { command: `aether volume promote ${id}`, ...(copy && { cost: writesSince(copy.asOf) }) };
+    const name = nameOfVolume(world, id);
+    const promote = {
+      command: `aether volume promote ${name}`,
+      ...(copy && { cost: writesSince(copy.asOf) }),
+    };
     if (unpackFault !== null)
       return {
-        summary: `volume ${id} cannot fail over from ${row.node} to ${target}: ${unpackFault}`,
+        summary: `volume ${name} cannot fail over from ${row.node} to ${target}: ${unpackFault}`,
         next: findWayBack(world, volume),
         alternatives: [{ when: `once that is fixed on ${target}`, ...promote }],
         needsPerson: true,
@@ -43,13 +48,13 @@ export const volumeWaits: Condition<VolumeRow> = {
     if (findFailedDisk(world, volume) !== undefined) return null;
     if (hasPromotableStandby(world, volume))
       return {
-        summary: `volume ${id} waits for ${row.node}; its standby on ${target} lacks nothing, and cannot take over by itself`,
-        next: { when: "to see what holds it", command: `aether why ${id}` },
+        summary: `volume ${name} waits for ${row.node}; its standby on ${target} lacks nothing, and cannot take over by itself`,
+        next: { when: "to see what holds it", command: `aether why ${name}` },
         alternatives: [{ when: "to go on there", command: promote.command }],
         needsPerson: true,
       };
     return {
-      summary: `volume ${id} waits for ${row.node}; its replica on ${target} lacks the newest writes`,
+      summary: `volume ${name} waits for ${row.node}; its replica on ${target} lacks the newest writes`,
       next: { when: "to go on without them", ...promote },
       needsPerson: true,
     };
@@ -66,9 +71,10 @@ export const replicaFailing: Condition<VolumeRow> = {
     if (wanted !== "kept" || fault === null || replicationOf(world, id) === undefined || !isResponding(world, node)) return null;
     // `failover-unready` names the same fault.
     if (volumeFailsOver(world, id)) return null;
+    const name = nameOfVolume(world, id);
     return {
-      summary: `volume ${id} is not copied: ${fault}`,
-      next: { when: "to see what it may lose", command: `aether volume show ${id}` },
+      summary: `volume ${name} is not copied: ${fault}`,
+      next: { when: "to see what it may lose", command: `aether volume show ${name}` },
     };
   },
 };
@@ -81,8 +87,8 @@ function findWayBack(world: World, volume: Volume): Remedy {
     const time = folders.flatMap((folder) => asideTimeOf(folder) ?? []).at(-1);
     if (time !== undefined)
       return {
-        when: `${id} has gone without it; to bring that back`,
-        command: `aether volume restore ${id} --aside ${node}/${time}`,
+        when: `${nameOfVolume(world, id)} has gone without it; to bring that back`,
+        command: `aether volume restore ${nameOfVolume(world, id)} --aside ${node}/${time}`,
       };
   }
   return { when: `to lose nothing, start ${node} again; see`, command: `aether node show ${node}` };

@@ -1,15 +1,18 @@
 /** What a person agrees to who prefers one copy of a volume to another. The command and the dashboard ask with these words. */
 import type { VolumeShown } from "./shapes.ts";
 
-export const describeResync = ({ id, node: primary }: VolumeShown, node: string): string =>
-  `this overwrites the data of ${id} on ${node} with that on ${primary}`;
+export const describeResync = ({ id, fullName = id, node: primary }: VolumeShown, node: string): string =>
+  `this overwrites the data of ${fullName} on ${node} with that on ${primary}`;
 
 /** Undefined if the choice of this node gives nothing up. */
-export function describeChoice({ id, node: recorded, rival, copies = [] }: VolumeShown, node: string): string | undefined {
+export function describeChoice(
+  { id, fullName = id, node: recorded, rival, copies = [] }: VolumeShown,
+  node: string,
+): string | undefined {
   const other = otherClaimant(node, recorded, rival);
-  if (other !== undefined) return `${id} would go on with the data on ${node}; ${other} sets its data aside`;
+  if (other !== undefined) return `${fullName} would go on with the data on ${node}; ${other} sets its data aside`;
   const isBehind = copies.some((copy) => copy.node === node && copy.state !== "current");
-  return isBehind ? `${id} would go on without the writes that ${node} lacks` : undefined;
+  return isBehind ? `${fullName} would go on without the writes that ${node} lacks` : undefined;
 }
 
 /**

@@ -33,6 +33,7 @@ import { beginEvents, defaultsToCloudDisks } from "../claim/new-volume.ts";
 import { isMirrored, isOnCloudDisk } from "../../workloads/spec/drivers.ts";
 import { hasVendorMachine } from "../cloud-disk/holders.ts";
 import { noCloudRefusal } from "../../workloads/workload/volume-refusals.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /**
  * The command with its defaults. `Storage` is the driver, the location and the options; `declaredKey` joins the three for comparing. `from`
@@ -57,7 +58,7 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   const existing = world.get(volumes, request.id);
   if (existing !== undefined) return decideRepetition(existing, request);
 
-  const newVolumeRefusal = nodeRefusal(world, request) ?? originRefusal(request, snapshot) ?? limitRefusal(world, request);
+  const newVolumeRefusal = nodeRefusal(world, request) ?? originRefusal(world, request, snapshot) ?? limitRefusal(world, request);
   return newVolumeRefusal ?? { events: creationEvents(world, request, snapshot) };
 });
 
@@ -153,14 +154,14 @@ function nodeRefusal(world: World, { node, driver }: VolumeRequest): Rejection |
 }
 
 /** A volume from a snapshot is at least as large as the snapshot, and begins on the same storage. */
-function originRefusal(request: VolumeRequest, snapshot: OriginSnapshot | undefined): Rejection | null {
+function originRefusal(world: World, request: VolumeRequest, snapshot: OriginSnapshot | undefined): Rejection | null {
   const { from } = request;
   if (from === undefined) return null;
   if (snapshot === undefined)
     return reject(
       "not_found",
-      `${from.volume} has no snapshot ${from.snapshot}`,
-      `see: aether volume backup list ${from.volume}`,
+      `${nameOfVolume(world, from.volume)} has no snapshot ${from.snapshot}`,
+      `see: aether volume backup list ${nameOfVolume(world, from.volume)}`,
     );
   if (request.sizeBytes < snapshot.sizeBytes)
     return reject("invalid", `the snapshot has ${bytesText(snapshot.sizeBytes)}`, "give at least that size");

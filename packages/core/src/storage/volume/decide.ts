@@ -51,6 +51,7 @@ import { cannotBackUp, findBackupLack, listBackupNeeds } from "../../workloads/p
 import { keepCatalogForOwner } from "../../workloads/names/kept-catalog.ts";
 import { roomBytesOf } from "./usage.ts";
 import { beginStandby, databasesOfSet, findServer, findTerms, wantsStandby } from "../failover/with-standby.ts";
+import { nameOfWorkload, nameOfVolume } from "../../workloads/names/resolve.ts";
 import { isLostWithoutCopy } from "./loss.ts";
 
 export const volumeRules = [
@@ -101,22 +102,23 @@ function orderDeletion(world: World, volume: Volume): Decision {
   const { id, row } = volume;
   const user = userOfVolume(world, id);
   const machine = row.attachedTo ?? world.by(placements, "disk", id).map((each) => instanceOf(each.id))[0];
+  const name = nameOfVolume(world, id);
   if (machine !== undefined)
-    return reject("conflict", `volume ${id} is attached to ${machine}`, `first: aether volume detach ${id}`);
+    return reject("conflict", `volume ${name} is attached to ${machine}`, `first: aether volume detach ${name}`);
   if (row.node === unbound) return { events: [events.VolumeReleased.of(id, {})] };
   // Another node may use an application's volume on shared storage.
   const emptyStart = formatEmptyStart(world, id);
   if (user !== undefined && emptyStart !== undefined)
     return reject(
       "conflict",
-      `${user.id} may be using volume ${id}`,
+      `${user.id} may be using volume ${name}`,
       `first take its mounts out of the blueprint, and deploy that; or, ${emptyStart}`,
     );
   if (user?.row.node === row.node)
     return reject(
       "conflict",
-      `${user.id} may be using volume ${id}`,
-      `stop it first: aether workload stop ${stopTargetOf(world, user)}`,
+      `${user.id} may be using volume ${name}`,
+      `stop it first: aether workload stop ${nameOfWorkload(world, stopTargetOf(world, user))}`,
     );
   const released = isLostWithoutCopy(world, row) ? [events.VolumeReleased.of(id, {})] : [];
   if (row.wanted === "deleted") return { events: released };
@@ -132,7 +134,7 @@ function recordDeletion(world: World, { id, row }: Volume, reporter: string): De
   if (reporter === replica?.node) return { events: [events.VolumeReplicaDropped.of(id, { unwanted: true })] };
   if (reporter !== node) return nothing;
   const keeper = (replica === null ? peers : [replica.node]).find((other) => isResponding(world, other));
-  if (keeper !== undefined) return reject("not_ready", `${keeper} still has a replica of ${id}`);
+  if (keeper !== undefined) return reject("not_ready", `${keeper} still has a replica of ${nameOfVolume(world, id)}`);
   return { events: [events.VolumeDeleted.of(id, {})] };
 }
 
@@ -148,12 +150,16 @@ function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, no
   // A standby is not copied at the same moment as the rest of its set, so it may lack far more.
   const database = databasesOfSet(world, volume).find((disk) => disk.id !== volume.id && lossOf(disk) > acceptedLossMs);
   if (database !== undefined)
-    return reject("conflict", `${database.id} moves with it, and lacks more`, `instead: aether volume promote ${database.id}`);
+    return reject(
+      "conflict",
+      `${nameOfVolume(world, database.id)} moves with it, and lacks more`,
+      `instead: aether volume promote ${nameOfVolume(world, database.id)}`,
+    );
   if (lossMs <= acceptedLossMs) return { events: disks.map((disk) => promotionOrder(world, disk, lossOf(disk))) };
   return reject(
     "conflict",
     `up to ${spanText(lossMs)} of writes would be lost, more than you accepted`,
-    `see: aether volume show ${volume.id}`,
+    `see: aether volume show ${nameOfVolume(world, volume.id)}`,
   );
 }
 
@@ -196,11 +202,12 @@ function recordLostPromotion(world: World, { id, row }: Volume, node: string, ep
 function choosePrimary(world: World, volume: Volume, node: string): Decision {
   const { id, row } = volume;
   const rival = findRival(world, volume);
-  const hint = `see: aether volume show ${id}`;
+  const name = nameOfVolume(world, id);
+  const hint = `see: aether volume show ${name}`;
   if (rival === undefined && row.drbd !== undefined) return chooseCopy(world, volume, node);
-  if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
+  if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${name}`, hint);
   if (node !== row.node && node !== rival.node)
-    return reject("invalid", `the data of ${id} is on ${row.node} or on ${rival.node}, and not on ${node}`, hint);
+    return reject("invalid", `the data of ${name} is on ${row.node} or on ${rival.node}, and not on ${node}`, hint);
   // An instance on the other node writes to the data that loses, and one from before the recovery may have used either.
   const stops = stopUsers(world, id, (user) => user.node !== node || isInherited(world, user.placed.index));
   return {

@@ -12,6 +12,7 @@ import type { VolumeRow } from "./row.ts";
 import { volumes, type Volume } from "./state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import { acceptsNoLoss, isSetInSync } from "../failover/with-standby.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export const failoverUnready: Condition<VolumeRow> = {
   name: "failover-unready",
@@ -29,10 +30,11 @@ export const failoverUnready: Condition<VolumeRow> = {
     if (acceptsNoLoss(world, id) && !isSetInSync(world, volume)) return null;
     const why = findLack(world, volume, now);
     if (why === null) return null;
-    const summary = `volume ${id} would not fail over: ${why}`;
+    const name = nameOfVolume(world, id);
+    const summary = `volume ${name} would not fail over: ${why}`;
     if (row.replica?.lacksRoom === true)
       return { summary, next: { when: "to see what to free", command: `aether node disk ${row.replica.node}` } };
-    return { summary, next: { when: "for the cause", command: `aether volume show ${id}` } };
+    return { summary, next: { when: "for the cause", command: `aether volume show ${name}` } };
   },
 };
 
@@ -51,7 +53,7 @@ function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row"
     // A silent host of one's own has its alerts. In a cloud the operator must learn why healing leaves the machine.
     if (world.get(cloudInstances, node)?.row.state !== "enrolled") return null;
     return {
-      summary: `volume ${id} has failed over; the machine of ${node} has the last writes before that, so it is kept and billed`,
+      summary: `volume ${nameOfVolume(world, id)} has failed over; the machine of ${node} has the last writes before that, so it is kept and billed`,
       next: { when: "start that machine to get them; or, to give them up", command: `aether node replace ${node}` },
     };
   }
@@ -62,8 +64,11 @@ function describeLastWrites(world: World, { id, row }: Pick<Volume, "id" | "row"
   const isSplit = volume !== undefined && diskSetOf(world, volume).some((disk) => disk.row.node === node);
   if (folder === undefined || isSplit) return null;
   return {
-    summary: `volume ${id} has failed over; ${node} keeps its data, with the last writes before that, in ${folder}`,
-    next: { when: "take what you need and delete it there; or, to go back to it, see", command: `aether volume show ${id}` },
+    summary: `volume ${nameOfVolume(world, id)} has failed over; ${node} keeps its data, with the last writes before that, in ${folder}`,
+    next: {
+      when: "take what you need and delete it there; or, to go back to it, see",
+      command: `aether volume show ${nameOfVolume(world, id)}`,
+    },
   };
 }
 

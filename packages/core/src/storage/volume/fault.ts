@@ -3,6 +3,7 @@ import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { spareCopyHolders } from "../../migration/volume/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { VolumeRow } from "./row.ts";
 import { viewersOf, type Volume } from "./state.ts";
 
@@ -26,7 +27,8 @@ export const volumeStuck: Condition<VolumeRow> = {
   check(row, id, world) {
     const { fault } = faultField(world, { id, row });
     if (fault === undefined) return null;
-    const next = { when: "to see whether that is resolved", command: `aether volume show ${id}` };
-    return { summary: `volume ${id}: ${fault}`, next, needsPerson: true };
+    const name = nameOfVolume(world, id);
+    const next = { when: "to see whether that is resolved", command: `aether volume show ${name}` };
+    return { summary: `volume ${name}: ${fault}`, next, needsPerson: true };
   },
 };

@@ -5,6 +5,7 @@ import type { World } from "../../kernel/world.ts";
 import { plus } from "../../workloads/bid/protocol.ts";
 import { sumAccount } from "../../workloads/capacity/ledger.ts";
 import { quotaExcess } from "../../workloads/capacity/tenant-quota.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { entryOfVolume } from "./replicas.ts";
 import { findVolume } from "./attach.ts";
 import { GrowVolume } from "./commands.ts";
@@ -15,18 +16,19 @@ export const growRule = GrowVolume.decidedBy((world, { id, sizeBytes }, context)
   const volume = findVolume(world, id, context);
   if ("rejected" in volume) return volume;
   const { row } = volume;
-  if (row.wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, "see: aether volume list");
+  const name = nameOfVolume(world, id);
+  if (row.wanted === "deleted") return reject("conflict", `volume ${name} is being deleted`, "see: aether volume list");
   if (sizeBytes === (row.growingTo ?? row.sizeBytes)) return nothing;
   if (sizeBytes < row.sizeBytes)
     return reject(
       "conflict",
-      `volume ${id} has ${bytesText(row.sizeBytes)}, and cannot shrink`,
+      `volume ${name} has ${bytesText(row.sizeBytes)}, and cannot shrink`,
       "make a new one, and copy the data",
     );
   const order = { events: [VolumeGrowOrdered.of(id, { sizeBytes })] };
   if (sizeBytes === row.sizeBytes) return order;
   if (entryOfVolume(world, id) !== undefined)
-    return reject("conflict", `the file of ${writerOf(volume)} names ${id}`, "raise its size there, and run the file again");
+    return reject("conflict", `the file of ${writerOf(volume)} names ${name}`, "raise its size there, and run the file again");
   const excess = findGrowthExcess(world, volume, sizeBytes);
   return excess === null ? order : reject("too_large", excess, `see: aether tenant show ${row.tenant}`);
 });

@@ -12,6 +12,7 @@ import { matchesProfile } from "../../workloads/placement/eligibility.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { Constraints } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import { volumes } from "./state.ts";
 
 const WithConstraints = Schema.Struct({ spec: Schema.Struct({ constraints: Constraints }) });
@@ -28,7 +29,7 @@ export function explainKeptProfile(world: World, node: string, restored: Profile
   // A workload that goes back to another pool needs its node to go along.
   if (findStranded(present) !== undefined) return null;
   const stranded = findStranded(restored);
-  return stranded === undefined ? null : `the workload of volume ${stranded.volume} needs them`;
+  return stranded === undefined ? null : `the workload of volume ${nameOfVolume(world, stranded.volume)} needs them`;
 }
 
 /** Undefined for a workload that the restore removes or leaves out. */

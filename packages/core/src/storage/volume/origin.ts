@@ -10,6 +10,7 @@ import type { World } from "../../kernel/world.ts";
 import { catalogOf } from "../backup/state.ts";
 import { VolumeJobRequested } from "../job/events.ts";
 import { isOpen, volumeJobs } from "../job/state.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 import type { Origin } from "./events.ts";
 import type { OriginShown } from "./shapes.ts";
 import { lacksOrigin, unbound, volumes, type Volume } from "./state.ts";
@@ -28,7 +29,8 @@ export function planCopy(world: World, volume: Volume): readonly DomainEvent[] |
   const { origin, tenant, sizeBytes } = volume.row;
   if (origin === undefined || !lacksOrigin(volume.row)) return [];
   const found = findSnapshot(world, origin, tenant);
-  if (found === undefined || found.sizeBytes > sizeBytes) return `${origin.volume} no longer has the snapshot ${origin.snapshot}`;
+  if (found === undefined || found.sizeBytes > sizeBytes)
+    return `${nameOfVolume(world, origin.volume)} no longer has the snapshot ${origin.snapshot}`;
   const task = { kind: "clone", name: origin.snapshot, into: volume.id } as const;
   return [VolumeJobRequested.of(copyJobId(volume, origin), { task, tenant, dueAt: null })];
 }

@@ -156,7 +156,7 @@ function plugObstacle(world: World, volume: Volume, machine: Placement): string 
   if (ofJob !== null) return ofJob;
   // A rival is another node which claims, after a recovery, that it has the volume's newest data. A person must choose between the two.
   const rival = findRival(world, volume);
-  if (rival !== undefined) return rivalText(volume, rival);
+  if (rival !== undefined) return rivalText(world, volume, rival);
   return operationObstacle(world, id, instance);
 }
 

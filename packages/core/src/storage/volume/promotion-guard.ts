@@ -11,13 +11,15 @@ import { volumesInDoubt } from "./in-doubt.ts";
 import { showVolume } from "./show.ts";
 import { volumes } from "./state.ts";
 import type { Proposal } from "../../kernel/guard.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 export function guardLostPromotions({ world, command, context, decision }: Proposal): Decision {
   if (decision.events.length === 0) return decision;
   const { confirmVolumes = [] } = command as Consent;
   const [first, ...others] = findInDoubt(world, context.at).filter((id) => !confirmVolumes.includes(id));
   if (first === undefined) return decision;
-  const named = others.length === 0 ? first : `${first} and ${others.length} more`;
+  const name = nameOfVolume(world, first);
+  const named = others.length === 0 ? name : `${name} and ${others.length} more`;
   const message = `an agent that has not reported may have newer data of ${named}`;
   return reject("conflict", message, "bring it back; or, to go on with data that may be old: aether agent abandon");
 }

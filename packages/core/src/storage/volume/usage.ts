@@ -11,6 +11,7 @@ import type { VolumeRow } from "./row.ts";
 import { workloadsOfVolume } from "../../workloads/placement/volume-users.ts";
 import { hasFilesOnNode } from "../../workloads/spec/drivers.ts";
 import { findReportedBytes } from "../../workloads/capacity/volume-limit.ts";
+import { nameOfVolume } from "../../workloads/names/resolve.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
 export function usedBytesOf(world: World, { id, row }: Pick<Volume, "id" | "row">): number | null {
@@ -53,13 +54,20 @@ export const volumeFull: Condition<VolumeRow> = {
     const fullness = fullnessOf(usedBytes, row.sizeBytes);
     if (fullness === "roomy") return null;
     const size = bytesText(row.sizeBytes);
-    const next = { when: "to see what it holds; then raise its size or delete files", command: `aether volume show ${id}` };
-    if (fullness === "nearly-full") return { summary: `volume ${id} has nearly filled its ${size}`, next };
+    const volumeName = nameOfVolume(world, id);
+    const next = {
+      when: "to see what it holds; then raise its size or delete files",
+      command: `aether volume show ${volumeName}`,
+    };
+    if (fullness === "nearly-full") return { summary: `volume ${volumeName} has nearly filled its ${size}`, next };
     if (hasLimit(row)) {
       const effect = fullness === "exceeded" && row.isLimited ? "its writers are stopped" : "writes fail";
-      return { summary: `volume ${id} has filled its ${size}, so ${effect}`, next, severity: "critical" };
+      return { summary: `volume ${volumeName} has filled its ${size}, so ${effect}`, next, severity: "critical" };
     }
     const fact = fullness === "full" ? "has filled" : "holds more than";
-    return { summary: `volume ${id} ${fact} its ${size}, and may go on to fill the disk of ${row.node}`, next };
+    return {
+      summary: `volume ${volumeName} ${fact} its ${size}, and may go on to fill the disk of ${row.node}`,
+      next,
+    };
   },
 };

@@ -5,6 +5,7 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifactQuotaRefusal } from "./quota.ts";
 import { tenants } from "../tenant/state.ts";
+import { nameOfWorkload } from "../names/resolve.ts";
 import { DeleteArtifact, ExpireArtifact, TagArtifact } from "./commands.ts";
 import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./events.ts";
 import { noArtifact } from "./find.ts";
@@ -40,7 +41,7 @@ export const artifactRules = [
       return reject(
         "conflict",
         `artifact ${tag ?? shortDigest(id)} is used by workload ${user}${more.length > 0 ? ` and ${more.length} more` : ""}`,
-        `run it with another artifact, or: aether workload remove ${user} --purge`,
+        `run it with another artifact, or: aether workload remove ${nameOfWorkload(world, user)} --purge`,
       );
     // An image that a fleet file names must keep a lasting tag that belongs to no tenant.
     const keepsClusterTag = left.some((one) => !one.temporary && !isBlobTag(one) && tenantOf(one) === undefined);

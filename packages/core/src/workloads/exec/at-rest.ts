@@ -15,6 +15,7 @@ import type { Template } from "../spec/spec.ts";
 import { volumeIdOf } from "../spec/storage.ts";
 import type { CopyRequest, VolumeAccess } from "./routes.ts";
 import { openMoveOf } from "../../migration/volume/state.ts";
+import { nameOfWorkload, nameOfVolume } from "../names/resolve.ts";
 
 export interface AtRest {
   readonly node: string;
@@ -35,7 +36,12 @@ export function locateAtRest(
   const refusal = isolationRefusal(world, caller, template);
   if (refusal !== null) return refusal;
   const { kind, user } = template;
-  if (kind === "vm") return reject("conflict", "only a machine that runs can read its disks", `aether workload start ${name}`);
+  if (kind === "vm")
+    return reject(
+      "conflict",
+      "only a machine that runs can read its disks",
+      `aether workload start ${nameOfWorkload(world, name)}`,
+    );
   // The node connects from its own network, which tenants and scopes are kept away from.
   if (request.t === "pull" && (tenantOf(caller) ?? scopeOf(world, caller.name)) !== undefined)
     return reject("forbidden", "only the cluster's operators can have a node fetch from another host", "leave out --switch-over");
@@ -49,22 +55,31 @@ export function locateAtRest(
   const id = volumeIdOf(name, request.placement.slice(name.length + 1), found.entry);
   const volume = world.get(volumes, id);
   if (volume?.row.wanted !== "kept") return noVolume(id);
+  const volumeName = nameOfVolume(world, id);
   if (found.entry.ofApplication === undefined && writerOf(volume) !== name)
-    return reject("conflict", `the volume ${id} belongs to ${writerOf(volume)}`, "copy through that workload");
+    return reject("conflict", `the volume ${volumeName} belongs to ${writerOf(volume)}`, "copy through that workload");
   // Until the volume has been used, its folder may still hold data that another tenant's volume has left.
   if (volume.row.tenant !== null && !volume.row.used)
-    return reject("conflict", `the volume ${id} has no data yet`, `see: aether workload show ${name}`);
+    return reject("conflict", `the volume ${volumeName} has no data yet`, `see: aether workload show ${name}`);
   const deletes = request.t === "files" && request.deletes;
   if (deletes && ["./", "."].includes(found.path))
     return reject("invalid", "that is the whole volume", `name a file or folder in it, or see: aether volume remove --help`);
   const writes = deletes || request.t === "upload" || request.t === "pull";
   if (writes && found.entry.readOnly === true)
-    return reject("conflict", `the volume ${id} is read-only`, "change its access first");
+    return reject("conflict", `the volume ${volumeName} is read-only`, "change its access first");
   const { node, promotion } = volume.row;
   if (promotion !== null || restoreOf(world, parentOf(id)) !== undefined)
-    return reject("conflict", `the volume ${id} is being restored or promoted`, `try again later; see: aether volume show ${id}`);
+    return reject(
+      "conflict",
+      `the volume ${volumeName} is being restored or promoted`,
+      `try again later; see: aether volume show ${volumeName}`,
+    );
   if (writes && openMoveOf(world, id) !== undefined)
-    return reject("conflict", `the volume ${id} is being migrated`, `try again later; see: aether volume show ${id}`);
+    return reject(
+      "conflict",
+      `the volume ${volumeName} is being migrated`,
+      `try again later; see: aether volume show ${volumeName}`,
+    );
   const replacing = whole === undefined ? null : replacementRefusal(world, template, id);
   if (replacing !== null) return replacing;
   const access = { id, writes, kind, ...(user !== undefined && { user }), ...(whole && { setsOwners: true as const }) };
@@ -78,7 +93,11 @@ function replacementRefusal(world: World, { kind }: Template, id: string): Rejec
   const ofWriter = volume === undefined ? [] : world.by(placements, "workload", writerOf(volume));
   const user = [...liveUsersOf(world, id), ...ofWriter].find(({ row }) => row.ended === null);
   if (user === undefined) return null;
-  return reject("conflict", `${user.row.workload} still uses the volume ${id}`, `see: aether workload show ${user.row.workload}`);
+  return reject(
+    "conflict",
+    `${user.row.workload} still uses the volume ${nameOfVolume(world, id)}`,
+    `see: aether workload show ${nameOfWorkload(world, user.row.workload)}`,
+  );
 }
 
 function entryNamed({ volumes: entries }: Template, name: string) {

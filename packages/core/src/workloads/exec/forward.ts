@@ -5,6 +5,7 @@ import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import type { PlacementRow } from "../placement/state.ts";
 import { execRefusal } from "../tenant/policy.ts";
+import { nameOfWorkload } from "../names/resolve.ts";
 
 /** `port` is a name. The caller must be one who sees the placement. */
 export function forwardRefusal(
@@ -14,7 +15,7 @@ export function forwardRefusal(
   port: string,
 ): Rejection | null {
   const { workload, ended } = placement;
-  const hint = `aether workload show ${workload}`;
+  const hint = `aether workload show ${nameOfWorkload(world, workload)}`;
   const template = templateOf(world, placement);
   // This comes before the policy, which forbids what has ended: a client tries again after a conflict, and gives up when it is forbidden.
   if (ended !== null || template === undefined) return reject("conflict", "the instance has ended", hint);

@@ -5,7 +5,7 @@ import { withNames } from "../../monitoring/finding/named-finding.ts";
 import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
 import { operator } from "../../testing/rules-bench.ts";
-import { fullNameOfPart, resolveName, withTypableHints } from "./resolve.ts";
+import { nameManyVolumes, nameOfVolume, fullNameOfPart, resolveName } from "./resolve.ts";
 import type { NameKind } from "./words.ts";
 
 /** shop/db has the id db. */
@@ -88,29 +88,42 @@ describe("a name in a command", () => {
   });
 });
 
-describe("a hint", () => {
-  const hint =
-    "see: aether logs db. Or: aether app rollback db --confirm-volume x,db.0.data; aether node drain db; aether logs shop/db";
-
-  it("names the application, also while only one has such a service", () => {
-    expect(withTypableHints(new NamesBench().world, "aether logs db")).toBe("aether logs shop/db");
+describe("a volume", () => {
+  it("has its full name, also while only one application has such a service", () => {
+    const bench = new NamesBench();
+    expect(nameOfVolume(bench.world, "db.0.data")).toBe("shop/db.0.data");
+    bench.add("blog", "db");
+    const ids = ["db.0.data", "blog-db.0.data", "cache.0.data"];
+    const names = ids.map((id) => nameOfVolume(bench.world, id));
+    expect(names).toEqual(["shop/db.0.data", "blog/db.0.data", "cache.0.data"]);
+    expect(ids.map(nameManyVolumes(bench.world))).toEqual(names);
   });
 
-  it("gets full names once they are ambiguous", () => {
+  it("is found by that name", () => {
     const bench = new NamesBench();
     bench.add("blog", "db");
-    expect(withTypableHints(bench.world, hint)).toBe(
-      "see: aether logs shop/db. Or: aether app rollback shop/db --confirm-volume x,shop/db.0.data; aether node drain db; aether logs shop/db",
-    );
+    for (const id of ["db.0.data", "blog-db.0.data"]) {
+      const name = nameOfVolume(bench.world, id);
+      expect(bench.means(name, "volume")).toBe(`${name}=${id}`);
+    }
   });
 
-  it("of an alert does too, and so does its summary", () => {
-    const bench = new NamesBench();
-    bench.add("blog", "db");
-    const next = { when: "to go on", command: "aether app promote blog-db.2" };
-    expect(withNames(bench.world, "deployment", "blog-db.2", { summary: "deployment blog-db.2 waits", next })).toEqual({
-      summary: "deployment blog/db.2 waits",
-      next: { when: "to go on", command: "aether app promote blog/db.2" },
+  it("that stands alone does not get the name of the service that has its id", () => {
+    expect(nameOfVolume(new NamesBench().world, "db")).toBe("db");
+  });
+
+  it("is called so in a refusal and in its hint", () => {
+    const refusal = new NamesBench().try({ type: "PromoteVolume", id: "db.0.data", maxLossMs: 0 });
+    expect(refusal).toMatchObject({
+      message: expect.stringContaining("volume shop/db.0.data has no replica"),
+      hint: "see: aether volume show shop/db.0.data",
     });
   });
+});
+
+it("the summary of an alert has a deployment's full name where its id would mislead", () => {
+  const bench = new NamesBench();
+  bench.add("blog", "db");
+  const finding = { summary: "deployment blog-db.2 waits", next: { when: "to go on", command: "aether app promote blog/db.2" } };
+  expect(withNames(bench.world, "deployment", "blog-db.2", finding).summary).toBe("deployment blog/db.2 waits");
 });

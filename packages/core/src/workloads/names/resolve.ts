@@ -20,7 +20,7 @@ import { isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { findKeptByName, keptNameOf } from "./kept.ts";
 import { findByShortName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
-import { chooseTypable, replaceHintedNames, splitEnding, type NameKind, type NameMatch } from "./words.ts";
+import { chooseTypable, splitEnding, type NameKind, type NameMatch } from "./words.ts";
 import { findApplicationVolumes, fullNameOfVolume, hasApplicationSlot } from "./application-volumes.ts";
 
 type Caller = Pick<Identity, "name">;
@@ -68,32 +68,27 @@ export function fullNameField(world: World, id: string): { readonly fullName?: s
   return fullName === undefined ? {} : { fullName };
 }
 
-/** What is written for people: the id if it is the name and means nothing else, and otherwise the full name. */
+/** The same for a volume. */
+export const volumeNameField = (world: World, id: string): { readonly fullName?: string } =>
+  isStandalone(id) ? {} : fullNameField(world, id);
+
+/** For a service or workload in a sentence: the id if it is the name and means nothing else, and otherwise the full name. */
 export const typableName = (world: World, id: string, kind: NameKind): string =>
   chooseTypable(id, resolveName(world, anyOperator, id, kind));
 
 /**
- * `typableName` for many volumes of a world that does not change. The lookup of a name reads all volumes of its workload, so it is done
+ * `nameOfVolume` for many volumes of a world that does not change. The lookup of a name reads all volumes of its workload, so it is done
  * once for each workload: once for each volume, it would hold up the leader for seconds.
  */
-export function typableVolumeNames(world: World): (id: string) => string {
-  const typableStems = new Map<string, string>();
+export function nameManyVolumes(world: World): (id: string) => string {
+  const stems = new Map<string, string>();
   return (id) => {
     const { name: stem, ending } = splitEnding(id);
     const hasOwnName = ending === "" || hasApplicationSlot(id) || fullNameOfVolume(world, id) !== undefined;
-    if (hasOwnName) return typableName(world, id, "volume");
-    const typableStem = typableStems.get(stem) ?? typableName(world, id, "volume").slice(0, -ending.length);
-    typableStems.set(stem, typableStem);
-    return typableStem + ending;
+    if (hasOwnName) return nameOfVolume(world, id);
+    return stems.getOrInsertComputed(stem, () => nameOfWorkload(world, stem)) + ending;
   };
 }
-
-/** The text with full names in each command that it suggests. Whoever gets an alert has typed nothing that says which application is meant. */
-export const withTypableHints = (world: World, text: string): string =>
-  replaceHintedNames(
-    text,
-    ({ word, kind }) => resolveName(world, anyOperator, word, kind).find(({ id }) => id === word)?.fullName ?? word,
-  );
 
 const withEnding = ({ id, fullName }: NameMatch, ending: string): NameMatch => ({ id: id + ending, fullName: fullName + ending });
 

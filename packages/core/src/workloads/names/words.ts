@@ -77,7 +77,7 @@ const hintPatterns: readonly (readonly [NameKind, RegExp])[] = [
   ["volume", new RegExp(`(?<=--confirm-volume (?:\\S+,)?)${idPattern}`, "g")],
 ];
 
-/** Replaces the ids in the commands that a text suggests. So code writes `aether logs ${id}`, and need not know whether the id is ambiguous. */
+/** Replaces the ids in the commands that a text suggests. The dashboard's buttons know only ids. */
 export const replaceHintedNames = (text: string, replace: (name: HintedName) => string): string =>
   hintPatterns.reduce((result, [kind, pattern]) => result.replaceAll(pattern, (word) => replace({ word, kind })), text);
 
@@ -90,6 +90,10 @@ interface FullyNamed {
 
 /** The one name of a volume, or of a job on one, in an answer. */
 export const shownVolumeName = ({ id, fullName }: FullyNamed & { readonly id: string }): string => fullName ?? id;
+
+/** The name of the service or workload with this id, from the full name of its deployment or instance. */
+export const ownerName = (id: string, { fullName }: FullyNamed): string =>
+  fullName === undefined ? id : splitEnding(fullName).name;
 
 /** A thing's id, or its full name if people wrote another name than the id. */
 export const shownName = (id: string, fullName: string | undefined): string =>

@@ -8,6 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { nicsOf, placements } from "../placement/state.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { workloads } from "../workload/state.ts";
+import { nameOfWorkload } from "../names/resolve.ts";
 import { explainReserved, isHeldByOther, isHostOf, isInRange, numberOf } from "./addresses.ts";
 import { RemoveVmNetwork, SetVmNetwork } from "./commands.ts";
 import { VmNetworkRemoved, VmNetworkSet, type VmNetwork } from "./events.ts";
@@ -77,7 +78,7 @@ function findConflict(world: World, id: string, network: VmNetwork): Rejection |
   return reject(
     "conflict",
     `${workload} runs in network ${id}, so its interface, VLAN and subnet cannot change`,
-    `first: aether workload stop ${workload}`,
+    `first: aether workload stop ${nameOfWorkload(world, workload)}`,
   );
 }
 

@@ -10,7 +10,6 @@ import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { entryFor, isReader, volumeIdOf, applicationSlot, isStandalone, slotOf } from "../spec/storage.ts";
 import { templateAt, workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
-import { fullNameOfVolume } from "../names/application-volumes.ts";
 
 type Workload = Stored<WorkloadRow>;
 type Entry = Template["volumes"][number];
@@ -18,9 +17,6 @@ type Entry = Template["volumes"][number];
 /** Also true before the volume exists, once a workload mounts it. */
 export const isApplicationVolume = (world: World, id: string): boolean =>
   world.get(volumes, id)?.row.shortName !== undefined || world.countBy(workloads, "applicationVolume", id) > 0;
-
-/** `shop/uploads`. For any other volume, the id. */
-export const volumeFullName = (world: World, id: string): string => fullNameOfVolume(world, id) ?? id;
 
 /** For a hint: how an application's volume that the blueprint still mounts gets to be empty. Undefined for any other volume. */
 export function formatEmptyStart(world: World, id: string): string | undefined {

@@ -72,4 +72,5 @@ export const ownEvents = (
 
 export const noWorkload = (name: string): Rejection =>
   reject("not_found", `there is no workload ${name}`, "aether workload list shows the workloads");
-export const noVolume = (id: string): Rejection => reject("not_found", `there is no volume ${id}`, "see: aether volume list");
+export const noVolume = (asked: string): Rejection =>
+  reject("not_found", `there is no volume ${asked}`, "see: aether volume list");

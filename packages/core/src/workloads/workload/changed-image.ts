@@ -5,6 +5,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { listKeptRootDisks, takesRootDisk } from "../placement/own-files.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { entryFor } from "../spec/storage.ts";
+import { nameOfVolume } from "../names/resolve.ts";
 import { workloads } from "./state.ts";
 
 type Image = Template["image"];
@@ -21,7 +22,7 @@ export function changedImageRefusal(world: World, id: string, spec: WorkloadSpec
     if (oldImage === undefined || newImage === undefined || oldImage === newImage) continue;
     return reject(
       "conflict",
-      `the disk ${volume.id} keeps its data, so it cannot get another image`,
+      `the disk ${nameOfVolume(world, volume.id)} keeps its data, so it cannot get another image`,
       "to keep the disk, name its former image or none; to begin a new disk from this image, give its entry in [[volumes]] another name",
     );
   }

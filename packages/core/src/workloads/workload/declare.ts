@@ -34,6 +34,7 @@ import { listLimitKeys } from "../spec/limits.ts";
 import { unlessOnlyTagIsMissing } from "../spec/image-tag.ts";
 import { unlessOnlyVolumesAreRequired } from "../spec/required-volumes.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
+import { nameOfWorkload } from "../names/resolve.ts";
 import { adoptsWording, announceNewSecrets, inStoredWording, listPlacesOfWorkload, rewordPlaces } from "./rewording.ts";
 
 export const workloadsMax = 100_000;
@@ -171,7 +172,7 @@ function validateWorkload(
   const existing = world.get(workloads, id)?.row;
   const conflict = obstacle(existing, spec);
   if (conflict !== undefined) {
-    const hint = `choose another name, or first: aether workload remove ${id} --purge`;
+    const hint = `choose another name, or first: aether workload remove ${nameOfWorkload(world, id)} --purge`;
     return reject("conflict", `workload ${id} exists: ${conflict}`, hint);
   }
 

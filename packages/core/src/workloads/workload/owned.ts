@@ -12,6 +12,7 @@ import type { Workload } from "../placement/instances.ts";
 import { mountsApplicationVolume } from "../spec/storage.ts";
 import { fullNameOf } from "../names/names.ts";
 import { hasSharedNetwork } from "../spec/shared-network.ts";
+import { nameOfWorkload } from "../names/resolve.ts";
 
 type Owner = Stored<ServiceRow>;
 
@@ -41,7 +42,7 @@ export function ownerRefusal(world: World, workload: Workload, command: string):
     return reject(
       "conflict",
       `job ${workload.id} belongs to the application ${workload.row.spec.application}`,
-      `take it out of the blueprint, then: aether deploy FILE; to pause it: aether workload stop ${workload.id}`,
+      `take it out of the blueprint, then: aether deploy FILE; to pause it: aether workload stop ${nameOfWorkload(world, workload.id)}`,
     );
   const owner = findOwningService(world, workload);
   const isHarmless = command === RestartWorkload.type || (command === RemoveWorkload.type && workload.row.wanted === "removed");
@@ -53,7 +54,7 @@ export function ownerRefusal(world: World, workload: Workload, command: string):
   };
   const hint =
     hints[command] ??
-    `use: aether app scale ${owner.id} --instances N, aether app rollback ${owner.id}, or aether app remove ${owner.id}`;
+    `use: aether app scale ${nameOfWorkload(world, owner.id)} --instances N, aether app rollback ${nameOfWorkload(world, owner.id)}, or aether app remove ${nameOfWorkload(world, owner.id)}`;
   return reject("conflict", `workload ${workload.id} belongs to the application ${owner.row.application}`, hint);
 }
 

@@ -167,6 +167,7 @@ export const WorkloadShown = named(
     volumes: Schema.Array(
       Schema.Struct({
         ...volumeFields,
+        fullName: Schema.optionalKey(Text),
         /** It has a synchronous copy on another node, where its instance can go on. */
         hasCurrentCopy: Schema.optionalKey(Schema.Literal(true)),
         /** The names of the snapshots that stay on its node when another copy becomes the primary. */

@@ -7,6 +7,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../names/names.ts";
 import { isExclusive, type Workload } from "../placement/instances.ts";
+import { nameOfWorkload } from "../names/resolve.ts";
 import { findOwningService } from "./owned.ts";
 
 export function doStopsUseBudget(world: World, workload: Workload): boolean {
@@ -32,7 +33,10 @@ export function findBlockingStop(world: World, workload: Workload): { readonly w
   const limit = spec.maxUnavailable === 1 ? "one instance" : `${spec.maxUnavailable} instances`;
   // The start of one instance may not be enough.
   const toStart = stopped.length > spec.maxUnavailable ? name.slice(0, name.indexOf(".")) : name;
-  return { why: `${name} is stopped, and only ${limit} may be down at a time`, hint: `first: aether workload start ${toStart}` };
+  return {
+    why: `${name} is stopped, and only ${limit} may be down at a time`,
+    hint: `first: aether workload start ${nameOfWorkload(world, toStart)}`,
+  };
 }
 
 export function blockedRestartRefusal(world: World, workload: Workload): Rejection | null {

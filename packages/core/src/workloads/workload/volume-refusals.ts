@@ -8,13 +8,14 @@ import { isReader, isShared, slotOf, volumeIdOf } from "../spec/storage.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
 import { workloads } from "./state.ts";
-import { mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
+import { mountingWorkloads } from "../placement/volume-users.ts";
 import { isRemoved } from "./transitions.ts";
 import { isMirrored, isOnCloudDisk } from "../spec/drivers.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
 import { canBeLimited, findReportedBytes } from "../capacity/volume-limit.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { isCloud } from "../../kernel/grammar.ts";
+import { nameOfVolume } from "../names/resolve.ts";
 
 export type Entry = Template["volumes"][number];
 
@@ -54,10 +55,11 @@ function attachmentRefusal(world: World, workload: string, spec: WorkloadSpec): 
     // `whyNoDisks` refuses, among others, a spec that is no service, or no virtual machine under QEMU.
     const why = isNamedBySpec ? "names it too" : whyNoDisks(spec, row.driver);
     if (why === null) continue;
+    const name = nameOfVolume(world, id);
     return reject(
       "conflict",
-      `${id} is attached to ${row.attachedTo}, and the new spec ${why}`,
-      `first: aether volume detach ${id}`,
+      `${name} is attached to ${row.attachedTo}, and the new spec ${why}`,
+      `first: aether volume detach ${name}`,
     );
   }
   return null;
@@ -78,10 +80,10 @@ function nameRefusal(world: World, workload: string, spec: WorkloadSpec, name: s
     if (entry === undefined) continue;
     const refusal =
       ownershipRefusal(world, workload, volume, entry) ??
-      storageRefusal(volume, entry) ??
-      sizeRefusal(volume, entry) ??
+      storageRefusal(world, volume, entry) ??
+      sizeRefusal(world, volume, entry) ??
       limitRefusal(world, volume, entry, spec) ??
-      migratedRefusal(volume, entry, spec);
+      migratedRefusal(world, volume, entry, spec);
     if (refusal !== null) return refusal;
   }
   return null;
@@ -92,27 +94,36 @@ function ownershipRefusal(world: World, workload: string, volume: Volume, entry:
   if (volume.row.shortName === undefined || entry.ofApplication !== undefined || isReader(entry)) return null;
   const users = mountingWorkloads(world, volume.id).filter(({ row }) => !isRemoved(row.wanted));
   if (users.length === 0 || users.some(({ id }) => id === workload)) return null;
-  const message = `${volume.id} is the volume ${volumeFullName(world, volume.id)} now`;
+  const message = `${volume.id} is the volume ${nameOfVolume(world, volume.id)} now`;
   return reject("conflict", message, "declare it in [[volumes]] at the top of that blueprint, or choose another name");
 }
 
-function storageRefusal(volume: Volume, entry: Entry): Rejection | null {
-  const mismatch = storageMismatch(volume, entry);
+function storageRefusal(world: World, volume: Volume, entry: Entry): Rejection | null {
+  const mismatch = storageMismatch(world, volume, entry);
   if (mismatch === null) return null;
   if (isReader(entry)) return reject("conflict", mismatch, "name the same driver and location");
   const locationFlag = entry.location === undefined ? "" : ` --location ${entry.location}`;
-  return reject("conflict", mismatch, `first: aether volume migrate ${volume.id} --driver ${entry.driver}${locationFlag}`);
+  return reject(
+    "conflict",
+    mismatch,
+    `first: aether volume migrate ${nameOfVolume(world, volume.id)} --driver ${entry.driver}${locationFlag}`,
+  );
 }
 
 /** A writer may let the volume grow, and never shrink. The size in a reader's entry is ignored, and an entry without one changes nothing. */
-function sizeRefusal({ id, row }: Volume, entry: Entry): Rejection | null {
+function sizeRefusal(world: World, { id, row }: Volume, entry: Entry): Rejection | null {
   if (isReader(entry) || entry.sizeBytes === 0 || entry.sizeBytes === row.sizeBytes) return null;
+  const volumeName = nameOfVolume(world, id);
   if (entry.sizeBytes < row.sizeBytes) {
     const hint = `keep size = "${exactSizeText(row.sizeBytes)}", and keep its name: a volume of another name starts empty`;
-    return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
+    return reject("conflict", `volume ${volumeName} exists, and cannot shrink`, hint);
   }
   if (row.drbd !== undefined)
-    return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
+    return reject(
+      "conflict",
+      `volume ${volumeName} grows only while it has one copy`,
+      `first: aether volume remove ${volumeName} --copy NODE`,
+    );
   return null;
 }
 
@@ -121,22 +132,23 @@ function limitRefusal(world: World, volume: Volume, entry: Entry, { template }: 
   if (isReader(entry) || entry.sizeBytes <= volume.row.sizeBytes) return null;
   const usedBytes = findReportedBytes(world, volume.row.node, volume.id) ?? 0;
   if (usedBytes < entry.sizeBytes || !canBeLimited(world, template.kind, asMigrated(entry, volume.row))) return null;
-  const message = `volume ${volume.id} holds ${bytesText(usedBytes)}, and a size of ${bytesText(entry.sizeBytes)} would be its limit`;
+  const message = `volume ${nameOfVolume(world, volume.id)} holds ${bytesText(usedBytes)}, and a size of ${bytesText(entry.sizeBytes)} would be its limit`;
   return reject("conflict", message, "write a larger size");
 }
 
 /** The rules of specs have seen only the storage that the entry names. A writer's spec must also suit the storage that the volume has now. */
-function migratedRefusal({ id, row }: Volume, entry: Entry, spec: WorkloadSpec): Rejection | null {
+function migratedRefusal(world: World, { id, row }: Volume, entry: Entry, spec: WorkloadSpec): Rejection | null {
   const namesFormerStorage = asMigrated(entry, row) !== entry;
   if (!namesFormerStorage || isReader(entry)) return null;
+  const name = nameOfVolume(world, id);
   if (isOnCloudDisk(row.driver) && (entry.replication ?? entry.isLocal) !== undefined) {
     const key = entry.isLocal === true ? "local = true" : "replication or failover";
-    const message = `${id} is on a cloud disk, and ${key} needs it on its machine's own`;
-    return reject("conflict", message, `first: aether volume migrate ${id} --driver folder`);
+    const message = `${name} is on a cloud disk, and ${key} needs it on its machine's own`;
+    return reject("conflict", message, `first: aether volume migrate ${name} --driver folder`);
   }
   const why = whyUnsuitedTo(row.driver, entry, spec);
   if (why === null) return null;
-  return reject("conflict", `${id} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);
+  return reject("conflict", `${name} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);
 }
 
 /** DRBD and shared storage both need a singleton that can move, so no daemon and no `stay`. */
@@ -147,10 +159,11 @@ function whyUnsuitedTo(driver: string, entry: Entry, spec: WorkloadSpec): string
 }
 
 /** How the entry's driver or location differs from the volume's, or null. Mount options may differ. */
-export function storageMismatch({ id, row }: Volume, entry: Entry): string | null {
+export function storageMismatch(world: World, { id, row }: Volume, entry: Entry): string | null {
   const { driver, location } = asMigrated(entry, row);
-  if (row.driver !== driver) return `${id} has the driver ${row.driver}, and the spec names another`;
-  if (row.location === location) return null;
+  if (row.driver === driver && row.location === location) return null;
+  const name = nameOfVolume(world, id);
+  if (row.driver !== driver) return `${name} has the driver ${row.driver}, and the spec names another`;
   const presentLocation = row.location === undefined ? "no location" : `the location ${row.location}`;
-  return `${id} has ${presentLocation}, which cannot change in the file`;
+  return `${name} has ${presentLocation}, which cannot change in the file`;
 }

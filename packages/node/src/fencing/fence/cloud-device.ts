@@ -10,6 +10,7 @@ import {
 } from "@aether/core/internal/cluster/cloud-instance/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { volumesErasedWith } from "@aether/core/internal/cluster/member/removal-risks";
+import { nameOfVolume } from "@aether/core/internal/workloads/names/resolve";
 import type { Effect } from "effect/Effect";
 import { ask } from "../../cluster/provider/ask.ts";
 import type { PowerReading, FenceDevice } from "../devices/fence-device.ts";
@@ -87,7 +88,7 @@ export class CloudFenceDevice implements FenceDevice {
     if (canStop !== false) return this.#call(compute.power(id, "stop-hard"));
     const [volume] = volumesErasedWith(world, this.#node);
     const cannotStop = `machine ${id} cannot be stopped, only deleted`;
-    if (volume !== undefined) throw new Error(`${cannotStop}, and it has the only copy of volume ${volume}`);
+    if (volume !== undefined) throw new Error(`${cannotStop}, and it has the only copy of volume ${nameOfVolume(world, volume)}`);
     if (cause === null) throw new Error(`${cannotStop}; to delete it: aether fence start ${this.#node} --reason TEXT`);
     this.#isDeleted = (await this.#call(compute.delete(id))) === "deleted";
   }

@@ -1,4 +1,5 @@
 /** A machine's backups: making, listing and drilling them. */
+import { splitEnding } from "@aether/core/internal/workloads/names/words";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import { parentOf } from "@aether/core/internal/storage/job/state";
@@ -66,7 +67,7 @@ export async function drill(machine: Machine): Promise<Work> {
     return new Failure(
       exit.failed,
       drillText(job),
-      `to look at it: aether workload restore ${instance} --backup ${tried} --as NAME`,
+      `to look at it: aether workload restore ${machine.fullName}${splitEnding(instance).ending} --backup ${tried} --as NAME`,
     );
   };
   return { ...oneJob(answer.job, drillText), explain };

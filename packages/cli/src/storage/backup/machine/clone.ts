@@ -13,7 +13,7 @@ import { findSnapshot, readSnapshots, requestRemoval } from "./snapshots.ts";
 export const run = withBackups(async (session) => {
   const { api, call, shell, connection } = session;
   const machine = openMachine(session);
-  const workload = checkedWorkload(call.arg("name"));
+  const cloneName = checkedWorkload(call.arg("name"));
   if (call.switched("now") && call.text("snapshot") !== undefined)
     throw usage("--now and --snapshot exclude each other", "leave one out");
   const instance = await requireOneInstance(machine);
@@ -25,9 +25,9 @@ export const run = withBackups(async (session) => {
     );
   const written = await (named === undefined ? cloneNow(machine) : clone(machine, checkedSnapshot(named)));
   if (call.switched("detach")) return;
-  if (!call.switched("stopped")) return followStart(connection, workload, written, call, shell);
-  const words = `${workload} is a clone of ${instance}; next: aether workload start ${workload}`;
-  printResult(call, shell, await readWorkload(api, workload), words);
+  if (!call.switched("stopped")) return followStart(connection, cloneName, written, call, shell);
+  const words = `${cloneName} is a clone of ${instance}; next: aether workload start ${cloneName}`;
+  printResult(call, shell, await readWorkload(api, cloneName), words);
 });
 
 /** The name of the newest template, if the machine has one. */

@@ -20,10 +20,10 @@ export async function showFiles(machine: Machine): Promise<void> {
 }
 
 export async function restoreFiles(machine: Machine): Promise<void> {
-  const { call, workload } = machine;
+  const { call, fullName } = machine;
   const given = call.text("path");
   if (given === undefined || call.text("to") === undefined)
-    throw usage("--path and --to go together", `for example: aether workload restore ${workload} --path root/1/etc/hosts --to .`);
+    throw usage("--path and --to go together", `for example: aether workload restore ${fullName} --path root/1/etc/hosts --to .`);
   const path = checkedPath(given);
   const disk = diskOf(machine, path);
   await withSource(machine, (source) =>
@@ -31,10 +31,10 @@ export async function restoreFiles(machine: Machine): Promise<void> {
   );
 }
 
-function diskOf({ workload }: Machine, path: string): string {
+function diskOf({ fullName }: Machine, path: string): string {
   const [disk = ""] = path.split("/", 1);
   if (/^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?$/.test(disk)) return disk;
-  throw usage("the path must begin with the name of a disk", `see: aether workload backup show ${workload}`);
+  throw usage("the path must begin with the name of a disk", `see: aether workload backup show ${fullName}`);
 }
 
 async function listDisks(machine: Machine, choice: BackupChoice) {

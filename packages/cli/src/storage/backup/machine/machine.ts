@@ -1,13 +1,17 @@
 /** The virtual machine that a command names. */
+import { splitEnding } from "@aether/core/internal/workloads/names/words";
 import type { VmCapture } from "@aether/core/internal/storage/job/shapes";
 import { readWorkload } from "../../../base/placement/read.ts";
 import { usage } from "../../../base/terminal/failure.ts";
 import type { ConnectedSession } from "../api.ts";
 import type { Subject } from "../subject.ts";
+import { nameFor } from "../../../base/terminal/command.ts";
 
 /** Its `name` is that of an instance. Without a slot in the argument it is the first, which only `requireOneInstance` confirms. */
 export interface Machine extends Subject {
   readonly workload: string;
+  /** The workload as hints name it. */
+  readonly fullName: string;
   readonly isSlotGiven: boolean;
 }
 
@@ -15,12 +19,14 @@ export function openMachine(session: ConnectedSession, word = session.call.arg("
   const [, workload, slot] = /^([a-z][a-z0-9-]{0,39})(\.[\w-]{1,63})?$/.exec(word) ?? [];
   if (workload === undefined)
     throw usage(`${JSON.stringify(word.slice(0, 60))} is no name of a workload`, "see: aether workload list");
+  const fullName = splitEnding(nameFor(session.call, word)).name;
   return {
     ...session,
+    fullName,
     noun: "workload",
     name: `${workload}${slot ?? ".0"}`,
     confirmation: workload,
-    statusCommand: `aether workload show ${workload}`,
+    statusCommand: `aether workload show ${fullName}`,
     workload,
     isSlotGiven: slot !== undefined,
   };
@@ -45,7 +51,7 @@ export function checkedWorkload(name: string): string {
 export async function formatAttachedVolumes({ api, name, workload }: Machine, fate: string): Promise<string> {
   const { attachedVolumes = [] } = await readWorkload(api, workload);
   const own = attachedVolumes.filter(({ instance }) => instance === name);
-  return own.map(({ id }) => `note: the attached volume ${id} ${fate}\n`).join("");
+  return own.map(({ id: standaloneName }) => `note: the attached volume ${standaloneName} ${fate}\n`).join("");
 }
 
 export const captureText = ({ consistency, why }: VmCapture): string =>

@@ -1,4 +1,5 @@
 /** The restores of a machine in its place: from a backup, to a snapshot, and back to what the last one has replaced. */
+import { splitEnding } from "@aether/core/internal/workloads/names/words";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { withoutFirstImages } from "@aether/core/internal/storage/job/machine-files";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
@@ -100,7 +101,7 @@ export async function planUndo(machine: Machine): Promise<Restore> {
     throw new Failure(
       exit.rejected,
       `the disks of ${instance} go back one by one, so it must be stopped`,
-      `first: aether workload stop ${instance}`,
+      `first: aether workload stop ${machine.fullName}${splitEnding(instance).ending}`,
     );
 
   const what = `what they held until ${momentText(Math.max(...undos.map(({ at }) => at)))}`;

@@ -18,12 +18,12 @@ export const run = withBackups(async (session) => {
   if (template.vm === undefined || !template.volumes.some(({ path }) => path === "/"))
     throw usage(`${workload} is no virtual machine whose root disk is a volume`, 'its file needs [[volumes]] with path = "/"');
   if (type === "daemon" || replicas > 1)
-    throw usage(`${workload} has several instances`, `first: aether workload clone ${workload}.SLOT NAME`);
+    throw usage(`${workload} has several instances`, `first: aether workload clone ${machine.fullName}.SLOT NAME`);
   shell.err(await formatAttachedVolumes(machine, "is left out"));
   await askWorkload(api, workload, "stop");
   await followStop({ api, name: workload, call, shell });
   const { answer } = await clientOf(api).vmSnapshots.takeTemplate(`${machine.name}.${name}`, once());
-  const words = `${workload} is stopped, and its snapshot ${name} is a template; next: aether workload clone ${workload} NAME`;
+  const words = `${workload} is stopped, and its snapshot ${name} is a template; next: aether workload clone ${machine.fullName} NAME`;
   const describe = async () => ({ json: await findSnapshot(machine, name), words });
   await carryOut(machine, "template", { jobs: [answer.job], describe });
 });

@@ -16,39 +16,39 @@ export function formatReplayPlan(plan: ReplayPlan, planned: SetsShown["volumes"]
 
 export function formatMoment(moment: VolumeMoment): string {
   const doubt = explainDoubt(moment);
-  return `${moment.volume} ${describeData(moment)}\n${doubt === undefined ? "" : `warning: ${doubt}\n`}`;
+  return `${moment.fullName ?? moment.volume} ${describeData(moment)}\n${doubt === undefined ? "" : `warning: ${doubt}\n`}`;
 }
 
-export function explainDoubt({ volume, doubt }: VolumeMoment): string | undefined {
+export function explainDoubt({ volume, fullName = volume, doubt }: VolumeMoment): string | undefined {
   if (doubt === undefined) return undefined;
   const cause = doubt === "lost" ? "is gone, and no later backup has it" : "was replaced by a restore, and is no longer kept";
-  return `the data that ${volume} had at that time ${cause}, so rows may name files that it lacks`;
+  return `the data that ${fullName} had at that time ${cause}, so rows may name files that it lacks`;
 }
 
-function describeData({ task, at, doubt }: VolumeMoment): string {
+function describeData({ task, set, at, doubt }: VolumeMoment): string {
   if (task === null)
     return doubt === "lost" ? "has no backup, and is left as it is" : "keeps its present data, because it has no later backup";
   if (task.kind !== "restore") return `gets the data that a restore has replaced at ${secondText(at)}`;
-  if (task.replay !== undefined) return `returns to ${secondText(at)}, by its log since backup ${task.backup}`;
-  return `gets backup ${task.backup} of ${secondText(at)}, its ${doubt === "lost" ? "last before" : "first since"} that time`;
+  if (task.replay !== undefined) return `returns to ${secondText(at)}, by its log since backup ${set ?? task.backup}`;
+  return `gets backup ${set ?? task.backup} of ${secondText(at)}, its ${doubt === "lost" ? "last before" : "first since"} that time`;
 }
 
 /** For a restore of the newest backup. Only a recovery replays the logs that follow it. */
 export function formatLogsAfterBackup(logs: Readonly<Record<string, LogShown>>, isRecovery: boolean): string {
-  const lines = Object.entries(logs).map(([volume, { window }]) => {
-    if (isRecovery) return `${volume} also replays its log to the end\n`;
+  const lines = Object.entries(logs).map(([volume, { window, fullName = volume }]) => {
+    if (isRecovery) return `${fullName} also replays its log to the end\n`;
     const until = window.at(-1)?.until;
-    return until === undefined ? "" : `note: with --at, ${volume} can return to a later second, up to ${secondText(until)}\n`;
+    return until === undefined ? "" : `note: with --at, ${fullName} can return to a later second, up to ${secondText(until)}\n`;
   });
   return lines.join("");
 }
 
 /** Why a restore does not take the time itself. */
-export function explainGap({ at, volume, before, after }: GapPlan): string {
+export function explainGap({ at, volume, fullName = volume, before, after }: GapPlan): string {
   const nearest = [before, after].flatMap((second) => (second === null ? [] : secondText(second)));
   const advice =
     nearest.length === 1 ? "the nearest second that can be restored is" : "the nearest seconds that can be restored are";
-  const why = `the log of ${volume} ${describeLack(before, after)} ${secondText(at)}`;
+  const why = `the log of ${fullName} ${describeLack(before, after)} ${secondText(at)}`;
   return nearest.length === 0 ? why : `${why}; ${advice} ${nearest.join(" and ")}`;
 }
 

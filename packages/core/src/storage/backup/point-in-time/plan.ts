@@ -11,6 +11,7 @@
  * | nothing                               | keeps its present data                                                  |
  * | the loss of its data                  | gets its last backup before the time, and the plan says so              |
  */
+import { volumeNameField } from "../../../workloads/names/resolve.ts";
 import { reject, type Rejection } from "../../../kernel/command.ts";
 import { secondText } from "../../../kernel/text/day-text.ts";
 import type { World } from "../../../kernel/world.ts";
@@ -47,7 +48,7 @@ export function planTime(world: World, ids: readonly string[], asked: number, no
     if (base === undefined) return describeGap(world, databases, volume, at, now);
     moments.push({ volume, task: { ...restoreOf(volume, base), replay: { kind: "time", at } }, at });
   }
-  return { kind: "replay", at, volumes: moments };
+  return { kind: "replay", at, volumes: moments.map((moment) => withNames(world, moment)) };
 }
 
 /** For a person. A time in a gap gets the last second before it, unless the newest backup up to that time, of `backupAt`, is later. */
@@ -72,7 +73,13 @@ function describeGap(world: World, databases: readonly string[], volume: string,
   const window = intersectWindows(databases.map((each) => roundToSeconds(listSpans(world, each, now))));
   const before = window.findLast(({ until }) => until < at)?.until ?? null;
   const after = window.find(({ from }) => from > at)?.from ?? null;
-  return { kind: "gap", at, volume, before, after };
+  return { kind: "gap", at, volume, ...volumeNameField(world, volume), before, after };
+}
+
+function withNames(world: World, moment: VolumeMoment): VolumeMoment {
+  const { volume, task } = moment;
+  const backup = task?.kind === "restore" ? listUsableBackups(world, volume).find(({ id }) => id === task.backup) : undefined;
+  return { ...moment, ...volumeNameField(world, volume), ...(backup?.set && { set: backup.set.id }) };
 }
 
 function chooseFiles(world: World, volume: string, at: number, now: number): VolumeMoment {

@@ -14,6 +14,8 @@ export type RestorableWindow = typeof RestorableWindow.Type;
 
 /** Of a volume with a database whose log is in the repository. */
 export const LogShown = Schema.Struct({
+  /** Of the volume. */
+  fullName: Schema.optionalKey(Text),
   window: RestorableWindow,
   /**
    * The restore by which the volume comes back after a loss. Its data is at least of the time `at`. `isCurrent`: the log was being copied
@@ -27,6 +29,9 @@ export type LogShown = typeof LogShown.Type;
 
 export const VolumeMoment = Schema.Struct({
   volume: Text,
+  fullName: Schema.optionalKey(Text),
+  /** The application's backup of which the task's is a part. */
+  set: Schema.optionalKey(Text),
   /** Null: the volume is left as it is. */
   task: Schema.NullOr(JobTask),
   /** The time of the data that it has afterwards. */
@@ -45,6 +50,7 @@ export const TimePlan = Schema.Union([
     kind: Schema.Literal("gap"),
     at: Count,
     volume: Text,
+    fullName: Schema.optionalKey(Text),
     before: Schema.NullOr(Count),
     after: Schema.NullOr(Count),
     /** The restore to `before`, unless a backup is nearer to the time. */

@@ -14,6 +14,7 @@ import { isInClusterStorage, findNamedBackup, sourceOf } from "./access.ts";
 import { BackupRepositoryRecorded, type RepositoryRecord } from "../../repository/events.ts";
 import { locateRepository, repositoryOf, sharedRepository } from "../../job/repository-names.ts";
 import { findClusterStorage, findRecord } from "../../repository/state.ts";
+import { nameOfVolume } from "../../../workloads/names/resolve.ts";
 
 /** Whether the job could see the backup. */
 export function isOpenedBy({ order }: VolumeJobRow, backup: Backup): boolean {
@@ -33,7 +34,7 @@ export function findMissingFault(world: World, job: VolumeJobRow, outcome: Outco
     return undefined;
   const name = repositoryOf(last);
   const isMissing = outcome.isRepositoryMissing ?? (task.from === volume && outcome.repositories?.includes(name) === false);
-  const startOver = `aether volume backup list ${volume} --forget-missing`;
+  const startOver = `aether volume backup list ${nameOfVolume(world, volume)} --forget-missing`;
   const fault = `there is no repository at ${locateRepository(location, name)}; mount it, or if it is gone for good: ${startOver}`;
   return isMissing ? fault : undefined;
 }

@@ -28,6 +28,7 @@ import { isHolding, isInStep, isOpen, jobsOfSet, replacesData, volumeJobs, type 
 import { volumes } from "../../volume/state.ts";
 import { listInStep } from "./jobs.ts";
 import { explainLapse } from "../absent-node.ts";
+import { nameOfVolume } from "../../../workloads/names/resolve.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -47,9 +48,9 @@ export function advanceSet(world: World, job: VolumeJob, swaps: Swaps, newId: st
 
 function advanceBackup(world: World, jobs: readonly VolumeJob[], newId: string): Events {
   const ended = jobs.find(({ row }) => !isOpen(row));
-  if (ended?.row.state === "cancelled") return endOthers(jobs, ended);
+  if (ended?.row.state === "cancelled") return endOthers(world, jobs, ended);
   const [silent] = jobs.flatMap((job) => explainSilence(world, job) ?? []);
-  const why = ended === undefined ? silent : describeEnd(ended);
+  const why = ended === undefined ? silent : describeEnd(world, ended);
   if (why !== undefined) return [...failAll(jobs, why), ...requestStandIns(jobs, newId)];
 
   // A job without `inPasses` skips the first two steps.
@@ -63,7 +64,7 @@ export const rankOf = (step: SetStep | undefined): number => CaptureStep.literal
 
 function explainSilence(world: World, { row }: VolumeJob): string | null {
   const node = row.node ?? world.get(volumes, row.volume)?.row.node ?? "";
-  return isResponding(world, node) ? null : `${row.volume} is on ${node}, which does not answer`;
+  return isResponding(world, node) ? null : `${nameOfVolume(world, row.volume)} is on ${node}, which does not answer`;
 }
 
 /** One volume's fault must not leave the others without their scheduled backups, so each is backed up alone. */
@@ -83,7 +84,7 @@ function advanceRestore(world: World, jobs: readonly VolumeJob[], swaps: Swaps):
   if (ended !== undefined) {
     // The order to swap may be among the entries that a recovery has lost, and only some nodes may have obeyed it.
     const mayHaveSwapped = first.row.requested.index < (world.get(generations, generationId)?.index ?? 0);
-    return [...endOthers(jobs, ended), ...pass(jobs, mayHaveSwapped ? "stopped" : "ended")];
+    return [...endOthers(world, jobs, ended), ...pass(jobs, mayHaveSwapped ? "stopped" : "ended")];
   }
   if (jobs.some(({ row }) => row.state !== "staged" || row.cancelling)) return [];
   // The review of that job's volume fails it, and so the set.
@@ -127,10 +128,11 @@ function endEarlierHolds(world: World, jobs: readonly VolumeJob[]): Events {
 
 export const pass = (jobs: readonly VolumeJob[], step: SetStep): Events => jobs.map(({ id }) => VolumeJobPassed.of(id, { step }));
 
-const describeEnd = ({ row }: VolumeJob): string => `${row.volume} has failed: ${row.outcome.fault ?? row.state}`;
+const describeEnd = (world: World, { row }: VolumeJob): string =>
+  `${nameOfVolume(world, row.volume)} has failed: ${row.outcome.fault ?? row.state}`;
 
-function endOthers(jobs: readonly VolumeJob[], ended: VolumeJob): Events {
-  return ended.row.state === "cancelled" ? cancelAll(jobs) : failAll(jobs, describeEnd(ended));
+function endOthers(world: World, jobs: readonly VolumeJob[], ended: VolumeJob): Events {
+  return ended.row.state === "cancelled" ? cancelAll(jobs) : failAll(jobs, describeEnd(world, ended));
 }
 
 /** A node gives up a job that leaves its view: it lets the writers go on, runs the `after` hook, and deletes what it has staged. */

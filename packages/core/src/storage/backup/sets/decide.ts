@@ -33,6 +33,7 @@ import {
   listSnapshotMembers,
 } from "./scope.ts";
 import { undoTaskOf } from "../set-aside.ts";
+import { nameOfVolume } from "../../../workloads/names/resolve.ts";
 import { listUndoMembers } from "./undo.ts";
 
 type Rule<C> = (world: World, command: C, context: DecideContext, members: readonly Member[]) => Decision;
@@ -108,14 +109,14 @@ export function captureRefusal(
   task: JobTask,
 ): Rejection | null {
   const [open] = listOpenSetJobs(world, members);
-  if (open !== undefined) return busyRefusal(name, open);
+  if (open !== undefined) return busyRefusal(world, name, open);
   if (findHoldOn(world, members) !== undefined)
     return reject("conflict", `the last restore of ${name} is not complete`, `see: aether app backup list ${name}`);
   return members.flatMap(({ volume }) => requestRefusal(world, context, volume, task) ?? [])[0] ?? null;
 }
 
-function busyRefusal(name: string, { id, row }: VolumeJob): Rejection {
-  const hint = `wait, or: aether volume job cancel ${id}`;
+function busyRefusal(world: World, name: string, { id, row }: VolumeJob): Rejection {
+  const hint = `wait, or: aether volume job cancel ${nameOfVolume(world, id)}`;
   if (row.task.kind === "snapshot") return reject("conflict", `a snapshot of ${name} is being taken`, hint);
   const work = replacesData(row.task) ? "restored" : "backed up";
   return reject("conflict", `${name} is being ${work} already`, hint);
@@ -195,13 +196,17 @@ function decideRestoreToTime(
 }
 
 /** The members are chosen again for the request, and the volume of a node that has returned since the plan is then among them. */
-function unplannedRefusal(members: readonly Member[], plannedVolumes: readonly AgreedVolume[] | undefined): Rejection | null {
+function unplannedRefusal(
+  world: World,
+  members: readonly Member[],
+  plannedVolumes: readonly AgreedVolume[] | undefined,
+): Rejection | null {
   if (plannedVolumes === undefined) return null;
   const unplanned = members.find(({ volume }) => !plannedVolumes.some((each) => each.volume === volume));
   if (unplanned === undefined) return null;
   return reject(
     "conflict",
-    `the restore would now replace ${unplanned.volume} too, which its plan did not name; nothing was replaced`,
+    `the restore would now replace ${nameOfVolume(world, unplanned.volume)} too, which its plan did not name; nothing was replaced`,
     "to see the new plan, restore again",
   );
 }
@@ -214,7 +219,8 @@ export function requestRestores(
   plannedVolumes: readonly AgreedVolume[] | undefined,
 ): Decision {
   const ids = members.map(({ volume }) => volume);
-  const withoutConsent = lapsedConsentRefusal(world, ids, taskOf, plannedVolumes) ?? unplannedRefusal(members, plannedVolumes);
+  const withoutConsent =
+    lapsedConsentRefusal(world, ids, taskOf, plannedVolumes) ?? unplannedRefusal(world, members, plannedVolumes);
   if (withoutConsent !== null) return withoutConsent;
   const [refusal] = members.flatMap(({ volume }) => requestRefusal(world, context, volume, taskOf(volume)) ?? []);
   if (refusal !== undefined) return refusal;
@@ -239,7 +245,7 @@ export function backupRefusal(world: World, scope: Scope, known: KnownSet | unde
   if (missing !== undefined)
     return reject(
       "conflict",
-      `backup ${id} lacks ${missing}`,
+      `backup ${id} lacks ${nameOfVolume(world, missing)}`,
       `choose a whole one, or name a service: aether app backup list ${name}`,
     );
   return resizedRefusal(world, known, `backup ${id}`);
@@ -262,7 +268,7 @@ export function resizedRefusal(world: World, known: KnownSet<unknown>, what: str
 export function restoreRefusal(world: World, scope: Scope, members: readonly Member[]): Rejection | null {
   const name = nameOf(world, scope);
   const restoring = listOpenSetJobs(world, members).find(({ row }) => replacesData(row.task));
-  if (restoring !== undefined) return busyRefusal(name, restoring);
+  if (restoring !== undefined) return busyRefusal(world, name, restoring);
   // A deployment would take the stopped instances for a failure of its release.
   const [deployment] = servicesOf(world, scope).flatMap(({ id }) => deploymentsOf(world, id, "open"));
   if (deployment !== undefined)
@@ -288,8 +294,8 @@ function leftoverRefusal(world: World, members: readonly Member[]): Rejection | 
     if (leftover !== undefined)
       return reject(
         "conflict",
-        `${leftover.id} is left from an instance that was scaled away, and would bring its unrestored data back`,
-        `first: aether volume remove ${leftover.id}`,
+        `${nameOfVolume(world, leftover.id)} is left from an instance that was scaled away, and would bring its unrestored data back`,
+        `first: aether volume remove ${nameOfVolume(world, leftover.id)}`,
       );
   }
   return null;
@@ -304,7 +310,7 @@ function narrowerRefusal(world: World, scope: Scope, members: readonly Member[])
   const replaced = idsOf(members);
   const other = jobsOfSet(world, hold).find(({ row }) => present.has(row.volume) && !replaced.has(row.volume));
   if (other === undefined) return null;
-  const message = `a restore that has failed part-way also had ${other.row.volume}`;
+  const message = `a restore that has failed part-way also had ${nameOfVolume(world, other.row.volume)}`;
   const again = `aether app restore ${scope.application}`;
   const hint = isCovered(world, other.row.volume)
     ? `restore all: ${again}`
@@ -318,6 +324,6 @@ function decideAcceptance(world: World, command: ScopedCommand, _context: Decide
   const oneOfEachSet = new Map(holds.map((job) => [job.row.requested.index, job]));
   const jobs = [...oneOfEachSet.values()].flatMap((job) => jobsOfSet(world, job));
   const open = jobs.find(({ row }) => isOpen(row));
-  if (open !== undefined) return busyRefusal(nameOf(world, scopeOf(command)), open);
+  if (open !== undefined) return busyRefusal(world, nameOf(world, scopeOf(command)), open);
   return jobs.length === 0 ? nothing : { events: pass(jobs, "ended") };
 }

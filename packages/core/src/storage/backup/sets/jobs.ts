@@ -28,6 +28,7 @@ import { resolveBackupPolicy } from "../target.ts";
 import { nodeVolumesField, scopeOfVolume, type Member } from "./scope.ts";
 import { whyAgentIsUnfit } from "../../../old-data/old-agent-work.ts";
 import { request } from "../request.ts";
+import { nameOfVolume } from "../../../workloads/names/resolve.ts";
 
 /** `bits` are random. The set's id is also the end of the id of each of its jobs. */
 export const setIdOf = (bits: string): string => bits.slice(0, 8);
@@ -73,8 +74,9 @@ export function explainUnfit(world: World, members: readonly Member[]): string |
   if (members.length > setVolumesMax) return `a backup has at most ${setVolumesMax} volumes`;
   for (const { volume } of members) {
     const row = world.get(volumes, volume)?.row;
-    if (row?.wanted !== "kept" || !row.used) return `${volume} has no data yet`;
-    if (!isResponding(world, row.node)) return `${volume} is on ${row.node}, which does not answer`;
+    const name = nameOfVolume(world, volume);
+    if (row?.wanted !== "kept" || !row.used) return `${name} has no data yet`;
+    if (!isResponding(world, row.node)) return `${name} is on ${row.node}, which does not answer`;
     const unfit = whyAgentIsUnfit(world, row.node);
     if (unfit !== null) return `the agent of ${row.node} ${unfit}`;
   }

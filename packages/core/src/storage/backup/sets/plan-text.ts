@@ -4,9 +4,9 @@ import type { SetsShown } from "./shapes.ts";
 
 /** Each line ends with a line feed. */
 export function formatRestorePlan(volumes: SetsShown["volumes"], dataAt?: number): string {
-  const lines = volumes.map(({ volume, restorePlan: plan }) => {
+  const lines = volumes.map(({ volume, fullName = volume, restorePlan: plan }) => {
     if (plan === undefined) return "";
-    return `the present data of ${volume} (${plan.replaces}) ${fateText(plan)}\n`;
+    return `the present data of ${fullName} (${plan.replaces}) ${fateText(plan)}\n`;
   });
   return (
     lines.join("") +
@@ -23,12 +23,15 @@ export function formatSetRestorePlan(volumes: SetsShown["volumes"], restored: re
     volumes.filter(({ volume }) => restored.includes(volume)),
     dataAt,
   );
-  const unchanged = volumes.map(({ volume }) => volume).filter((volume) => !restored.includes(volume));
+  const unchanged = nameOthers(volumes, restored);
   if (unchanged.length === 0) return plan;
   return `${plan}warning: the restore has no data for ${unchanged.join(", ")}, and changes nothing there\n`;
 }
 
 /** A new cluster knows of no earlier rename. */
+const nameOthers = (volumes: SetsShown["volumes"], ids: readonly string[]): readonly string[] =>
+  volumes.flatMap(({ volume, fullName = volume }) => (ids.includes(volume) ? [] : fullName));
+
 export const beforeRenameHint =
   "for a backup from before a rename, deploy under the names of that time, restore, and rename again";
 
@@ -43,13 +46,16 @@ export function hintAtFormerName(name: string, { backups }: SetsShown, until = I
 /** Follows the names of the volumes that are left out. */
 export const whyLeftOut = "which no [backup] covers, or which are of per_node on absent or too many nodes";
 
-export function planUndo({ undo, volumes: planned, leftOut }: SetsShown): {
+export function planUndo({ undo, volumes: planned, leftOut, leftOutNames = leftOut }: SetsShown): {
   readonly volumes: readonly string[];
   readonly plan: string;
 } {
   const all = planned.map(({ volume }) => volume);
   const volumes = undo?.volumes ?? all;
-  const unchanged = [...all, ...leftOut].filter((volume) => !volumes.includes(volume));
+  const unchanged = [
+    ...nameOthers(planned, volumes),
+    ...leftOutNames.filter((_name, at) => !volumes.includes(leftOut[at] ?? "")),
+  ];
   const warning =
     unchanged.length === 0 ? "" : `warning: the undo does not change ${unchanged.join(", ")}, of which no earlier data is kept\n`;
   const plan = formatRestorePlan(planned.filter(({ volume }) => volumes.includes(volume))) + warning;

@@ -29,6 +29,7 @@ import { backupRefusal, planTimeOf, restoreRefusal, unknownScopeRefusal } from "
 import { findHoldOn } from "./jobs.ts";
 import { listKnownSets, listMembers, type KnownSet, type Member, type Scope, listSnapshotMembers, servicesOf } from "./scope.ts";
 import { SetsShown, type SetShown, SnapshotsShown } from "./shapes.ts";
+import { nameManyVolumes, volumeNameField } from "../../../workloads/names/resolve.ts";
 import { listDataOwnerNames } from "../../../workloads/names/application-names.ts";
 import { listKnownSnapshots, snapshotRefusal } from "./snapshots.ts";
 import { findUndo } from "./undo.ts";
@@ -143,6 +144,7 @@ export function showSets(world: World, scope: Scope): SetsShown {
     volumes: members.map((member) => showVolume(world, member)),
     ...(unfilled.length > 0 && { unfilled: unfilled.map(({ volume }) => volume) }),
     leftOut,
+    ...nameLeftOut(world, leftOut),
     backups: listKnownSets(world, membership).map((known) => showSet(world, scope, known, ownNames, replaced)),
     undo: findUndo(world, withData),
     restoring: hold === undefined ? [] : jobsOfSet(world, hold).map((job) => showJob(world, job)),
@@ -154,7 +156,7 @@ export function showSets(world: World, scope: Scope): SetsShown {
 function showLogs(world: World, scope: Scope, now: number): Pick<SetsShown, "logs" | "window"> {
   const logs = listMembers(world, scope).members.flatMap(({ volume }) => {
     const log = showLog(world, volume, now);
-    return log === undefined ? [] : [[volume, log] as const];
+    return log === undefined ? [] : [[volume, { ...log, ...volumeNameField(world, volume) }] as const];
   });
   if (logs.length === 0) return {};
   return { logs: Object.fromEntries(logs), window: intersectWindows(logs.map(([, { window }]) => window)) };
@@ -185,12 +187,15 @@ function showSet(
   };
 }
 
+const nameLeftOut = (world: World, leftOut: readonly string[]): Pick<SetsShown, "leftOutNames"> =>
+  leftOut.length === 0 ? {} : { leftOutNames: leftOut.map(nameManyVolumes(world)) };
+
 const showObstacle = (refusal: Rejection | null): SetShown["obstacle"] =>
   refusal && { message: refusal.message, hint: refusal.hint ?? "" };
 
 function showVolume(world: World, { volume }: Member): SetsShown["volumes"][number] {
   const restorePlan = planRestore(world, volume);
-  return { volume, ...(restorePlan && { restorePlan }) };
+  return { volume, ...volumeNameField(world, volume), ...(restorePlan && { restorePlan }) };
 }
 
 export function showSnapshots(world: World, scope: Scope): SnapshotsShown {
@@ -201,5 +206,5 @@ export function showSnapshots(world: World, scope: Scope): SnapshotsShown {
     volumes: [...known.backups.keys()],
     obstacle: showObstacle(snapshotRefusal(world, scope, known)),
   }));
-  return { volumes: members.map((member) => showVolume(world, member)), leftOut, snapshots };
+  return { volumes: members.map((member) => showVolume(world, member)), leftOut, ...nameLeftOut(world, leftOut), snapshots };
 }

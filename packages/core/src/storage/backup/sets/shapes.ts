@@ -7,7 +7,9 @@ import { JobShown, RestorePlan } from "../shapes.ts";
 
 const Text = Schema.String;
 const Obstacle = Schema.NullOr(Schema.Struct({ message: Text, hint: Text }));
-const PlannedVolumes = Schema.Array(Schema.Struct({ volume: Text, restorePlan: Schema.optionalKey(RestorePlan) }));
+const PlannedVolumes = Schema.Array(
+  Schema.Struct({ volume: Text, fullName: Schema.optionalKey(Text), restorePlan: Schema.optionalKey(RestorePlan) }),
+);
 
 export const SetShown = named(
   "ApplicationBackup",
@@ -40,6 +42,8 @@ export const SetsShown = named(
     unfilled: Schema.optionalKey(Schema.Array(Text)),
     /** The volumes that no backup policy covers, and the disks of machines. */
     leftOut: Schema.Array(Text),
+    /** Their names, in the same order. */
+    leftOutNames: Schema.optionalKey(Schema.Array(Text)),
     /** Oldest first. */
     backups: Schema.Array(SetShown),
     /** By volume: the databases whose logs are in the repository. These three fields are absent without one. */
@@ -67,6 +71,8 @@ export const SnapshotsShown = named(
     volumes: PlannedVolumes,
     /** The disks of machines. */
     leftOut: Schema.Array(Text),
+    /** Their names, in the same order. */
+    leftOutNames: Schema.optionalKey(Schema.Array(Text)),
     /** Oldest first. `obstacle` says why one cannot be restored as things are. */
     snapshots: Schema.Array(Schema.Struct({ name: Text, at: Count, volumes: Schema.Array(Text), obstacle: Obstacle })),
   }),

@@ -68,7 +68,9 @@ async function findItems(job: Job, restic: Restic, source: Source, written: read
     const entry = entries.get(path);
     if (entry === undefined) {
       const { message } = notInBackup(source, path);
-      throw new Error(`${message}; see: aether volume backup show ${job.order.volume} --backup ${source.id.slice(0, 8)}`);
+      throw new Error(
+        `${message}; see: aether volume backup show ${job.order.fullName ?? job.order.volume} --backup ${source.id.slice(0, 8)}`,
+      );
     }
     const endings = entry.type === "file" ? listJournalEndings(path, await readHeader(restic, entry)) : [];
     items.push({ path, endings });

@@ -121,7 +121,9 @@ export async function findBackup(job: Job, from: string, backup: string): Promis
     return stored;
   }
   const count = stored === undefined ? "no" : "more than one";
-  throw new Error(`the repository has ${count} backup ${backup} of ${from}; see: aether volume backup list ${volume} --refresh`);
+  throw new Error(
+    `the repository has ${count} backup ${backup} of ${from}; see: aether volume backup list ${job.order.fullName ?? volume} --refresh`,
+  );
 }
 
 /** restic 0.14 tells no progress of a restore, but the kernel counts what it writes. */

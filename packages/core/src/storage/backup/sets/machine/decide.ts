@@ -37,6 +37,7 @@ import { readerSpec, readerVolumeOf } from "./reader.ts";
 import { lapsedConsentRefusal } from "../../absent-node.ts";
 import { backupPolicyOf } from "../../../../workloads/spec/default-backup.ts";
 import { request } from "../../request.ts";
+import { nameOfWorkload, nameOfVolume } from "../../../../workloads/names/resolve.ts";
 import { definitionRefusal, noMachine, requestJob, takenNameRefusal, withMachine, type Machine } from "./request.ts";
 
 export const vmBackupRules = [
@@ -66,7 +67,11 @@ function backUpMachine(machine: Machine): Decision {
     hasData(world, disk),
   );
   if (disks.length === 0)
-    return reject("conflict", `${workload.id}.${slot} has no volume with data`, `see: aether workload show ${workload.id}`);
+    return reject(
+      "conflict",
+      `${workload.id}.${slot} has no volume with data`,
+      `see: aether workload show ${nameOfWorkload(world, workload.id)}`,
+    );
   return requestJob(machine, { kind: "backup" }, diskFields(disks));
 }
 
@@ -77,7 +82,7 @@ function drillMachine(machine: Machine, { backup }: typeof DrillVm.Type): Decisi
     return reject(
       "conflict",
       "only a machine under QEMU has drills",
-      `instead: aether workload restore ${workload.id} --as NAME`,
+      `instead: aether workload restore ${nameOfWorkload(world, workload.id)} --as NAME`,
     );
   const disk = findDrillDisk(workload, slot);
   if (disk === undefined) return reject("conflict", `${workload.id} has no volume, and so no backup`);
@@ -117,7 +122,7 @@ function separationRefusal(
     if (row.node === node || isShared(row.driver) || !isResponding(world, row.node)) continue;
     return reject(
       "conflict",
-      `the backup lacks ${volume}, which stays on ${row.node}, so the machine could not start on ${node}`,
+      `the backup lacks ${nameOfVolume(world, volume)}, which stays on ${row.node}, so the machine could not start on ${node}`,
       "leave out --node and migrate the machine afterwards, or restore it with --as NAME",
     );
   }

@@ -19,6 +19,7 @@ import { vmSnapshots } from "../../../vm-snapshot/state.ts";
 import { volumes } from "../../../volume/state.ts";
 import { VolumeSnapshotsListed } from "../../events.ts";
 import { declarationOf, isBeingDeletedOn, listSnapshots } from "../../target.ts";
+import { nameOfVolume } from "../../../../workloads/names/resolve.ts";
 import { cloneExcess, explainUnusable, templateOfSnapshot } from "./disks.ts";
 
 type Events = readonly DomainEvent[];
@@ -65,8 +66,9 @@ const changeFault = (world: World, job: MachineJob): string | null =>
 
 function restoreFault(world: World, { order, node }: MachineJob): string | null {
   for (const { volume, driver } of order?.disks ?? []) {
-    if (isBeingDeletedOn(world, volume, node ?? "")) return `${volume} is removed`;
-    if (declarationOf(world, volume)?.driver !== driver) return `the driver of ${volume} has changed`;
+    const name = nameOfVolume(world, volume);
+    if (isBeingDeletedOn(world, volume, node ?? "")) return `${name} is removed`;
+    if (declarationOf(world, volume)?.driver !== driver) return `the driver of ${name} has changed`;
   }
   return null;
 }

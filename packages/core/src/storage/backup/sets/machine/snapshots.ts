@@ -18,6 +18,7 @@ import { cloneSpec } from "./clone-spec.ts";
 import { CloneVm, RemoveVmSnapshot, RevertVm, TakeVmSnapshot } from "./commands.ts";
 import { VmSnapshotForgotten } from "../../../vm-snapshot/events.ts";
 import { snapshotNameOf, vmSnapshots, type VmSnapshot } from "../../../vm-snapshot/state.ts";
+import { nameOfWorkload, nameOfVolume } from "../../../../workloads/names/resolve.ts";
 import { definitionRefusal, noMachine, requestJob, takenNameRefusal, withMachine, type Machine } from "./request.ts";
 
 /** Of one workload. Snapshots that their disks have lost count too, until they are removed. */
@@ -38,7 +39,7 @@ function withSnapshot<C extends Command>(rule: (machine: Machine, snapshot: VmSn
       return reject(
         "not_found",
         `${instance} has no snapshot ${snapshotNameOf(command.id)}`,
-        `see: aether workload snapshot list ${workload.id}`,
+        `see: aether workload snapshot list ${nameOfWorkload(world, workload.id)}`,
       );
     return rule(machine, snapshot, command);
   });
@@ -82,7 +83,7 @@ function templateRefusal(workload: string, template: Template, disks: readonly s
 
 /** The snapshot must hold disks of one moment, and the template that ran with them. */
 function stateRefusal({ world, workload, instance }: Machine, disks: readonly string[]): Rejection | null {
-  const hint = `see: aether workload show ${workload.id}`;
+  const hint = `see: aether workload show ${nameOfWorkload(world, workload.id)}`;
   const livePlacements = world.by(placements, "instance", instance).filter(({ row }) => row.ended === null);
   const runsOtherRevision = livePlacements.some(
     ({ row }) => row.revision + (row.deferredRevisions ?? 0) !== workload.row.revision,
@@ -101,7 +102,8 @@ function stateRefusal({ world, workload, instance }: Machine, disks: readonly st
     const volume = world.get(volumes, id);
     return volume === undefined || writerOf(volume) !== workload.id;
   });
-  if (diskNotRunWith !== undefined) return reject("conflict", `${instance} has not run with the volume ${diskNotRunWith}`, hint);
+  if (diskNotRunWith !== undefined)
+    return reject("conflict", `${instance} has not run with the volume ${nameOfVolume(world, diskNotRunWith)}`, hint);
   return null;
 }
 
@@ -111,7 +113,7 @@ function removeSnapshot(machine: Machine, snapshot: VmSnapshot): Decision {
   const { world, instance } = machine;
   // `restoreOf` finds an open revert, restore or clone that writes to one of the instance's volumes, whichever snapshot it uses.
   const restore = restoreOf(world, instance);
-  if (restore !== undefined) return comesFirst(restore.id);
+  if (restore !== undefined) return comesFirst(nameOfVolume(world, restore.id));
 
   // The job is only for the disks that still have the snapshot. If none has, the snapshot is forgotten at once, without a job.
   const disks = disksWith(world, snapshot);
@@ -130,7 +132,7 @@ function revertMachine(machine: Machine, snapshot: VmSnapshot, { keepDefinition 
   const removal = world
     .by(volumeJobs, "instance", instance)
     .find(({ row }) => isMachineJob(row) && row.task.kind === "remove-snapshot");
-  if (removal !== undefined) return comesFirst(removal.id);
+  if (removal !== undefined) return comesFirst(nameOfVolume(world, removal.id));
 
   const task: JobTask = { kind: "rollback", name: snapshotNameOf(snapshot.id) };
   const { disks } = snapshot.row;
@@ -179,9 +181,9 @@ function unusableRefusal({ world, instance }: Machine, snapshot: VmSnapshot): Re
   const snapshotName = snapshotNameOf(snapshot.id);
   const why = explainUnusable(world, snapshot);
   if (why === null) return null;
-  const hint = `to forget it: aether workload snapshot remove ${instance} ${snapshotName}`;
+  const hint = `to forget it: aether workload snapshot remove ${nameOfWorkload(world, instance)} ${snapshotName}`;
   return reject("conflict", `snapshot ${snapshotName} cannot be used: ${why}`, hint);
 }
 
-const comesFirst = (job: string): Rejection =>
-  reject("conflict", `job ${job} comes first`, `wait, or: aether volume job cancel ${job}`);
+const comesFirst = (jobName: string): Rejection =>
+  reject("conflict", `job ${jobName} comes first`, `wait, or: aether volume job cancel ${jobName}`);

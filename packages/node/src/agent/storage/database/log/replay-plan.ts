@@ -96,6 +96,6 @@ function explainMissingTime(job: Job, logs: readonly VolumeLog[], at: number): E
 }
 
 function explainNoLog(job: Job): Error {
-  const advice = `restore a backup by its id; see: aether volume backup list ${job.order.volume} --refresh`;
+  const advice = `restore a backup by its id; see: aether volume backup list ${job.order.fullName ?? job.order.volume} --refresh`;
   return failReplay(job, "no_log", `the repository has no backup with a database's log; ${advice}`);
 }
